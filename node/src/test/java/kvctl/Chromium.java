@@ -8,18 +8,18 @@ import java.util.List;
 /** Locates the Chromium or Chrome browser that the web UI tests use, and builds its command line. */
 public final class Chromium {
     /** The reason given for a browser test that cannot run because no browser is installed. */
-    public static final String MISSING = "no browser is installed (Debian: apt-get install chromium)";
+    public static final String NOT_INSTALLED_MESSAGE = "no browser is installed (Debian: apt-get install chromium)";
 
     private Chromium() {}
 
     public static boolean isInstalled() {
-        return program() != null;
+        return findExecutable() != null;
     }
 
-    private static String program() {
+    private static String findExecutable() {
         for (String name : List.of("chromium", "chromium-browser", "google-chrome")) {
-            for (String folder : System.getenv("PATH").split(":")) {
-                if (Files.isExecutable(Path.of(folder, name))) {
+            for (String directory : System.getenv("PATH").split(":")) {
+                if (Files.isExecutable(Path.of(directory, name))) {
                     return name;
                 }
             }
@@ -32,17 +32,17 @@ public final class Chromium {
      *
      * @param profile the directory in which the browser stores its user data
      */
-    public static List<String> command(Path profile, String... more) {
+    public static List<String> headlessCommand(Path profile, String... extraArgs) {
         if (!isInstalled()) {
-            throw new AssertionError(MISSING);
+            throw new AssertionError(NOT_INSTALLED_MESSAGE);
         }
-        List<String> words = new ArrayList<>(List.of(program(), "--headless", "--disable-gpu", "--disable-quic"));
-        words.addAll(List.of("--no-first-run", "--disable-background-networking", "--disable-component-update"));
-        words.addAll(List.of("--disable-sync", "--user-data-dir=" + profile));
+        List<String> args = new ArrayList<>(List.of(findExecutable(), "--headless", "--disable-gpu", "--disable-quic"));
+        args.addAll(List.of("--no-first-run", "--disable-background-networking", "--disable-component-update"));
+        args.addAll(List.of("--disable-sync", "--user-data-dir=" + profile));
         if ("root".equals(System.getProperty("user.name"))) {
-            words.add("--no-sandbox"); // Chromium does not support its sandbox when it runs as root.
+            args.add("--no-sandbox"); // Chromium does not support its sandbox when it runs as root.
         }
-        words.addAll(List.of(more));
-        return words;
+        args.addAll(List.of(extraArgs));
+        return args;
     }
 }

@@ -14,53 +14,53 @@ import org.junit.jupiter.api.extension.ExtensionContext;
  * <p>The CPU time includes child processes that have exited. It is less sensitive to a busy machine than the elapsed time.
  */
 public final class CpuTimeReport implements BeforeAllCallback, AfterAllCallback {
-    private static final Path SELF = Path.of("/proc/self/stat");
+    private static final Path PROC_STAT = Path.of("/proc/self/stat");
 
     /**
      * Index in {@code /proc/self/stat}, counted after the process name, of the first of four fields: the user and
      * system time of this process, then those of its children.
      */
-    private static final int TIMES_AT = 11;
+    private static final int FIRST_TIME_FIELD = 11;
 
     private static final int TICKS_PER_S = 100;
 
-    private double before;
-    private long beforeNs;
+    private double startCpuSeconds;
+    private long startNs;
 
     @Override
     public void beforeAll(ExtensionContext context) throws IOException {
-        if (isClass(context)) {
-            before = seconds();
-            beforeNs = System.nanoTime();
+        if (isTopLevelClass(context)) {
+            startCpuSeconds = readCpuSeconds();
+            startNs = System.nanoTime();
         }
     }
 
     @Override
     public void afterAll(ExtensionContext context) throws IOException {
-        if (isClass(context)) {
+        if (isTopLevelClass(context)) {
             Class<?> test = context.getRequiredTestClass();
-            double spent = seconds() - before;
+            double spent = readCpuSeconds() - startCpuSeconds;
             System.out.printf(
                     "%s: %.0f s of CPU time in %.0f s%n",
-                    test.getSimpleName(), spent, (System.nanoTime() - beforeNs) / 1e9);
+                    test.getSimpleName(), spent, (System.nanoTime() - startNs) / 1e9);
         }
     }
 
     /** Returns false for a nested class, whose time is included in that of its enclosing class. */
-    private static boolean isClass(ExtensionContext context) {
+    private static boolean isTopLevelClass(ExtensionContext context) {
         return context.getRequiredTestClass().getEnclosingClass() == null;
     }
 
     /** Returns the CPU seconds used so far, or zero on systems without {@code /proc}. */
-    private static double seconds() throws IOException {
-        if (!Files.exists(SELF)) {
+    private static double readCpuSeconds() throws IOException {
+        if (!Files.exists(PROC_STAT)) {
             return 0;
         }
-        String all = Files.readString(SELF);
-        String[] fields = all.substring(all.lastIndexOf(')') + 2).split(" "); // The process name may contain spaces.
+        String stat = Files.readString(PROC_STAT);
+        String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" "); // The process name may contain spaces.
         long ticks = 0;
         for (int i = 0; i < 4; i++) {
-            ticks += Long.parseLong(fields[TIMES_AT + i]);
+            ticks += Long.parseLong(fields[FIRST_TIME_FIELD + i]);
         }
         return (double) ticks / TICKS_PER_S;
     }

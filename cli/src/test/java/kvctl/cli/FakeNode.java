@@ -118,7 +118,9 @@ public final class FakeNode implements AutoCloseable {
     /** Advances the node's manual clock by {@code ms} milliseconds and expires the keys whose TTL has elapsed. */
     public synchronized void pass(long ms) {
         nowMs += ms;
-        machine.clocks().due().forEach(shard -> apply(machine.clocks().tick(shard, Limits.MAX_PAGE_ROWS)));
+        machine.clocks()
+                .shardsDueForTick()
+                .forEach(shard -> apply(machine.clocks().encodeTick(shard, Limits.MAX_PAGE_ROWS)));
     }
 
     public void mood(Mood newMood) {
@@ -239,7 +241,7 @@ public final class FakeNode implements AutoCloseable {
             return plain || answer instanceof Response.Refused
                     ? answer
                     : new Response.Relaxed(
-                            readAs.freshness().level(), answer, TERM, 84, machine.version(shardOf(read)));
+                            readAs.freshness().level(), answer, TERM, 84, machine.shardVersion(shardOf(read)));
         }
         if (request instanceof Request.AckBy ackBy) {
             Response answer = answer(ackBy.write());
@@ -257,12 +259,13 @@ public final class FakeNode implements AutoCloseable {
         if (request instanceof Request.Watch watch) {
             // The fake does not long-poll, so the client polls again immediately. Pause briefly to avoid a busy loop.
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(2));
-            return machine.events(watch, watch.afterVersion());
+            return machine.readEvents(watch, watch.afterVersion());
         }
         writesTaken++;
         if (request instanceof Request.Transact transact) {
             int shard = shardOf(transact);
-            return apply(new TxnCommand(shard, transact.tag(), machine.clocks().stamp(shard), transact.txn()).encode());
+            return apply(new TxnCommand(shard, transact.tag(), machine.clocks().issueTimestamp(shard), transact.txn())
+                    .encode());
         }
         return mood == Mood.SILENT ? null : write((Request.Write) request);
     }
@@ -272,7 +275,7 @@ public final class FakeNode implements AutoCloseable {
     }
 
     private Response write(Request.Write write) {
-        return apply(KvMachine.command(write, shardOf(write)));
+        return apply(KvMachine.encodeWrite(write, shardOf(write)));
     }
 
     private Response apply(byte[] command) {
@@ -313,7 +316,7 @@ public final class FakeNode implements AutoCloseable {
                 10,
                 1,
                 500,
-                machine.keys(),
+                machine.keyCount(),
                 List.of());
         return new NodeStatus(1, "solo", 4711, 60_000, 1, 4096, 1 << 20, STORE, List.of(replica), List.of());
     }

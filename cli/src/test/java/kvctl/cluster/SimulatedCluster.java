@@ -21,7 +21,7 @@ import kvctl.sim.Simulation;
 /**
  * A {@link Cluster} that simulates complete nodes, with their network and disks, on one virtual clock in the calling
  * thread. It is deterministic: the same seed produces the same run. A violated simulator invariant aborts the run with
- * a {@code RuleViolation}.
+ * a {@code RuleViolationException}.
  */
 public final class SimulatedCluster implements Cluster {
     private static final int SHARDS = 12;
@@ -55,9 +55,9 @@ public final class SimulatedCluster implements Cluster {
                 ShardSwarm.topology(SHARDS, nodes, settings, List.of(new Topology.Group(1, "g1", first)), false);
         cluster = new KvCluster(new Simulation(seed), topology, false);
         map = topology.shardMap();
-        looking = cluster.client();
+        looking = cluster.newClient();
         faults = new ClusterFaults(looking.kv(), map, this);
-        cluster.obeyCommands().startAll();
+        cluster.enableFaultCommands().startAll();
         cluster.await("leaders", () -> cluster.leader(1) != 0 && cluster.leader(ShardMap.CONTROLLER) != 0, LIMIT_MS);
     }
 
@@ -79,13 +79,13 @@ public final class SimulatedCluster implements Cluster {
                 answers.put(node, answer.join());
             }
         });
-        return new Survey(answers, answers.isEmpty() ? null : cluster.map());
+        return new Survey(answers, answers.isEmpty() ? null : cluster.shardMap());
     }
 
     @Override
     public KvClient client(String place, long timeoutMs) {
-        return cluster.clientTimeout(timeoutMs)
-                .clientAt(place == null ? 0 : map.nodeId(place))
+        return cluster.withClientTimeout(timeoutMs)
+                .newColocatedClient(place == null ? 0 : map.nodeId(place))
                 .kv();
     }
 
@@ -102,7 +102,7 @@ public final class SimulatedCluster implements Cluster {
             cluster.await("answer", end::isDone, LIMIT_MS);
             return true;
         }
-        return cluster.until(end::isDone, ms);
+        return cluster.runUntil(end::isDone, ms);
     }
 
     @Override
@@ -144,7 +144,7 @@ public final class SimulatedCluster implements Cluster {
 
     /** Waits until no operations are in flight and then compares all replicas. All faults must have been healed. */
     public void awaitQuiet() {
-        cluster.awaitQuiet(LIMIT_MS);
+        cluster.awaitQuiescenceAndVerify(LIMIT_MS);
     }
 
     /** Returns a hash of all events in the simulation so far. */

@@ -64,8 +64,8 @@ public final class LivePage implements AutoCloseable {
      * @param directory the browser's profile directory
      */
     public static LivePage open(Path directory, String url) throws Exception {
-        List<String> command =
-                Chromium.command(directory, "--window-size=1280,720", "--remote-debugging-port=0", "about:blank");
+        List<String> command = Chromium.headlessCommand(
+                directory, "--window-size=1280,720", "--remote-debugging-port=0", "about:blank");
         Process process = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(directory.resolveSibling("browser.log").toFile())

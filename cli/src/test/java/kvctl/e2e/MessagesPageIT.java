@@ -70,7 +70,7 @@ final class MessagesPageIT {
 
     @Test
     void aBrokenRuleLeadsToItsMessagesWhichStayTextAndAreKeptFromGuests() throws Exception {
-        assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
+        assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
         Path profile = Files.createDirectories(temp.resolve("profile"));
         // Start the browser in parallel, because it takes as long to start as the cluster.
         browser = new FutureTask<>(() -> LivePage.open(profile, "about:blank"));

@@ -84,7 +84,7 @@ final class MoveFaultsIT {
 
     /**
      * Returns every combination of step and victim in a full run. Other builds kill each victim once, while rows are
-     * being copied. {@code KilledLeaderTest} covers all combinations in the simulator.
+     * being copied. {@code MigrationLeaderFailureTest} covers all combinations in the simulator.
      */
     static List<Arguments> cases() {
         List<Arguments> all = new ArrayList<>();

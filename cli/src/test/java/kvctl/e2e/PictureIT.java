@@ -54,7 +54,7 @@ final class PictureIT {
     @Tag("alone")
     @Test
     void thePageBreaksAndMendsByClicksGivesALessonAndIsSharedAndSaved() throws Exception {
-        assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
+        assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
         Kvctl shared = SharedCluster.take();
         Kvctl.Running ui = shared.start("ui", "--share", "127.0.0.1");
         await().atMost(PATIENCE).until(() -> Files.readAllLines(ui.out()).size() == 2);
@@ -193,7 +193,7 @@ final class PictureIT {
     @Tag("alone")
     @Test
     void aNodesOwnPageShowsWhatItSees() throws Exception {
-        assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
+        assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
         // The long election timeout keeps the leader stable for the whole test.
         Path topology = Files.writeString(temp.resolve("steady.yaml"), """
                 cluster: demo
@@ -242,7 +242,7 @@ final class PictureIT {
     @Tag("alone")
     @Test
     void thePageAgreesWithStatusWhileNodesAreKilledPausedAndCutOff() throws Exception {
-        assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
+        assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
         kvctl.up("--nodes", "3", "--groups", "1");
         Kvctl.Running ui = kvctl.start("ui");
         await().atMost(PATIENCE).until(() -> Files.size(ui.out()) > 0);

@@ -13,8 +13,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import kvctl.cli.Shipped;
+import kvctl.node.mutants.InMemoryCompiler;
 import kvctl.node.mutants.Mutant;
-import kvctl.node.mutants.Sources;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -45,8 +45,8 @@ final class PlantedViolationsIT {
     private Kvctl kvctl;
 
     static List<Mutant> planted() throws IOException {
-        return Mutant.all().stream()
-                .filter(mutant -> !mutant.check().isEmpty())
+        return Mutant.loadAll().stream()
+                .filter(mutant -> !mutant.checkCommand().isEmpty())
                 .filter(mutant -> FULL || !ONLY.isEmpty() || mutant.name().equals(STALE_READ))
                 .filter(mutant -> mutant.toString().contains(ONLY))
                 .toList();
@@ -114,7 +114,7 @@ final class PlantedViolationsIT {
      * on the throughput, and machines are sometimes slow.
      */
     private Kvctl.Ran check(Mutant mutant, int seed, Path page) throws Exception {
-        List<String> words = new ArrayList<>(mutant.check());
+        List<String> words = new ArrayList<>(mutant.checkCommand());
         words.addAll(List.of("--min-ops", "100", "--seed", "" + seed, "--report", page.toString()));
         words.addAll(List.of("--timeout", "2s")); // A long timeout would leave clients idle.
         return kvctl.run(words.toArray(String[]::new));
@@ -124,10 +124,10 @@ final class PlantedViolationsIT {
     private Path plant(Mutant mutant) throws IOException {
         Path jar = temp.resolve("kvctl.jar");
         Files.copy(Shipped.JAR, jar);
-        try (Sources sources = new Sources();
+        try (InMemoryCompiler sources = new InMemoryCompiler();
                 FileSystem zip = FileSystems.newFileSystem(URI.create("jar:" + jar.toUri()), Map.of())) {
             for (Map.Entry<String, byte[]> changed :
-                    sources.compile(mutant.file(), mutant.source(ROOT)).entrySet()) {
+                    sources.compile(mutant.file(), mutant.mutatedSource(ROOT)).entrySet()) {
                 Path old = zip.getPath(changed.getKey().replace('.', '/') + ".class");
                 assertThat(old).as("a class of the shipped jar").exists();
                 Files.write(old, changed.getValue());

@@ -16,7 +16,7 @@ import kvctl.cli.core.monitor.MessageFiles;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.node.external.LoggedMessage;
-import kvctl.node.external.LoggedMessage.Fate;
+import kvctl.node.external.LoggedMessage.Outcome;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -138,12 +138,12 @@ final class ProgramsIT {
     void linksObeyTheirFaultsAndTheRestIsRefusedByName() throws Exception {
         kvctl.up("--program", RING, "--nodes", "2");
         kvctl.run("wait", "healthy").succeeds();
-        assertThat(fates("cut n1>n2", 1)).containsExactly(Fate.CUT);
-        assertThat(fates("drop n1>n2 100%", 1)).containsExactly(Fate.DROPPED);
-        assertThat(fates("duplicate n1>n2 100%", 2)).containsExactly(Fate.ARRIVED, Fate.ARRIVED);
-        assertThat(fates("delay n1>n2 50ms", 2)).containsExactly(Fate.HELD, Fate.ARRIVED);
-        assertThat(fates("clog n1>n2", 1)).containsExactly(Fate.HELD);
-        assertThat(fates("kill n2", 1)).containsExactly(Fate.UNHEARD);
+        assertThat(fates("cut n1>n2", 1)).containsExactly(Outcome.CUT);
+        assertThat(fates("drop n1>n2 100%", 1)).containsExactly(Outcome.DROPPED);
+        assertThat(fates("duplicate n1>n2 100%", 2)).containsExactly(Outcome.ARRIVED, Outcome.ARRIVED);
+        assertThat(fates("delay n1>n2 50ms", 2)).containsExactly(Outcome.HELD, Outcome.ARRIVED);
+        assertThat(fates("clog n1>n2", 1)).containsExactly(Outcome.HELD);
+        assertThat(fates("kill n2", 1)).containsExactly(Outcome.UNHEARD);
 
         assertThat(kvctl.run("delete", "a").fails(2).err()).contains("lin-kv has no 'delete'");
         assertThat(kvctl.run("disk", "n1", "full").fails(2).err()).contains("'disk' needs kvctl's own nodes");
@@ -161,7 +161,7 @@ final class ProgramsIT {
      * Injects a fault, sends one message from n1 to n2, and returns its delivery outcomes once {@code lines} of them
      * have been logged.
      */
-    private List<Fate> fates(String fault, int lines) throws Exception {
+    private List<Outcome> fates(String fault, int lines) throws Exception {
         long before = passed().stream().mapToLong(LoggedMessage::number).max().orElse(0);
         kvctl.run("-e", "heal", "-e", fault).succeeds();
         kvctl.run("send", "n1", "{\"type\": \"begin\", \"messages\": 1, \"seconds\": 0}")
@@ -170,7 +170,7 @@ final class ProgramsIT {
                 .until(
                         () -> passed().stream()
                                 .filter(each -> each.number() > before)
-                                .map(LoggedMessage::fate)
+                                .map(LoggedMessage::outcome)
                                 .toList(),
                         fates -> fates.size() >= lines);
     }

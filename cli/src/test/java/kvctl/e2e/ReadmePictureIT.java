@@ -31,7 +31,7 @@ final class ReadmePictureIT {
 
     @BeforeEach
     void takeAHome() throws Exception {
-        assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
+        assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
         kvctl = new Kvctl(temp.resolve("home"));
     }
 

@@ -87,10 +87,10 @@ public final class FrameTarget {
         BytesWriter out = new BytesWriter();
         try {
             for (InboundMessage mail : PeerCodec.readAll(peer.body(), 1)) {
-                if (mail.note() == null) {
+                if (mail.controlMessage() == null) {
                     PeerCodec.write(out, mail.groupId(), mail.message());
                 } else {
-                    PeerCodec.write(out, mail.note());
+                    PeerCodec.write(out, mail.controlMessage());
                 }
             }
         } catch (ProtocolException refused) {

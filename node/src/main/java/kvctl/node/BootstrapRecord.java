@@ -16,23 +16,23 @@ import kvctl.text.AtomicFile;
  * votes (D11). A second copy is stored so that a corrupt record is not mistaken for the record of another cluster.
  */
 final class BootstrapRecord {
-    private static final String FENCE = "promises";
+    private static final String HARD_STATE_FILE = "promises";
 
     private final Path dataDirectory;
     private final Path file;
-    private final Path copy;
+    private final Path copyFile;
     private final boolean isInMemory;
-    private final String members;
-    private final String text;
+    private final String membershipText;
+    private final String expectedText;
 
     BootstrapRecord(Path dataDirectory, Topology topology) {
         this.dataDirectory = dataDirectory.toAbsolutePath();
-        this.file = beside(dataDirectory, "origin");
-        this.copy = beside(dataDirectory, "origin.copy");
+        this.file = resolveMetadataFile(dataDirectory, "origin");
+        this.copyFile = resolveMetadataFile(dataDirectory, "origin.copy");
         this.isInMemory = topology.isInMemory();
-        this.members = members(topology);
-        this.text = members + "controller " + topology.controller() + "\nstorage " + (isInMemory ? "memory" : "disk")
-                + "\n";
+        this.membershipText = formatMembership(topology);
+        this.expectedText = membershipText + "controller " + topology.controller() + "\nstorage "
+                + (isInMemory ? "memory" : "disk") + "\n";
     }
 
     /**
@@ -40,13 +40,13 @@ final class BootstrapRecord {
      * {@code data}, and otherwise inside it. For {@code /data} the file also goes inside, because that is usually a
      * container volume whose parent is read-only or is discarded with the container.
      */
-    static Path beside(Path dataDirectory, String name) {
+    static Path resolveMetadataFile(Path dataDirectory, String name) {
         Path absolute = dataDirectory.toAbsolutePath();
         boolean isInRoot = absolute.normalize().getNameCount() == 1;
         return absolute.endsWith("data") && !isInRoot ? absolute.resolveSibling(name) : absolute.resolve(name);
     }
 
-    private static String members(Topology topology) {
+    private static String formatMembership(Topology topology) {
         StringBuilder text = new StringBuilder("shards " + topology.shards() + "\n");
         topology.nodes().stream()
                 .filter(node -> !node.added())
@@ -72,36 +72,36 @@ final class BootstrapRecord {
      * @param node the name of the node that owns the data
      * @throws NodeException if the data was created for a different cluster layout, or is missing
      */
-    void check(String node) throws IOException {
+    void verify(String node) throws IOException {
         if (!Files.exists(file)) {
             return;
         }
-        String kept = read(copy);
-        String made = fits(kept) ? kept : read(file);
+        String copyText = readOrEmpty(copyFile);
+        String storedText = matchesTopology(copyText) ? copyText : readOrEmpty(file);
         // The older format has no controller and storage lines; persist() adds them.
-        boolean isOlder = made.equals(members);
-        boolean forgets = isOlder && isInMemory && Files.exists(dataDirectory.resolve("env"));
-        if (!made.equals(text) && !isOlder || forgets) {
+        boolean isOldFormat = storedText.equals(membershipText);
+        boolean wouldDiscardDiskData = isOldFormat && isInMemory && Files.exists(dataDirectory.resolve("env"));
+        if (!storedText.equals(expectedText) && !isOldFormat || wouldDiscardDiskData) {
             throw new NodeException(dataDirectory
                     + " was created with other nodes, groups, shards or storage than the topology now has (now: "
-                    + (forgets ? "storage memory" : firstDifference(made))
+                    + (wouldDiscardDiskData ? "storage memory" : findFirstDifference(storedText))
                     + "); these can't change after a cluster is created");
         }
-        if (isGone(dataDirectory)) {
+        if (isDataMissing(dataDirectory)) {
             throw new NodeException(
-                    "the record of the votes of " + node + " is missing: " + dataDirectory.resolve(FENCE)
+                    "the record of the votes of " + node + " is missing: " + dataDirectory.resolve(HARD_STATE_FILE)
                             + ". If the directory was moved, move it back; if it is lost, 'kvctl node replace " + node
                             + "' makes the node copy everything from the others. For a node that kvctl did not start: delete "
                             + dataDirectory + " and " + file + ", and start it again");
         }
     }
 
-    private boolean fits(String made) {
-        return made.equals(text) || made.equals(members);
+    private boolean matchesTopology(String storedText) {
+        return storedText.equals(expectedText) || storedText.equals(membershipText);
     }
 
     /** Reads a file as UTF-8, tolerating malformed bytes. Returns an empty string if the file does not exist. */
-    private static String read(Path path) throws IOException {
+    private static String readOrEmpty(Path path) throws IOException {
         return Files.exists(path) ? new String(Files.readAllBytes(path), StandardCharsets.UTF_8) : "";
     }
 
@@ -109,13 +109,14 @@ final class BootstrapRecord {
      * Returns true if the data directory has no hard state file, which means that the node's data and votes are
      * missing.
      */
-    static boolean isGone(Path dataDirectory) {
-        return Files.notExists(dataDirectory.resolve(FENCE));
+    static boolean isDataMissing(Path dataDirectory) {
+        return Files.notExists(dataDirectory.resolve(HARD_STATE_FILE));
     }
 
-    private String firstDifference(String made) {
-        return text.lines()
-                .filter(line -> !made.lines().toList().contains(line))
+    private String findFirstDifference(String storedText) {
+        return expectedText
+                .lines()
+                .filter(line -> !storedText.lines().toList().contains(line))
                 .findFirst()
                 .orElse("something is missing");
     }
@@ -124,19 +125,20 @@ final class BootstrapRecord {
      * Writes both copies of the bootstrap record durably, unless they are up to date. Must be called after the storage
      * is opened, because later starts expect the data to exist.
      */
-    void record() throws IOException {
-        if (!read(file).equals(text) || !read(copy).equals(text)) {
-            write(copy);
-            write(file);
+    void persist() throws IOException {
+        if (!readOrEmpty(file).equals(expectedText) || !readOrEmpty(copyFile).equals(expectedText)) {
+            writeDurably(copyFile);
+            writeDurably(file);
         }
     }
 
-    private void write(Path path) throws IOException {
-        AtomicFile.replaceDurably(path, text.getBytes(StandardCharsets.UTF_8), file.resolveSibling("origin.new"));
+    private void writeDurably(Path path) throws IOException {
+        AtomicFile.replaceDurably(
+                path, expectedText.getBytes(StandardCharsets.UTF_8), file.resolveSibling("origin.new"));
         try {
             // Sync all ancestor directories, because any of them may have just been created (HAZARDS D9).
-            for (Path above = file.getParent().getParent(); above != null; above = above.getParent()) {
-                AtomicFile.sync(above);
+            for (Path ancestor = file.getParent().getParent(); ancestor != null; ancestor = ancestor.getParent()) {
+                AtomicFile.sync(ancestor);
             }
         } catch (IOException e) {
             // An ancestor that cannot be synced is not writable (another user's directory, or the root on macOS), so

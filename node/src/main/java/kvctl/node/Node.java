@@ -14,11 +14,11 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.KnownPeers;
 import kvctl.node.auth.NodeIdentity;
-import kvctl.node.core.Core;
-import kvctl.node.fault.Faults;
+import kvctl.node.core.NodeCore;
+import kvctl.node.fault.FaultRegistry;
 import kvctl.node.http.HttpInitializer;
 import kvctl.node.loop.Inbox;
 import kvctl.node.loop.NodeLoop;
@@ -50,19 +50,19 @@ public final class Node {
     /**
      * Default timeout of a graceful shutdown. Work that is unfinished by then is left to recovery at the next start.
      */
-    static final long STOP_MS = 5000;
+    static final long SHUTDOWN_TIMEOUT_MS = 5000;
 
-    private static final int NET_PART = 5;
+    private static final int NETWORK_CLOSE_DIVISOR = 5;
 
-    private static final int GUESTS_PART = 3;
+    private static final int GATEWAY_DRAIN_DIVISOR = 3;
 
-    private static final long PATIENCE_MS = 5000;
+    private static final long CLIENT_STALL_TIMEOUT_MS = 5000;
 
     /**
      * Number of dropped rows that in-memory storage deletes per commit. This is a few milliseconds of work, so memory
      * is reclaimed quickly.
      */
-    private static final int IN_MEMORY_DROP_ROWS = 4096;
+    private static final int IN_MEMORY_DROP_BATCH_ROWS = 4096;
 
     /**
      * The addresses and access control settings that a node starts with.
@@ -72,11 +72,11 @@ public final class Node {
      * @param bindNode the same node with the address that its server binds to
      * @param access the permissions that each token grants
      */
-    record Site(Topology topology, Topology.Node node, Topology.Node door, Access access) {}
+    record StartupConfig(Topology topology, Topology.Node node, Topology.Node bindNode, AccessPolicy access) {}
 
     private final Topology.Node self;
-    private final EventLoopGroup netThreads;
-    private final ExecutorService helper;
+    private final EventLoopGroup networkThreads;
+    private final ExecutorService backgroundExecutor;
     private final Server server;
     private final Peers peers;
     private final NodeLoop loop;
@@ -84,14 +84,14 @@ public final class Node {
 
     private Node(
             Topology.Node self,
-            EventLoopGroup netThreads,
-            ExecutorService helper,
+            EventLoopGroup networkThreads,
+            ExecutorService backgroundExecutor,
             Server server,
             Peers peers,
             NodeLoop loop) {
         this.self = self;
-        this.netThreads = netThreads;
-        this.helper = helper;
+        this.networkThreads = networkThreads;
+        this.backgroundExecutor = backgroundExecutor;
         this.server = server;
         this.peers = peers;
         this.loop = loop;
@@ -108,79 +108,93 @@ public final class Node {
      * @throws TopologyException if the topology has no such node
      * @throws StorageException if the data cannot be opened
      */
-    public static Node start(Topology topology, String name, Path dataDirectory, Consumer<Throwable> fatal) {
-        return start(topology, name, dataDirectory, fatal, PATIENCE_MS);
+    public static Node start(Topology topology, String name, Path dataDirectory, Consumer<Throwable> onFatalError) {
+        return start(topology, name, dataDirectory, onFatalError, CLIENT_STALL_TIMEOUT_MS);
     }
 
     /** Starts a node with a custom timeout for clients that stall in the middle of an exchange. */
-    static Node start(Topology topology, String name, Path dataDirectory, Consumer<Throwable> fatal, long patienceMs) {
+    static Node start(
+            Topology topology, String name, Path dataDirectory, Consumer<Throwable> onFatalError, long stallTimeoutMs) {
         Topology.Node node = topology.node(name);
-        return start(new Site(topology, node, node, access(topology, node)), dataDirectory, fatal, patienceMs);
+        return start(
+                new StartupConfig(topology, node, node, loadAccess(topology, node)),
+                dataDirectory,
+                onFatalError,
+                stallTimeoutMs);
     }
 
     /** Starts a node whose bind address may differ from its advertised address. */
-    static Node start(Site site, Path dataDirectory, Consumer<Throwable> fatal) {
-        return start(site, dataDirectory, fatal, PATIENCE_MS);
+    static Node start(StartupConfig config, Path dataDirectory, Consumer<Throwable> onFatalError) {
+        return start(config, dataDirectory, onFatalError, CLIENT_STALL_TIMEOUT_MS);
     }
 
-    private static Node start(Site site, Path dataDirectory, Consumer<Throwable> fatal, long patienceMs) {
-        Topology topology = site.topology();
-        Topology.Node node = site.node();
+    private static Node start(
+            StartupConfig config, Path dataDirectory, Consumer<Throwable> onFatalError, long stallTimeoutMs) {
+        Topology topology = config.topology();
+        Topology.Node node = config.node();
         String name = node.name();
         String clusterId = topology.cluster();
-        Faults faults =
-                new Faults(node.id(), topology.nodes().size(), node.settings().faults());
-        Tls tls = tls(topology, node);
-        LastBuild last = new LastBuild(dataDirectory);
-        long versionFloor = versionFloor(dataDirectory);
+        FaultRegistry faults = new FaultRegistry(
+                node.id(), topology.nodes().size(), node.settings().faults());
+        Tls tls = loadTls(topology, node);
+        LastBuildFile lastBuild = new LastBuildFile(dataDirectory);
+        long versionFloor = loadVersionFloor(dataDirectory);
         Storage storage;
-        KnownPeers known;
+        KnownPeers knownPeers;
         try {
-            storage = open(topology, node, dataDirectory, faults, last);
-            known = known(dataDirectory.resolve("peers"));
+            storage = openStorage(topology, node, dataDirectory, faults, lastBuild);
+            knownPeers = loadKnownPeers(dataDirectory.resolve("peers"));
         } catch (NodeException | StorageException e) {
-            String owner = wrongOwner(name, dataDirectory, FileFlaw.ofData(dataDirectory));
-            throw owner == null ? e : new NodeException(owner);
+            String ownerProblem = describeOwnershipProblem(name, dataDirectory, FileFlaw.ofData(dataDirectory));
+            throw ownerProblem == null ? e : new NodeException(ownerProblem);
         }
         NodeIdentity self =
-                new NodeIdentity(clusterId, topology, node, storage.incarnation(), known, site.access(), tls);
-        EventLoopGroup netThreads = new MultiThreadIoEventLoopGroup(
+                new NodeIdentity(clusterId, topology, node, storage.incarnation(), knownPeers, config.access(), tls);
+        EventLoopGroup networkThreads = new MultiThreadIoEventLoopGroup(
                 1, new DefaultThreadFactory(name + "-net", true), NioIoHandler.newFactory());
-        ExecutorService helper = Executors.newSingleThreadExecutor(new DefaultThreadFactory(name + "-helper", true));
-        Inbox inbox = new Inbox(1 << 16, 16 << 20, 8192, 16 << 20).wokenBy(netThreads.next());
-        Peers peers = new Peers(self, netThreads, helper, faults, inbox::wake);
-        faults.start(netThreads.next(), new FaultyLinks(faults, peers, inbox));
+        ExecutorService backgroundExecutor =
+                Executors.newSingleThreadExecutor(new DefaultThreadFactory(name + "-helper", true));
+        Inbox inbox = new Inbox(1 << 16, 16 << 20, 8192, 16 << 20).withWakeUpExecutor(networkThreads.next());
+        Peers peers = new Peers(self, networkThreads, backgroundExecutor, faults, inbox::wake);
+        faults.start(networkThreads.next(), new LinkFaultApplier(faults, peers, inbox));
         SplittableRandom random = new SplittableRandom(new SecureRandom().nextLong());
         long nowMs = RealClock.nowMs();
-        ProcessMetrics facts = new ProcessMetrics(dataDirectory, helper, nowMs, faults::ids);
-        Core core = new Core(topology, node.id(), new Core.Ports(storage, peers, random, facts::now), nowMs);
+        ProcessMetrics processMetrics =
+                new ProcessMetrics(dataDirectory, backgroundExecutor, nowMs, faults::activeFaultIds);
+        NodeCore core = new NodeCore(
+                topology,
+                node.id(),
+                new NodeCore.Dependencies(storage, peers, random, processMetrics::snapshot),
+                nowMs);
         core.setVersionFloor(versionFloor);
-        Server server = new Server(self, inbox, core::map, peers::dialSoon, patienceMs, fatal)
-                .obeying(faults)
-                .on(new HostMetrics(dataDirectory, tls, helper, peers::states))
-                .telling(peers::heard);
-        Gateway doorway = new Gateway(self, server, core, peers::isConnected, netThreads.next(), helper);
-        server.leadingTo(doorway, http -> HttpInitializer.open(http, doorway), new RespDispatcher(doorway)::open);
-        NodeLoop.Links links = new NodeLoop.Links(peers::flush, server::flush, server.metrics());
-        NodeLoop loop = new NodeLoop(inbox, core, storage, links, faults, fatal);
-        Node running = new Node(node, netThreads, helper, server, peers, loop);
+        Server server = new Server(self, inbox, core::map, peers::connectNow, stallTimeoutMs, onFatalError)
+                .withFaults(faults)
+                .withHostMetrics(new HostMetrics(dataDirectory, tls, backgroundExecutor, peers::linkStates))
+                .withPeerActivityListener(peers::recordPeerActivity);
+        Gateway gateway =
+                new Gateway(self, server, core, peers::isConnected, networkThreads.next(), backgroundExecutor);
+        server.setGateway(
+                gateway, http -> HttpInitializer.addHandlers(http, gateway), new RespDispatcher(gateway)::initPipeline);
+        NodeLoop.Outputs links = new NodeLoop.Outputs(peers::flush, server::flush, server.metrics());
+        NodeLoop loop = new NodeLoop(inbox, core, storage, links, faults, onFatalError);
+        Node running = new Node(node, networkThreads, backgroundExecutor, server, peers, loop);
         try {
-            server.bind(netThreads, site.door());
+            server.bind(networkThreads, config.bindNode());
         } catch (IOException e) {
             storage.close();
-            running.close(STOP_MS / NET_PART);
+            running.closeNetwork(SHUTDOWN_TIMEOUT_MS / NETWORK_CLOSE_DIVISOR);
             throw new NodeException(e.getMessage());
         }
-        LOG.info("{}", last.line());
+        LOG.info("{}", lastBuild.formatLogLine());
         if (tls != null) {
-            tell(tls.ends());
+            logCertificateExpiry(tls.ends());
         }
         loop.start(name + "-loop");
         peers.start();
         LOG.info(
                 "ready: {} listens at {}, process {}",
                 name,
-                site.door().address(),
+                config.bindNode().address(),
                 ProcessHandle.current().pid());
         return running;
     }
@@ -189,29 +203,29 @@ public final class Node {
      * Returns an error message for a failed start if data files belong to another user, or null if none do. The message
      * replaces the original failure, which may look like corruption and lead the user to discard good data.
      */
-    static String wrongOwner(String node, Path dataDirectory, List<FileFlaw> flaws) {
-        return flaws.stream()
-                .filter(flaw -> !flaw.isOpen()
-                        && !flaw.owner().isEmpty()
-                        && !flaw.owner().equals(flaw.user()))
+    static String describeOwnershipProblem(String node, Path dataDirectory, List<FileFlaw> problems) {
+        return problems.stream()
+                .filter(problem -> !problem.isOpen()
+                        && !problem.owner().isEmpty()
+                        && !problem.owner().equals(problem.user()))
                 .findFirst()
-                .map(flaw ->
+                .map(problem ->
                         "%s belongs to %s, but %s runs as %s and may not use it. Run the node as %s, or: chown -R %s %s"
                                 .formatted(
-                                        flaw.path(),
-                                        flaw.owner(),
+                                        problem.path(),
+                                        problem.owner(),
                                         node,
-                                        flaw.user(),
-                                        flaw.owner(),
-                                        flaw.user(),
+                                        problem.user(),
+                                        problem.owner(),
+                                        problem.user(),
                                         dataDirectory.toAbsolutePath()))
                 .orElse(null);
     }
 
-    private static void tell(Tls.Ends ends) {
-        String line = "the certificate is valid until " + Tls.Ends.day(ends.certificateMs()) + ", its authority until "
-                + Tls.Ends.day(ends.authorityMs());
-        if (ends.isSoon(System.currentTimeMillis())) {
+    private static void logCertificateExpiry(Tls.Ends expiry) {
+        String line = "the certificate is valid until " + Tls.Ends.day(expiry.certificateMs())
+                + ", its authority until " + Tls.Ends.day(expiry.authorityMs());
+        if (expiry.isSoon(System.currentTimeMillis())) {
             LOG.warn("{}: 'kvctl help cluster certs' says how to renew them", line);
         } else {
             LOG.info("{}", line);
@@ -219,20 +233,21 @@ public final class Node {
     }
 
     /** Applies changes in the active faults to the messages in flight to and from other nodes. */
-    private record FaultyLinks(Faults faults, Peers peers, Inbox inbox) implements Faults.Links {
+    private record LinkFaultApplier(FaultRegistry faults, Peers peers, Inbox inbox)
+            implements FaultRegistry.NetworkListener {
         @Override
-        public void obey() {
-            inbox.forget(faults::cutFrom);
-            peers.obey();
+        public void onFaultsChanged() {
+            inbox.discardMessagesFrom(faults::isCutFrom);
+            peers.onFaultsChanged();
         }
 
         @Override
-        public void probe(int to, long number) {
-            peers.probe(to, number);
+        public void sendProbe(int to, long number) {
+            peers.sendProbe(to, number);
         }
     }
 
-    private static long versionFloor(Path dataDirectory) {
+    private static long loadVersionFloor(Path dataDirectory) {
         try {
             return VersionFloor.read(dataDirectory);
         } catch (IOException e) {
@@ -240,7 +255,7 @@ public final class Node {
         }
     }
 
-    private static KnownPeers known(Path file) {
+    private static KnownPeers loadKnownPeers(Path file) {
         try {
             return KnownPeers.read(file);
         } catch (IOException e) {
@@ -254,10 +269,10 @@ public final class Node {
      *
      * @throws NodeException if the tokens cannot be read
      */
-    static Access access(Topology topology, Topology.Node node) {
-        String folder = topology.service().tokens();
+    static AccessPolicy loadAccess(Topology topology, Topology.Node node) {
+        String directory = topology.service().tokens();
         try {
-            return folder.isEmpty() ? Access.OPEN : Access.read(Path.of(folder));
+            return directory.isEmpty() ? AccessPolicy.OPEN : AccessPolicy.read(Path.of(directory));
         } catch (NoSuchFileException e) {
             throw new NodeException(node.name() + " has no administrator's token: " + e.getFile() + " is missing.");
         } catch (IOException e) {
@@ -265,13 +280,13 @@ public final class Node {
         }
     }
 
-    private static Tls tls(Topology topology, Topology.Node node) {
-        String folder = topology.service().tls();
+    private static Tls loadTls(Topology topology, Topology.Node node) {
+        String directory = topology.service().tls();
         try {
-            if (!folder.isEmpty() && topology.nodes().size() > 1) {
-                Tls.checkUses(Path.of(folder), node.name());
+            if (!directory.isEmpty() && topology.nodes().size() > 1) {
+                Tls.checkUses(Path.of(directory), node.name());
             }
-            return folder.isEmpty() ? null : Tls.ofNode(Path.of(folder), node.name());
+            return directory.isEmpty() ? null : Tls.ofNode(Path.of(directory), node.name());
         } catch (NoSuchFileException e) {
             throw new NodeException(node.name() + " has no certificate: " + e.getFile()
                     + " is missing. 'kvctl cluster certs' creates it.");
@@ -280,84 +295,84 @@ public final class Node {
         }
     }
 
-    private static Storage open(
-            Topology topology, Topology.Node node, Path dataDirectory, Faults faults, LastBuild last) {
-        BootstrapRecord origin = new BootstrapRecord(dataDirectory, topology);
+    private static Storage openStorage(
+            Topology topology, Topology.Node node, Path dataDirectory, FaultRegistry faults, LastBuildFile lastBuild) {
+        BootstrapRecord bootstrapRecord = new BootstrapRecord(dataDirectory, topology);
         try {
-            origin.check(node.name());
+            bootstrapRecord.verify(node.name());
             StorageIdentity identity = new StorageIdentity(topology.cluster(), node.name(), node.id());
-            StorageConfig config = storageConfig(topology, node.settings());
-            DiskFaults broken = node.settings().faults() ? faults.disk() : DiskFaults.NONE;
+            StorageConfig config = createStorageConfig(topology, node.settings());
+            DiskFaults diskFaults = node.settings().faults() ? faults.diskFaults() : DiskFaults.NONE;
             Storage storage = topology.isInMemory()
                     ? Storage.openVolatile(
-                            dataDirectory, identity, config, node.settings().memoryBytes(), broken)
-                    : Storage.open(dataDirectory, identity, config, broken);
-            origin.record();
-            last.record();
+                            dataDirectory, identity, config, node.settings().memoryBytes(), diskFaults)
+                    : Storage.open(dataDirectory, identity, config, diskFaults);
+            bootstrapRecord.persist();
+            lastBuild.recordCurrentBuild();
             return storage;
         } catch (StorageException e) {
-            throw last.explain(e);
+            throw lastBuild.addBuildInfo(e);
         } catch (IOException e) {
             throw new NodeException("can't read or write next to " + dataDirectory + ": " + FileError.describe(e));
         }
     }
 
-    private static StorageConfig storageConfig(Topology topology, Topology.Settings settings) {
-        StorageConfig some = StorageConfig.DEFAULT;
-        int dropRows = topology.isInMemory() ? IN_MEMORY_DROP_ROWS : some.dropRowsPerCommit();
-        long cacheBytes = Math.max(1 << 20, Math.min(some.cacheBytes(), settings.heapBytes() / 5));
+    private static StorageConfig createStorageConfig(Topology topology, Topology.Settings settings) {
+        StorageConfig defaults = StorageConfig.DEFAULT;
+        int dropRows = topology.isInMemory() ? IN_MEMORY_DROP_BATCH_ROWS : defaults.dropRowsPerCommit();
+        long cacheBytes = Math.max(1 << 20, Math.min(defaults.cacheBytes(), settings.heapBytes() / 5));
         return new StorageConfig(
-                cacheBytes, some.lockWaitMs(), some.snapshotIdleTimeoutMs(), dropRows, some.segmentBytes());
+                cacheBytes, defaults.lockWaitMs(), defaults.snapshotIdleTimeoutMs(), dropRows, defaults.segmentBytes());
     }
 
     /**
      * Shuts the node down gracefully: stops accepting HTTP and RESP requests and new connections, transfers leadership
-     * where that is quick, responds to all pending requests, and closes the storage. Returns within {@value #STOP_MS}
+     * where that is quick, responds to all pending requests, and closes the storage. Returns within {@value #SHUTDOWN_TIMEOUT_MS}
      * ms. This method is idempotent.
      *
      * @return true if the shutdown completed in time
      */
     public boolean stop() {
-        return stop(STOP_MS);
+        return stop(SHUTDOWN_TIMEOUT_MS);
     }
 
     /** Shuts the node down gracefully within {@code timeoutMs}, part of which is reserved for closing connections. */
-    synchronized boolean stop(long mostMs) {
+    synchronized boolean stop(long timeoutMs) {
         if (stopped) {
             return true;
         }
         stopped = true;
-        long untilMs = RealClock.nowMs() + mostMs - mostMs / NET_PART;
+        long deadlineMs = RealClock.nowMs() + timeoutMs - timeoutMs / NETWORK_CLOSE_DIVISOR;
         // The node remains leader while HTTP and RESP connections drain, so it must stay reachable until then.
-        server.dismissGuests(mostMs / GUESTS_PART);
+        server.drainGatewayConnections(timeoutMs / GATEWAY_DRAIN_DIVISOR);
         server.stopAccepting();
         loop.stop();
-        boolean ended = loop.awaitEnd(untilMs - RealClock.nowMs());
-        if (!ended) {
+        boolean stoppedInTime = loop.awaitTermination(deadlineMs - RealClock.nowMs());
+        if (!stoppedInTime) {
             LOG.warn("{} did not stop in time: the next start recovers from its log", self.name());
         }
-        close(mostMs / NET_PART);
-        return ended;
+        closeNetwork(timeoutMs / NETWORK_CLOSE_DIVISOR);
+        return stoppedInTime;
     }
 
     /** Returns the total size in bytes of the responses that clients have not read yet. */
-    long queuedAnswerBytes() {
-        return server.queuedAnswers().get();
+    long queuedResponseBytes() {
+        return server.queuedResponseBytes().get();
     }
 
     /** Returns the number of connections that have not identified themselves yet. */
-    int strangers() {
-        return server.strangers().count();
+    int unauthenticatedConnectionCount() {
+        return server.unauthenticatedConnections().count();
     }
 
-    private void close(long mostMs) {
-        long untilMs = RealClock.nowMs() + mostMs;
+    private void closeNetwork(long timeoutMs) {
+        long deadlineMs = RealClock.nowMs() + timeoutMs;
         server.close();
         peers.close();
-        netThreads
+        networkThreads
                 .shutdownGracefully(0, 500, TimeUnit.MILLISECONDS)
-                .awaitUninterruptibly(Math.max(0, untilMs - RealClock.nowMs()));
+                .awaitUninterruptibly(Math.max(0, deadlineMs - RealClock.nowMs()));
         // Shut down last, because the network threads submit DNS lookups to this executor until they exit.
-        helper.shutdown();
+        backgroundExecutor.shutdown();
     }
 }

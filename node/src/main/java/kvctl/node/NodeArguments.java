@@ -2,7 +2,7 @@ package kvctl.node;
 
 import java.nio.file.Path;
 import java.util.List;
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.topology.Topology;
 import kvctl.text.Tokens;
 
@@ -56,30 +56,36 @@ public record NodeArguments(
      *
      * @throws kvctl.node.topology.TopologyException if the topology is invalid or does not contain this node
      */
-    Topology read() {
+    Topology loadTopology() {
         boolean isText = topology.indexOf('\n') >= 0 || topology.startsWith("{");
-        Topology read = isText ? Topology.parse("topology", topology) : Topology.read(Path.of(topology));
-        if (read.program() != null) {
+        Topology loaded = isText ? Topology.parse("topology", topology) : Topology.read(Path.of(topology));
+        if (loaded.program() != null) {
             throw new NodeException("This topology runs a program, which only 'kvctl cluster up' starts.");
         }
-        Topology.Node self = read.node(node);
-        Topology.Node told = advertise == null ? self : at(self, advertise);
-        List<Topology.Node> nodes = read.nodes().stream()
-                .map(each -> each.id() == self.id() ? told : each)
+        Topology.Node self = loaded.node(node);
+        Topology.Node advertised = advertise == null ? self : withAddress(self, advertise);
+        List<Topology.Node> nodes = loaded.nodes().stream()
+                .map(each -> each.id() == self.id() ? advertised : each)
                 .toList();
         return new Topology(
-                read.cluster(), read.shards(), nodes, read.controller(), read.groups(), guarded(read.service()));
+                loaded.cluster(),
+                loaded.shards(),
+                nodes,
+                loaded.controller(),
+                loaded.groups(),
+                applySecrets(loaded.service()));
     }
 
-    private Topology.Service guarded(Topology.Service service) {
+    private Topology.Service applySecrets(Topology.Service service) {
         return service.guardedBy(
-                folder(service.tls(), secrets.certificates()), folder(service.tokens(), secrets.tokens()));
+                directoryOrDefault(service.tls(), secrets.certificates()),
+                directoryOrDefault(service.tokens(), secrets.tokens()));
     }
 
-    private static String folder(String named, Path otherwise) {
-        return !named.isEmpty() || otherwise == null
-                ? named
-                : otherwise.toAbsolutePath().toString();
+    private static String directoryOrDefault(String configured, Path fallback) {
+        return !configured.isEmpty() || fallback == null
+                ? configured
+                : fallback.toAbsolutePath().toString();
     }
 
     /**
@@ -87,18 +93,18 @@ public record NodeArguments(
      *
      * @throws NodeException if an address is invalid or a token is missing
      */
-    Node.Site site(Topology read) {
-        Topology.Node self = read.node(node);
-        Access access = Tokens.parseAll(secrets.admin()).isEmpty()
-                ? Node.access(read, self)
-                : Access.of(secrets.admin(), secrets.data());
-        return new Node.Site(read, self, listen == null ? self : at(self, listen), access);
+    Node.StartupConfig toStartupConfig(Topology loaded) {
+        Topology.Node self = loaded.node(node);
+        AccessPolicy access = Tokens.parseAll(secrets.admin()).isEmpty()
+                ? Node.loadAccess(loaded, self)
+                : AccessPolicy.of(secrets.admin(), secrets.data());
+        return new Node.StartupConfig(loaded, self, listen == null ? self : withAddress(self, listen), access);
     }
 
-    private static Topology.Node at(Topology.Node node, String address) {
-        Topology.Node there = node.at(address);
-        if (there != null) {
-            return there;
+    private static Topology.Node withAddress(Topology.Node node, String address) {
+        Topology.Node relocated = node.at(address);
+        if (relocated != null) {
+            return relocated;
         }
         throw new NodeException("'" + address + "' is not a valid address for " + node.name()
                 + ": use HOST or HOST:PORT, such as 0.0.0.0:" + node.port());

@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * it falls behind, lines are dropped so that callers never block (HAZARDS C12).
  */
 final class NodeLog {
-    private static final int QUEUED_LINES = 1024;
+    private static final int MAX_QUEUED_LINES = 1024;
 
     private NodeLog() {}
 
@@ -34,11 +34,11 @@ final class NodeLog {
      *
      * @param directory the log directory, or null to log to standard output
      */
-    static void open(Path directory) {
-        LoggerContext context = BareLogback.context();
+    static void configure(Path directory) {
+        LoggerContext context = MinimalLogbackProvider.loggerContext();
         context.reset();
 
-        context.putObject(CoreConstants.EVALUATOR_MAP, Map.of("xodus", new OfXodus()));
+        context.putObject(CoreConstants.EVALUATOR_MAP, Map.of("xodus", new XodusEventEvaluator()));
         PatternLayoutEncoder encoder = new PatternLayoutEncoder();
         encoder.setContext(context);
         encoder.setCharset(StandardCharsets.UTF_8);
@@ -47,10 +47,13 @@ final class NodeLog {
 
         AsyncAppender async = new AsyncAppender();
         async.setContext(context);
-        async.setQueueSize(QUEUED_LINES);
+        async.setQueueSize(MAX_QUEUED_LINES);
         async.setNeverBlock(true);
         async.setDiscardingThreshold(0);
-        async.addAppender(directory == null ? output(context, encoder) : file(context, encoder, directory));
+        async.addAppender(
+                directory == null
+                        ? createConsoleAppender(context, encoder)
+                        : createFileAppender(context, encoder, directory));
         async.start();
 
         Logger root = context.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
@@ -63,42 +66,43 @@ final class NodeLog {
      * Matches log events from Xodus so that their stack traces are omitted. These events report corrupt files, and the
      * message is sufficient.
      */
-    private static final class OfXodus extends EventEvaluatorBase<ILoggingEvent> {
+    private static final class XodusEventEvaluator extends EventEvaluatorBase<ILoggingEvent> {
         @Override
         public boolean evaluate(ILoggingEvent event) {
             return event.getLoggerName().startsWith("jetbrains.exodus");
         }
     }
 
-    private static Appender<ILoggingEvent> output(LoggerContext context, PatternLayoutEncoder encoder) {
-        ConsoleAppender<ILoggingEvent> output = new ConsoleAppender<>();
-        output.setContext(context);
-        output.setEncoder(encoder);
-        output.start();
-        return output;
+    private static Appender<ILoggingEvent> createConsoleAppender(LoggerContext context, PatternLayoutEncoder encoder) {
+        ConsoleAppender<ILoggingEvent> appender = new ConsoleAppender<>();
+        appender.setContext(context);
+        appender.setEncoder(encoder);
+        appender.start();
+        return appender;
     }
 
-    private static Appender<ILoggingEvent> file(LoggerContext context, PatternLayoutEncoder encoder, Path directory) {
-        RollingFileAppender<ILoggingEvent> file = new RollingFileAppender<>();
-        file.setContext(context);
-        file.setFile(directory.resolve("node.log").toString());
-        file.setEncoder(encoder);
+    private static Appender<ILoggingEvent> createFileAppender(
+            LoggerContext context, PatternLayoutEncoder encoder, Path directory) {
+        RollingFileAppender<ILoggingEvent> appender = new RollingFileAppender<>();
+        appender.setContext(context);
+        appender.setFile(directory.resolve("node.log").toString());
+        appender.setEncoder(encoder);
 
-        FixedWindowRollingPolicy window = new FixedWindowRollingPolicy();
-        window.setContext(context);
-        window.setParent(file);
-        window.setFileNamePattern(directory.resolve("node.%i.log").toString());
-        window.setMinIndex(1);
-        window.setMaxIndex(2);
-        window.start();
-        SizeBasedTriggeringPolicy<ILoggingEvent> size = new SizeBasedTriggeringPolicy<>();
-        size.setContext(context);
-        size.setMaxFileSize(FileSize.valueOf("10MB"));
-        size.start();
-        file.setRollingPolicy(window);
-        file.setTriggeringPolicy(size);
-        file.start();
-        return file;
+        FixedWindowRollingPolicy rollingPolicy = new FixedWindowRollingPolicy();
+        rollingPolicy.setContext(context);
+        rollingPolicy.setParent(appender);
+        rollingPolicy.setFileNamePattern(directory.resolve("node.%i.log").toString());
+        rollingPolicy.setMinIndex(1);
+        rollingPolicy.setMaxIndex(2);
+        rollingPolicy.start();
+        SizeBasedTriggeringPolicy<ILoggingEvent> triggeringPolicy = new SizeBasedTriggeringPolicy<>();
+        triggeringPolicy.setContext(context);
+        triggeringPolicy.setMaxFileSize(FileSize.valueOf("10MB"));
+        triggeringPolicy.start();
+        appender.setRollingPolicy(rollingPolicy);
+        appender.setTriggeringPolicy(triggeringPolicy);
+        appender.start();
+        return appender;
     }
 
     /** Flushes the queued log lines, waiting at most one second, and closes the log. */

@@ -15,24 +15,24 @@ import org.slf4j.LoggerFactory;
 /** Runs a node as a standalone process. This is the implementation of {@code kvctl node run}. */
 public final class NodeMain {
     /** Exit code after a graceful shutdown. */
-    public static final int OK = 0;
+    public static final int EXIT_OK = 0;
 
     /** Exit code after an internal error, or a disk failure while the node was running. */
-    public static final int FAILED = 1;
+    public static final int EXIT_FAILED = 1;
 
     /** Exit code if the topology, the port or the data directory cannot be used. */
-    public static final int UNUSABLE = 8;
+    public static final int EXIT_BAD_CONFIG = 8;
 
-    private static final long POLL_MS = 1000;
+    private static final long POLL_INTERVAL_MS = 1000;
 
     /**
      * Shutdown timeout after SIGTERM. Service managers kill a process that has not exited after ten seconds, and a slow
      * disk may need several of them.
      */
-    private static final long TERM_MS = 9_000;
+    private static final long SIGTERM_TIMEOUT_MS = 9_000;
 
     /** Tolerance for comparing process start times, because two readers may round the same start time differently. */
-    private static final long START_TOLERANCE_MS = 2000;
+    private static final long START_TIME_TOLERANCE_MS = 2000;
 
     private NodeMain() {}
 
@@ -42,46 +42,46 @@ public final class NodeMain {
      *
      * @return the exit code of the process
      */
-    public static int run(NodeArguments orders) {
-        spareNettysStart();
+    public static int run(NodeArguments args) {
+        speedUpNettyStartup();
         // Cache DNS results only briefly, because a restarted container keeps its host name but gets a new address.
         Security.setProperty("networkaddress.cache.ttl", "2");
         Security.setProperty("networkaddress.cache.negative.ttl", "1");
         Node node;
-        SystemdNotifier supervisor;
+        SystemdNotifier notifier;
         try {
             // Configure logging before anything can fail. Otherwise the error would also be printed on stdout, as a
             // second line.
-            NodeLog.open(orders.log() == null ? null : Files.createDirectories(orders.log()));
-            supervisor = SystemdNotifier.ofThisThread();
-            supervisor.starting(orders.node() + " reads its data");
-            node = Node.start(site(orders), orders.data(), NodeMain::die);
+            NodeLog.configure(args.log() == null ? null : Files.createDirectories(args.log()));
+            notifier = SystemdNotifier.forCurrentThread();
+            notifier.notifyStarting(args.node() + " reads its data");
+            node = Node.start(loadStartupConfig(args), args.data(), NodeMain::haltOnFatalError);
         } catch (TopologyException | NodeException | StorageException e) {
-            return complain(orders, e.getMessage(), e, UNUSABLE);
+            return reportStartupFailure(args, e.getMessage(), e, EXIT_BAD_CONFIG);
         } catch (IOException | RuntimeException e) {
-            return complain(orders, orders.node() + " can't start: " + e, e, FAILED);
+            return reportStartupFailure(args, args.node() + " can't start: " + e, e, EXIT_FAILED);
         }
-        Runtime.getRuntime().addShutdownHook(new Thread(() -> endInOrder(node), "node-exit"));
-        supervisor.ready(orders.node() + " listens");
-        waitForEnd(orders.launcher(), orders.data());
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> shutDownGracefully(node), "node-exit"));
+        notifier.notifyReady(args.node() + " listens");
+        awaitLauncherExit(args.launcher(), args.data());
         node.stop();
-        return OK;
+        return EXIT_OK;
     }
 
     /**
      * Initializes a process that runs a {@link kvctl.node.external.ProgramHost} instead of a node. Its log goes to
      * standard output.
      */
-    public static void prepareForPrograms() {
-        spareNettysStart();
-        NodeLog.open(null);
+    public static void initProgramHostProcess() {
+        speedUpNettyStartup();
+        NodeLog.configure(null);
     }
 
     /**
      * Returns the logger. It is not a static field because {@link NodeLog} must be configured first, and commands that
      * use this class need no logger.
      */
-    private static Logger log() {
+    private static Logger logger() {
         return LoggerFactory.getLogger(NodeMain.class);
     }
 
@@ -89,7 +89,7 @@ public final class NodeMain {
      * Speeds up Netty's initialization. By default Netty scans all network interfaces to build channel ids and
      * registers JFR events, and kvctl uses neither.
      */
-    private static void spareNettysStart() {
+    private static void speedUpNettyStartup() {
         System.setProperty("io.netty.jfr.enabled", "false");
         System.setProperty("io.netty.machineId", "00:00:00:00:00:00");
         System.setProperty("io.netty.processId", "1");
@@ -100,28 +100,28 @@ public final class NodeMain {
      *
      * @throws NodeException if listening on that address is unsafe, or the other nodes cannot reach it
      */
-    private static Node.Site site(NodeArguments orders) {
-        Topology topology = orders.read();
-        Node.Site site = orders.site(topology);
-        String problem = BindSafetyCheck.unreachable(topology, site.door());
-        if (problem == null && !orders.insecure()) {
-            problem = BindSafetyCheck.problem(topology, site.door(), site.access());
+    private static Node.StartupConfig loadStartupConfig(NodeArguments args) {
+        Topology topology = args.loadTopology();
+        Node.StartupConfig config = args.toStartupConfig(topology);
+        String problem = BindSafetyCheck.findReachabilityProblem(topology, config.bindNode());
+        if (problem == null && !args.insecure()) {
+            problem = BindSafetyCheck.findSecurityProblem(topology, config.bindNode(), config.access());
         }
         if (problem != null) {
             throw new NodeException(problem);
         }
-        return site;
+        return config;
     }
 
     /**
      * Stops the node from the shutdown hook. SIGTERM is the normal way to stop a service, so the process exits with
      * code 0 if the shutdown completes in time.
      */
-    private static void endInOrder(Node node) {
-        boolean inTime = node.stop(TERM_MS);
+    private static void shutDownGracefully(Node node) {
+        boolean inTime = node.stop(SIGTERM_TIMEOUT_MS);
         NodeLog.close();
         if (inTime) {
-            Runtime.getRuntime().halt(OK);
+            Runtime.getRuntime().halt(EXIT_OK);
         }
     }
 
@@ -130,32 +130,33 @@ public final class NodeMain {
      * hook or a fatal error. Halts the process if its data files disappear, because the operating system would let it
      * keep writing to files that can never be found again.
      */
-    private static void waitForEnd(String launcher, Path dataDirectory) {
-        Optional<ProcessHandle> process = launcher == null ? Optional.empty() : process(launcher);
+    private static void awaitLauncherExit(String launcher, Path dataDirectory) {
+        Optional<ProcessHandle> process = launcher == null ? Optional.empty() : findLiveProcess(launcher);
         try {
             do {
-                Thread.sleep(POLL_MS);
-                if (BootstrapRecord.isGone(dataDirectory)) {
-                    die(new NodeException(
+                Thread.sleep(POLL_INTERVAL_MS);
+                if (BootstrapRecord.isDataMissing(dataDirectory)) {
+                    haltOnFatalError(new NodeException(
                             "the files in " + dataDirectory + " were deleted or moved while the node was running"));
                 }
             } while (launcher == null || process.isPresent() && process.get().isAlive());
-            log().info("the process that started this node, {}, has ended: stopping", launcher);
+            logger().info("the process that started this node, {}, has ended: stopping", launcher);
         } catch (InterruptedException e) {
-            log().info("interrupted: stopping");
+            logger().info("interrupted: stopping");
         }
     }
 
     /** Returns true if a node has run with this data directory before, but its data is now missing. */
     public static boolean hasLostData(Path dataDirectory) {
-        return Files.exists(BootstrapRecord.beside(dataDirectory, "origin")) && BootstrapRecord.isGone(dataDirectory);
+        return Files.exists(BootstrapRecord.resolveMetadataFile(dataDirectory, "origin"))
+                && BootstrapRecord.isDataMissing(dataDirectory);
     }
 
     /**
      * Returns the live process identified by {@code PID:STARTMS}, or an empty result if there is none. A start time of
      * 0 matches any start time.
      */
-    static Optional<ProcessHandle> process(String launcher) {
+    static Optional<ProcessHandle> findLiveProcess(String launcher) {
         int colon = launcher.indexOf(':');
         long pid = Long.parseLong(launcher.substring(0, colon));
         long startMs = Long.parseLong(launcher.substring(colon + 1));
@@ -164,7 +165,7 @@ public final class NodeMain {
                 .filter(process -> startMs == 0
                         || process.info()
                                 .startInstant()
-                                .filter(start -> Math.abs(start.toEpochMilli() - startMs) <= START_TOLERANCE_MS)
+                                .filter(start -> Math.abs(start.toEpochMilli() - startMs) <= START_TIME_TOLERANCE_MS)
                                 .isPresent());
     }
 
@@ -172,31 +173,31 @@ public final class NodeMain {
      * Reports a fatal error and halts the process without closing the node. The next start recovers from disk (HAZARDS
      * R18, D8).
      */
-    private static void die(Throwable cause) {
+    private static void haltOnFatalError(Throwable cause) {
         try {
-            boolean disk = cause instanceof StorageException || cause instanceof NodeException;
-            String line = disk ? cause.getMessage() : "internal error: " + cause;
+            boolean isDiskError = cause instanceof StorageException || cause instanceof NodeException;
+            String line = isDiskError ? cause.getMessage() : "internal error: " + cause;
             System.err.println("node stopped: " + line);
-            if (disk) {
-                log().error("stopped: {}", line);
+            if (isDiskError) {
+                logger().error("stopped: {}", line);
             } else {
-                log().error("stopped: {}", line, cause);
+                logger().error("stopped: {}", line, cause);
             }
             NodeLog.close();
         } finally {
             // Halt even if logging fails, because a node must not keep running without its main loop.
-            Runtime.getRuntime().halt(FAILED);
+            Runtime.getRuntime().halt(EXIT_FAILED);
         }
     }
 
-    private static int complain(NodeArguments orders, String message, Throwable cause, int code) {
+    private static int reportStartupFailure(NodeArguments args, String message, Throwable cause, int exitCode) {
         System.err.println(message);
-        if (orders.log() != null || code == FAILED) {
+        if (args.log() != null || exitCode == EXIT_FAILED) {
             // Do not log to standard output a line that was just printed on stderr, because both streams are collected
             // together.
-            log().error("{}", message, code == FAILED ? cause : null);
+            logger().error("{}", message, exitCode == EXIT_FAILED ? cause : null);
         }
         NodeLog.close();
-        return code;
+        return exitCode;
     }
 }

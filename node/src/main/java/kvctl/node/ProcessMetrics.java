@@ -8,28 +8,28 @@ import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import kvctl.node.core.Core;
+import kvctl.node.core.NodeCore;
 import kvctl.node.loop.RealClock;
 import kvctl.protocol.Build;
 
 /**
  * Collects the resource usage of a node process, except for the size of its logs and tables, which the storage reports.
  * Reading the metrics never blocks on the disk: a background thread adds up the few remaining small files, at most once
- * every {@value #FRESH_MS} ms. Only one thread may read the metrics.
+ * every {@value #REFRESH_INTERVAL_MS} ms. Only one thread may read the metrics.
  */
 final class ProcessMetrics {
-    private static final long FRESH_MS = 1000;
-    private static final String LOG_OF_STORAGE = ".xd";
+    private static final long REFRESH_INTERVAL_MS = 1000;
+    private static final String XODUS_LOG_SUFFIX = ".xd";
     private static final Path PROC_STATUS = Path.of("/proc/self/status");
     private static final String VERSION = Build.CURRENT.name();
 
     private final Path dataDirectory;
-    private final Executor helper;
+    private final Executor backgroundExecutor;
     private final long startedMs;
-    private final Supplier<List<String>> faults;
-    private volatile long otherBytes;
+    private final Supplier<List<String>> activeFaultIds;
+    private volatile long otherFileBytes;
     private long rssBytes;
-    private long takenAtMs = Long.MIN_VALUE / 2;
+    private long lastRefreshMs = Long.MIN_VALUE / 2;
 
     /**
      * Creates the collector and takes the first measurement of the data directory.
@@ -37,28 +37,30 @@ final class ProcessMetrics {
      * @param startedMs the start time of the process according to {@link RealClock}
      * @param activeFaultIds supplies the ids of the active faults
      */
-    ProcessMetrics(Path dataDirectory, Executor helper, long startedMs, Supplier<List<String>> faults) {
-        this.faults = faults;
+    ProcessMetrics(
+            Path dataDirectory, Executor backgroundExecutor, long startedMs, Supplier<List<String>> activeFaultIds) {
+        this.activeFaultIds = activeFaultIds;
         this.dataDirectory = dataDirectory;
-        this.helper = helper;
+        this.backgroundExecutor = backgroundExecutor;
         this.startedMs = startedMs;
-        count();
+        measureOtherFiles();
     }
 
-    Core.Facts now() {
+    NodeCore.ProcessDetails snapshot() {
         long nowMs = RealClock.nowMs();
-        if (nowMs - takenAtMs >= FRESH_MS) {
-            takenAtMs = nowMs;
-            rssBytes = rssBytes();
-            helper.execute(this::count);
+        if (nowMs - lastRefreshMs >= REFRESH_INTERVAL_MS) {
+            lastRefreshMs = nowMs;
+            rssBytes = readRssBytes();
+            backgroundExecutor.execute(this::measureOtherFiles);
         }
         long pid = ProcessHandle.current().pid();
-        return new Core.Facts(pid, nowMs - startedMs, otherBytes, rssBytes, faults.get(), VERSION);
+        return new NodeCore.ProcessDetails(
+                pid, nowMs - startedMs, otherFileBytes, rssBytes, activeFaultIds.get(), VERSION);
     }
 
-    private void count() {
+    private void measureOtherFiles() {
         try (Stream<Path> files = Files.walk(dataDirectory)) {
-            otherBytes = files.filter(file -> !file.toString().endsWith(LOG_OF_STORAGE))
+            otherFileBytes = files.filter(file -> !file.toString().endsWith(XODUS_LOG_SUFFIX))
                     .mapToLong(ProcessMetrics::sizeOf)
                     .sum();
         } catch (IOException | UncheckedIOException e) {
@@ -74,7 +76,7 @@ final class ProcessMetrics {
         }
     }
 
-    private static long rssBytes() {
+    private static long readRssBytes() {
         try (Stream<String> lines = Files.lines(PROC_STATUS)) {
             return lines.filter(line -> line.startsWith("VmRSS:"))
                     .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")) * 1024)

@@ -15,41 +15,41 @@ import org.slf4j.LoggerFactory;
  */
 final class SystemdNotifier {
     private static final Logger LOG = LoggerFactory.getLogger(SystemdNotifier.class);
-    private static final String PROGRAM = "systemd-notify";
-    private static final long PATIENCE_S = 10;
-    private static final long LOOK_S = 10;
-    private static final String MORE_TIME = "EXTEND_TIMEOUT_USEC=" + TimeUnit.SECONDS.toMicros(90);
+    private static final String NOTIFY_COMMAND = "systemd-notify";
+    private static final long NOTIFY_TIMEOUT_S = 10;
+    private static final long PROGRESS_CHECK_INTERVAL_S = 10;
+    private static final String EXTEND_TIMEOUT_MESSAGE = "EXTEND_TIMEOUT_USEC=" + TimeUnit.SECONDS.toMicros(90);
 
     /**
      * Limits startup timeout extensions to one hour of progress checks. A startup that is busy for longer is assumed to
      * be in an infinite loop.
      */
-    static final int MAX_LOOKS = 360;
+    static final int MAX_PROGRESS_CHECKS = 360;
 
     /** Sends a notification to the service manager, or is null if no service manager is listening. */
-    private final BiConsumer<String, String> tell;
+    private final BiConsumer<String, String> sender;
 
-    private final LongSupplier work;
+    private final LongSupplier progress;
     private final CountDownLatch started = new CountDownLatch(1);
-    private long workSeen = Long.MIN_VALUE;
-    private int looks;
+    private long lastProgress = Long.MIN_VALUE;
+    private int progressChecks;
 
     /**
      * Creates a notifier with a custom sender and progress indicator.
      *
-     * @param sender accepts an argument for {@value #PROGRAM} and a status text
+     * @param sender accepts an argument for {@value #NOTIFY_COMMAND} and a status text
      * @param progress returns a value that keeps changing while startup makes progress
      */
-    SystemdNotifier(BiConsumer<String, String> tell, LongSupplier work) {
-        this.tell = tell;
-        this.work = work;
+    SystemdNotifier(BiConsumer<String, String> sender, LongSupplier progress) {
+        this.sender = sender;
+        this.progress = progress;
     }
 
     /**
      * Creates a notifier for a node that the calling thread is about to start. Progress is measured by that thread's
      * CPU time, which does not advance while the thread hangs on a disk.
      */
-    static SystemdNotifier ofThisThread() {
+    static SystemdNotifier forCurrentThread() {
         long thread = Thread.currentThread().getId();
         return new SystemdNotifier(
                 System.getenv("NOTIFY_SOCKET") == null ? null : SystemdNotifier::send,
@@ -57,25 +57,25 @@ final class SystemdNotifier {
     }
 
     /**
-     * Keeps extending the startup timeout until {@link #ready} is called. Otherwise systemd would kill a node that
+     * Keeps extending the startup timeout until {@link #notifyReady} is called. Otherwise systemd would kill a node that
      * takes more than 90 seconds to load its data, and would do so again on every restart.
      *
      * @param status a one-line, human-readable status
      */
-    void starting(String status) {
-        if (tell == null) {
+    void notifyStarting(String status) {
+        if (sender == null) {
             return;
         }
-        look(status);
-        Thread thread = new Thread(() -> keepLooking(status), "node-start");
+        extendTimeoutIfProgressing(status);
+        Thread thread = new Thread(() -> extendTimeoutUntilReady(status), "node-start");
         thread.setDaemon(true);
         thread.start();
     }
 
-    private void keepLooking(String status) {
+    private void extendTimeoutUntilReady(String status) {
         try {
-            while (!started.await(LOOK_S, TimeUnit.SECONDS)) {
-                look(status);
+            while (!started.await(PROGRESS_CHECK_INTERVAL_S, TimeUnit.SECONDS)) {
+                extendTimeoutIfProgressing(status);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -83,12 +83,12 @@ final class SystemdNotifier {
     }
 
     /** Asks systemd to extend the startup timeout if startup has made progress since the previous check. */
-    synchronized void look(String status) {
-        long now = work.getAsLong();
-        if (started.getCount() > 0 && looks++ < MAX_LOOKS && now != workSeen) {
-            tell.accept(MORE_TIME, status);
+    synchronized void extendTimeoutIfProgressing(String status) {
+        long currentProgress = progress.getAsLong();
+        if (started.getCount() > 0 && progressChecks++ < MAX_PROGRESS_CHECKS && currentProgress != lastProgress) {
+            sender.accept(EXTEND_TIMEOUT_MESSAGE, status);
         }
-        workSeen = now;
+        lastProgress = currentProgress;
     }
 
     /**
@@ -96,27 +96,27 @@ final class SystemdNotifier {
      *
      * @param status a one-line, human-readable status
      */
-    synchronized void ready(String status) {
+    synchronized void notifyReady(String status) {
         started.countDown();
-        if (tell != null) {
-            tell.accept("--ready", status);
+        if (sender != null) {
+            sender.accept("--ready", status);
         }
     }
 
-    private static void send(String word, String status) {
+    private static void send(String argument, String status) {
         try {
-            Process process = new ProcessBuilder(PROGRAM, "--status=" + status, word)
+            Process process = new ProcessBuilder(NOTIFY_COMMAND, "--status=" + status, argument)
                     .redirectErrorStream(true)
                     .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                     .start();
-            if (!process.waitFor(PATIENCE_S, TimeUnit.SECONDS)) {
+            if (!process.waitFor(NOTIFY_TIMEOUT_S, TimeUnit.SECONDS)) {
                 process.destroyForcibly();
-                LOG.warn("{} does not respond: the service may never count as ready", PROGRAM);
+                LOG.warn("{} does not respond: the service may never count as ready", NOTIFY_COMMAND);
             } else if (process.exitValue() != 0) {
-                LOG.warn("{} failed: the service may never count as ready", PROGRAM);
+                LOG.warn("{} failed: the service may never count as ready", NOTIFY_COMMAND);
             }
         } catch (IOException e) {
-            LOG.warn("can't run {} to report that {}: {}", PROGRAM, status, e.getMessage());
+            LOG.warn("can't run {} to report that {}: {}", NOTIFY_COMMAND, status, e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

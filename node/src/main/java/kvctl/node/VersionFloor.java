@@ -24,7 +24,7 @@ public final class VersionFloor {
     private static final long EPOCH_MS = Instant.parse("2020-01-01T00:00:00Z").toEpochMilli();
 
     /** The amount added to the highest known version to get the new floor when the clock is behind that version. */
-    private static final long STEP_WITHOUT_CLOCK = 1_000_000_000;
+    private static final long FALLBACK_INCREMENT = 1_000_000_000;
 
     private VersionFloor() {}
 
@@ -34,7 +34,7 @@ public final class VersionFloor {
      * @param knownVersion the highest version or floor that is known to have been used
      * @throws UserException if the clock is more than a century ahead
      */
-    public static long next(long knownVersion, long epochMs) {
+    public static long computeForRestore(long knownVersion, long epochMs) {
         long clockFloor = (epochMs - EPOCH_MS) * 1000;
         if (clockFloor > Limits.MAX_RESTORED_VERSION) {
             throw new UserException(
@@ -43,12 +43,12 @@ public final class VersionFloor {
                             + ", and a restore derives new versions from it. Nothing was restored.",
                     "correct the clock and try again");
         }
-        return clockFloor > knownVersion ? clockFloor : knownVersion + STEP_WITHOUT_CLOCK;
+        return clockFloor > knownVersion ? clockFloor : knownVersion + FALLBACK_INCREMENT;
     }
 
     /** Returns the file that holds a node's version floor as a decimal number. */
     public static Path file(Path dataDirectory) {
-        return BootstrapRecord.beside(dataDirectory, "version-floor");
+        return BootstrapRecord.resolveMetadataFile(dataDirectory, "version-floor");
     }
 
     /** Returns a node's version floor, or 0 if the node was never restored from a checkpoint. */

@@ -24,48 +24,51 @@ final class BootstrapRecordTest {
     private Path data;
 
     @BeforeEach
-    void aNodeRanHere() throws IOException {
+    void simulatePreviousRun() throws IOException {
         data = home.resolve("n1").resolve("data");
         Files.createDirectories(data);
-        new BootstrapRecord(data, TOPOLOGY).check("n1");
+        new BootstrapRecord(data, TOPOLOGY).verify("n1");
         Files.createFile(data.resolve("promises"));
-        new BootstrapRecord(data, TOPOLOGY).record();
-        new BootstrapRecord(data, TOPOLOGY).check("n1");
+        new BootstrapRecord(data, TOPOLOGY).persist();
+        new BootstrapRecord(data, TOPOLOGY).verify("n1");
     }
 
     @Test
-    void D11_anEmptiedDirectoryIsNoNewNode() throws IOException {
+    void D11_emptiedDataDirectoryIsNotTreatedAsNewNode() throws IOException {
         Files.delete(data.resolve("promises"));
-        assertThatThrownBy(() -> new BootstrapRecord(data, TOPOLOGY).check("n1"))
+        assertThatThrownBy(() -> new BootstrapRecord(data, TOPOLOGY).verify("n1"))
                 .isInstanceOf(NodeException.class)
                 .hasMessageContaining("the record of the votes of n1 is missing: " + data.resolve("promises"))
                 .hasMessageContaining("'kvctl node replace n1' makes the node copy everything")
                 .hasMessageContaining("delete " + data + " and " + data.resolveSibling("origin"));
         Files.delete(data.resolveSibling("origin"));
-        assertThatCode(() -> new BootstrapRecord(data, TOPOLOGY).check("n1")).doesNotThrowAnyException();
+        assertThatCode(() -> new BootstrapRecord(data, TOPOLOGY).verify("n1")).doesNotThrowAnyException();
     }
 
     /** In a container, /data is a volume, so a file next to it would be lost or could not be written. */
     @Test
-    void nothingIsWrittenIntoTheRootOfTheFileSystem() {
-        assertThat(BootstrapRecord.beside(Path.of("/data"), "log")).isEqualTo(Path.of("/data/log"));
-        assertThat(BootstrapRecord.beside(Path.of("/./data"), "log")).isEqualTo(Path.of("/./data/log"));
-        assertThat(BootstrapRecord.beside(Path.of("/kvctl/data"), "log")).isEqualTo(Path.of("/kvctl/log"));
-        assertThat(BootstrapRecord.beside(Path.of("/kvctl"), "log")).isEqualTo(Path.of("/kvctl/log"));
+    void nothingIsWrittenToFileSystemRoot() {
+        assertThat(BootstrapRecord.resolveMetadataFile(Path.of("/data"), "log")).isEqualTo(Path.of("/data/log"));
+        assertThat(BootstrapRecord.resolveMetadataFile(Path.of("/./data"), "log"))
+                .isEqualTo(Path.of("/./data/log"));
+        assertThat(BootstrapRecord.resolveMetadataFile(Path.of("/kvctl/data"), "log"))
+                .isEqualTo(Path.of("/kvctl/log"));
+        assertThat(BootstrapRecord.resolveMetadataFile(Path.of("/kvctl"), "log"))
+                .isEqualTo(Path.of("/kvctl/log"));
     }
 
     @Test
-    void M11_otherGroupsOrShardsAreRefused() {
-        assertThatThrownBy(() -> new BootstrapRecord(data, Topology.defaults("demo", 5, 1, 7101)).check("n1"))
+    void M11_changedGroupsOrShardsAreRejected() {
+        assertThatThrownBy(() -> new BootstrapRecord(data, Topology.defaults("demo", 5, 1, 7101)).verify("n1"))
                 .isInstanceOf(NodeException.class)
                 .hasMessageContaining("was created with other nodes, groups, shards or storage");
         Topology moreShards = new Topology(
                 "demo", 32, TOPOLOGY.nodes(), TOPOLOGY.controller(), TOPOLOGY.groups(), TOPOLOGY.service());
-        assertThatThrownBy(() -> new BootstrapRecord(data, moreShards).check("n1"))
+        assertThatThrownBy(() -> new BootstrapRecord(data, moreShards).verify("n1"))
                 .hasMessageContaining("now: shards 32");
         Topology otherController =
                 new Topology("demo", 16, TOPOLOGY.nodes(), List.of(1), TOPOLOGY.groups(), TOPOLOGY.service());
-        assertThatThrownBy(() -> new BootstrapRecord(data, otherController).check("n1"))
+        assertThatThrownBy(() -> new BootstrapRecord(data, otherController).verify("n1"))
                 .hasMessageContaining("now: controller [1]");
     }
 
@@ -74,53 +77,54 @@ final class BootstrapRecordTest {
      * disk.
      */
     @Test
-    void M11_dataOnDiskIsNotForgottenByAStartInMemory() throws IOException {
+    void M11_switchFromDiskToMemoryStorageIsRejected() throws IOException {
         Topology inMemory = Topology.parse("t", """
                 cluster: demo
                 storage: memory
                 nodes: { n1: { port: 1 }, n2: { port: 2 }, n3: { port: 3 } }
                 groups: { g1: [n1, n2, n3], g2: [n1, n2, n3] }
                 """);
-        assertThatThrownBy(() -> new BootstrapRecord(data, inMemory).check("n1"))
+        assertThatThrownBy(() -> new BootstrapRecord(data, inMemory).verify("n1"))
                 .hasMessageContaining("now: storage memory");
         Path origin = data.resolveSibling("origin");
         List<String> lines = Files.readAllLines(origin);
         Files.write(origin, lines.subList(0, lines.size() - 2));
         Files.createDirectory(data.resolve("env"));
-        assertThatThrownBy(() -> new BootstrapRecord(data, inMemory).check("n1"))
+        assertThatThrownBy(() -> new BootstrapRecord(data, inMemory).verify("n1"))
                 .hasMessageContaining("now: storage memory");
     }
 
     @Test
-    void whatWasMadeBeforeTheseLinesIsTaken() throws IOException {
+    void recordInOlderFormatIsAcceptedAndUpgraded() throws IOException {
         Path origin = data.resolveSibling("origin");
         List<String> lines = Files.readAllLines(origin);
         Files.write(origin, lines.subList(0, lines.size() - 2));
-        new BootstrapRecord(data, TOPOLOGY).check("n1");
-        new BootstrapRecord(data, TOPOLOGY).record();
+        new BootstrapRecord(data, TOPOLOGY).verify("n1");
+        new BootstrapRecord(data, TOPOLOGY).persist();
         assertThat(Files.readAllLines(origin)).isEqualTo(lines);
     }
 
     /** A removed node keeps its entry in the topology, even if a node that is added later has the same name. */
     @Test
-    void M11_namesOfRemovedNodesMayBeUsedAgain() throws IOException {
+    void M11_namesOfRemovedNodesCanBeReused() throws IOException {
         Topology first = Topology.parse(
                 "t", "cluster: demo\nnodes: { db.1: {}, db.2: {}, db.3: {} }\ngroups: { g: [db.1, db.2, db.3] }\n");
-        Path own = data.resolveSibling("other").resolve("data");
-        Files.createDirectories(own);
-        Files.createFile(own.resolve("promises"));
-        new BootstrapRecord(own, first).record();
+        Path otherData = data.resolveSibling("other").resolve("data");
+        Files.createDirectories(otherData);
+        Files.createFile(otherData.resolve("promises"));
+        new BootstrapRecord(otherData, first).persist();
         Topology removed = first.removing(1);
-        Topology again = removed.adding(4, "db.1", "127.0.0.1", 7104);
-        for (Topology each : List.of(removed, again, Topology.parse("t", again.toYaml()))) {
-            assertThatCode(() -> new BootstrapRecord(own, each).check("db.2")).doesNotThrowAnyException();
+        Topology readded = removed.adding(4, "db.1", "127.0.0.1", 7104);
+        for (Topology each : List.of(removed, readded, Topology.parse("t", readded.toYaml()))) {
+            assertThatCode(() -> new BootstrapRecord(otherData, each).verify("db.2"))
+                    .doesNotThrowAnyException();
         }
-        assertThat(again.present()).extracting(Topology.Node::name).containsExactly("db.2", "db.3", "db.1");
+        assertThat(readded.present()).extracting(Topology.Node::name).containsExactly("db.2", "db.3", "db.1");
     }
 
     @Test
-    void M11_otherPortsAreTheSameNodes() {
-        assertThatCode(() -> new BootstrapRecord(data, Topology.defaults("demo", 3, 2, 9_101)).check("n1"))
+    void M11_changedPortsAreAccepted() {
+        assertThatCode(() -> new BootstrapRecord(data, Topology.defaults("demo", 3, 2, 9_101)).verify("n1"))
                 .doesNotThrowAnyException();
     }
 
@@ -129,10 +133,10 @@ final class BootstrapRecordTest {
      * that.
      */
     @Test
-    void foldersAboveThatCannotBeSyncedAreNotOurs() throws IOException {
-        Path around = Path.of("/proc/self/root" + Files.createDirectories(home.resolve("n2/data")));
-        assumeTrue(Files.isDirectory(around));
-        new BootstrapRecord(around, TOPOLOGY).record();
+    void failureToSyncParentDirectoryIsIgnored() throws IOException {
+        Path pathViaProc = Path.of("/proc/self/root" + Files.createDirectories(home.resolve("n2/data")));
+        assumeTrue(Files.isDirectory(pathViaProc));
+        new BootstrapRecord(pathViaProc, TOPOLOGY).persist();
         assertThat(home.resolve("n2/origin")).isNotEmptyFile();
     }
 }

@@ -40,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(600)
 class ClusterTest {
-    private static final long PATIENT_MS = 20_000;
+    private static final long REQUEST_TIMEOUT_MS = 20_000;
 
     @TempDir
     static Path directory;
@@ -50,8 +50,8 @@ class ClusterTest {
 
     @BeforeAll
     static void start() throws IOException {
-        cluster = TestCluster.ofThree(directory).startAll();
-        client = cluster.client(PATIENT_MS);
+        cluster = TestCluster.ofThreeNodes(directory).startAll();
+        client = cluster.createClient(REQUEST_TIMEOUT_MS);
     }
 
     @AfterAll
@@ -61,9 +61,9 @@ class ClusterTest {
     }
 
     @BeforeEach
-    void awaitWhole() {
+    void awaitHealthyCluster() {
         for (Topology.Node node : cluster.topology.nodes()) {
-            if (!cluster.running().contains(node.id())) {
+            if (!cluster.runningNodeIds().contains(node.id())) {
                 cluster.start(node.id());
             }
             awaitRoles(cluster, node.id(), "leader|follower");
@@ -72,12 +72,12 @@ class ClusterTest {
     }
 
     @AfterEach
-    void nothingWasFatal() {
-        assertThat(cluster.fatal).isEmpty();
+    void assertNoFatalErrors() {
+        assertThat(cluster.fatalErrors).isEmpty();
     }
 
     @Test
-    void everyVerbDoesWhatItSays() {
+    void putGetAppendCasAndDeleteWork() {
         long first = client.put("a", "1").version();
         assertThat(client.get("a")).isEqualTo("1");
         client.append(bytes("a"), bytes("2"));
@@ -96,7 +96,7 @@ class ClusterTest {
      * them, and reach the table only later.
      */
     @Test
-    void whatANodeKeepsIsCountedWhileItIsAsked() throws Exception {
+    void reportedDataSizeGrowsWithWrites() throws Exception {
         int leader = cluster.awaitLeader(1);
         long before = cluster.status(leader).dataBytes();
         byte[] value = new byte[1 << 20];
@@ -109,7 +109,7 @@ class ClusterTest {
     }
 
     @Test
-    void aScanSeesTheKeysOfAllShards() {
+    void scanReturnsKeysFromAllShards() {
         for (int i = 0; i < 50; i++) {
             client.put("scanned" + i, "v" + i);
         }
@@ -120,11 +120,11 @@ class ClusterTest {
     }
 
     @Test
-    void appendsUnderAStoppingLeaderAreAppliedOnceAndInOrder() throws Exception {
-        AtomicBoolean enough = new AtomicBoolean();
+    void appendsAreAppliedOnceAndInOrderAcrossLeaderRestarts() throws Exception {
+        AtomicBoolean stopWriting = new AtomicBoolean();
         CompletableFuture<Integer> writer = CompletableFuture.supplyAsync(() -> {
             int i = 0;
-            while (!enough.get()) {
+            while (!stopWriting.get()) {
                 client.append(bytes("log"), bytes(i + ","));
                 i++;
             }
@@ -136,7 +136,7 @@ class ClusterTest {
             assertThat(cluster.awaitLeader(1)).isNotEqualTo(leader);
             cluster.start(leader);
         }
-        enough.set(true);
+        stopWriting.set(true);
         int count = writer.get(60, TimeUnit.SECONDS);
         StringBuilder expected = new StringBuilder();
         for (int i = 0; i < count; i++) {
@@ -146,7 +146,7 @@ class ClusterTest {
     }
 
     @Test
-    void valuesSurviveTheStopOfAllNodes() {
+    void valuesSurviveRestartOfAllNodes() {
         for (int i = 0; i < 20; i++) {
             client.put("k" + i, "v" + i);
         }
@@ -158,16 +158,16 @@ class ClusterTest {
     }
 
     @Test
-    void withoutAQuorumNothingIsAnsweredAsDone() {
+    void noRequestSucceedsWithoutQuorum() {
         client.put("a", "1");
         int leader = cluster.awaitLeader(1);
-        for (int nodeId : cluster.running()) {
+        for (int nodeId : cluster.runningNodeIds()) {
             if (nodeId != leader) {
                 cluster.stop(nodeId);
             }
         }
-        try (KvClient hasty = cluster.client(1500)) {
-            KvException write = catchThrowableOfType(KvException.class, () -> hasty.put("a", "2"));
+        try (KvClient shortTimeoutClient = cluster.createClient(1500)) {
+            KvException write = catchThrowableOfType(KvException.class, () -> shortTimeoutClient.put("a", "2"));
             assertThat(write.code())
                     .isIn(
                             KvException.Code.UNKNOWN,
@@ -175,7 +175,7 @@ class ClusterTest {
                             KvException.Code.NO_LEADER,
                             KvException.Code.TIMED_OUT, // On a busy machine, the request may not have reached any node.
                             KvException.Code.UNREACHABLE);
-            KvException read = catchThrowableOfType(KvException.class, () -> hasty.get("a"));
+            KvException read = catchThrowableOfType(KvException.class, () -> shortTimeoutClient.get("a"));
             assertThat(read.outcome()).isEqualTo(KvException.Outcome.NOT_APPLIED);
         }
         cluster.start(leader % 3 + 1);
@@ -185,18 +185,21 @@ class ClusterTest {
     }
 
     @Test
-    void A9_whoWaitsWhenTheLeaderStopsGetsAnAnswer() throws Exception {
+    void A9_pendingRequestsCompleteWhenLeaderStops() throws Exception {
         client.put("a", "1");
         int leader = cluster.awaitLeader(1);
-        List<CompletableFuture<Result>> waiting = new ArrayList<>();
+        List<CompletableFuture<Result>> pending = new ArrayList<>();
         for (int i = 0; i < 500; i++) {
-            waiting.add(client.putAsync(bytes("k" + i), bytes("v")));
+            pending.add(client.putAsync(bytes("k" + i), bytes("v")));
         }
         assertThat(cluster.stop(leader)).as("stopped in time").isTrue();
         int done = 0;
-        for (CompletableFuture<Result> future : waiting) {
+        for (CompletableFuture<Result> future : pending) {
             try {
-                done += future.get(2 * PATIENT_MS, TimeUnit.MILLISECONDS).done() ? 1 : 0;
+                done += future.get(2 * REQUEST_TIMEOUT_MS, TimeUnit.MILLISECONDS)
+                                .done()
+                        ? 1
+                        : 0;
             } catch (ExecutionException e) {
                 assertThat(KvClient.failure(e)).isNotNull();
             }
@@ -206,7 +209,7 @@ class ClusterTest {
 
     /** The transfer is retried because a leader aborts it if the target does not respond within an election timeout. */
     @Test
-    void leadershipGoesWhereItIsAsked() {
+    void leadershipIsTransferredToRequestedNode() {
         client.put("a", "1");
         int target = cluster.awaitLeader(1) % 3 + 1;
         await().atMost(Duration.ofSeconds(30)).until(() -> {
@@ -216,11 +219,11 @@ class ClusterTest {
     }
 
     @Test
-    void R19_aNodeOfAnotherClusterOnAPeersPortIsNotTalkedTo() throws Exception {
+    void R19_nodeOfAnotherClusterOnPeerPortGetsNoLogEntries() throws Exception {
         client.put("a", "1");
         cluster.stop(3);
         Topology other = cluster.topology.withCluster("other");
-        Node stranger = Node.start(other, "n3", directory.resolve("stranger"), cluster.fatal::add);
+        Node foreignNode = Node.start(other, "n3", directory.resolve("stranger"), cluster.fatalErrors::add);
         try {
             await().atMost(Duration.ofSeconds(30))
                     .untilAsserted(() -> assertThat(
@@ -233,7 +236,7 @@ class ClusterTest {
             assertThat(cluster.status(3).replicas())
                     .allSatisfy(replica -> assertThat(replica.lastLogIndex()).isZero());
         } finally {
-            stranger.stop(TestCluster.STOP_MS);
+            foreignNode.stop(TestCluster.STOP_TIMEOUT_MS);
         }
         cluster.start(3);
         await().atMost(Duration.ofSeconds(30))
@@ -242,26 +245,26 @@ class ClusterTest {
     }
 
     @Test
-    void D11_aNodeWhoseDataWasWipedCopiesEverythingAndVotesAgain(@TempDir Path another) throws Exception {
-        try (TestCluster torn = TestCluster.ofThree(another).startAll();
-                KvClient asking = torn.client(PATIENT_MS)) {
-            asking.put("a", "1");
-            awaitMet(torn, 1);
-            awaitMet(torn, 2);
-            torn.stop(3);
-            wipe(torn.dataDirectory(3));
-            torn.start(3);
-            asking.put("while", "copying");
+    void D11_wipedNodeCatchesUpAndVotesAgain(@TempDir Path tempDir) throws Exception {
+        try (TestCluster ownCluster = TestCluster.ofThreeNodes(tempDir).startAll();
+                KvClient ownClient = ownCluster.createClient(REQUEST_TIMEOUT_MS)) {
+            ownClient.put("a", "1");
+            awaitPeersRecorded(ownCluster, 1);
+            awaitPeersRecorded(ownCluster, 2);
+            ownCluster.stop(3);
+            deleteRecursively(ownCluster.dataDirectory(3));
+            ownCluster.start(3);
+            ownClient.put("while", "copying");
             await().atMost(Duration.ofSeconds(30))
-                    .untilAsserted(() -> assertThat(torn.status(3).replicas())
+                    .untilAsserted(() -> assertThat(ownCluster.status(3).replicas())
                             .isNotEmpty()
                             .allMatch(replica -> replica.role().matches("leader|follower") && replica.leaderId() != 0));
             // Nodes 1 and 2 are both needed until the last step of readmitting node 3 is committed.
-            awaitEqualLogs(torn);
-            torn.stop(1);
-            assertThat(asking.get("a")).isEqualTo("1");
-            assertThat(asking.get("while")).isEqualTo("copying");
-            assertThat(torn.fatal).isEmpty();
+            awaitEqualLogs(ownCluster);
+            ownCluster.stop(1);
+            assertThat(ownClient.get("a")).isEqualTo("1");
+            assertThat(ownClient.get("while")).isEqualTo("copying");
+            assertThat(ownCluster.fatalErrors).isEmpty();
         }
     }
 
@@ -269,10 +272,10 @@ class ClusterTest {
     private static void awaitEqualLogs(TestCluster cluster) {
         await().atMost(Duration.ofSeconds(30)).until(() -> {
             Set<List<Long>> logs = new HashSet<>();
-            for (int nodeId : cluster.running()) {
+            for (int nodeId : cluster.runningNodeIds()) {
                 for (NodeStatus.Replica replica : cluster.status(nodeId).replicas()) {
-                    long lacking = replica.lastLogIndex() - replica.lastApplied();
-                    logs.add(List.of((long) replica.groupId(), replica.lastLogIndex(), lacking));
+                    long unapplied = replica.lastLogIndex() - replica.lastApplied();
+                    logs.add(List.of((long) replica.groupId(), replica.lastLogIndex(), unapplied));
                 }
             }
             return logs.size() == 3 && logs.stream().allMatch(log -> log.get(2) == 0);
@@ -283,33 +286,33 @@ class ClusterTest {
      * Two wiped nodes must not bootstrap a second cluster, whether or not the node that still has the data is running.
      */
     @Test
-    void D19_twoNodesWithoutTheirDisksBeginNothing(@TempDir Path another) throws Exception {
-        try (TestCluster torn = TestCluster.ofThree(another).startAll();
-                KvClient hasty = torn.client(1_000)) {
+    void D19_twoWipedNodesDoNotBootstrapNewCluster(@TempDir Path tempDir) throws Exception {
+        try (TestCluster ownCluster = TestCluster.ofThreeNodes(tempDir).startAll();
+                KvClient shortTimeoutClient = ownCluster.createClient(1_000)) {
             await().atMost(Duration.ofSeconds(30)).ignoreExceptions().until(() -> {
-                hasty.put("a", "1");
+                shortTimeoutClient.put("a", "1");
                 return true;
             });
-            awaitEqualLogs(torn); // A follower learns only after a delay that its last entry is committed.
-            torn.running().forEach(torn::stop);
-            wipe(torn.dataDirectory(2));
-            wipe(torn.dataDirectory(3));
-            torn.start(2);
-            torn.start(3);
-            awaitRoles(torn, 2, "new");
-            awaitRoles(torn, 3, "new");
+            awaitEqualLogs(ownCluster); // A follower learns only after a delay that its last entry is committed.
+            ownCluster.runningNodeIds().forEach(ownCluster::stop);
+            deleteRecursively(ownCluster.dataDirectory(2));
+            deleteRecursively(ownCluster.dataDirectory(3));
+            ownCluster.start(2);
+            ownCluster.start(3);
+            awaitRoles(ownCluster, 2, "new");
+            awaitRoles(ownCluster, 3, "new");
             await().atMost(Duration.ofSeconds(30))
-                    .untilAsserted(
-                            () -> assertThatThrownBy(() -> hasty.put("a", "2")).hasMessageContaining("waits for n1"));
-            torn.start(1);
-            awaitRoles(torn, 2, "wiped");
-            awaitRoles(torn, 3, "wiped");
-            assertThat(torn.status(1).replicas().stream()
+                    .untilAsserted(() -> assertThatThrownBy(() -> shortTimeoutClient.put("a", "2"))
+                            .hasMessageContaining("waits for n1"));
+            ownCluster.start(1);
+            awaitRoles(ownCluster, 2, "wiped");
+            awaitRoles(ownCluster, 3, "wiped");
+            assertThat(ownCluster.status(1).replicas().stream()
                             .mapToLong(NodeStatus.Replica::keys)
                             .sum())
                     .as("keys that the node still has which kept its disk")
                     .isOne();
-            assertThat(torn.fatal).isEmpty();
+            assertThat(ownCluster.fatalErrors).isEmpty();
         }
     }
 
@@ -318,15 +321,15 @@ class ClusterTest {
      * disk.
      */
     @Test
-    void D19_aFirstStartThatWasCutShortIsBegunAgain(@TempDir Path another) throws Exception {
-        try (TestCluster fresh = TestCluster.ofThree(another)) {
+    void D19_interruptedBootstrapCanBeRetried(@TempDir Path tempDir) throws Exception {
+        try (TestCluster fresh = TestCluster.ofThreeNodes(tempDir)) {
             fresh.start(1);
             fresh.start(2);
             await().atMost(Duration.ofSeconds(30))
                     .until(() -> Files.exists(fresh.dataDirectory(1).resolve("peers")));
             fresh.stop(1);
             fresh.stop(2);
-            wipe(fresh.dataDirectory(1));
+            deleteRecursively(fresh.dataDirectory(1));
             fresh.startAll();
             fresh.awaitLeader(1);
         }
@@ -340,14 +343,14 @@ class ClusterTest {
     }
 
     /** Waits until the node has connected to both of its peers and recorded the identities of their disks. */
-    private static void awaitMet(TestCluster cluster, int nodeId) {
+    private static void awaitPeersRecorded(TestCluster cluster, int nodeId) {
         await().atMost(Duration.ofSeconds(30))
                 .untilAsserted(() -> assertThat(cluster.dataDirectory(nodeId).resolve("peers"))
                         .content()
                         .hasLineCount(2));
     }
 
-    private static void wipe(Path data) throws IOException {
+    private static void deleteRecursively(Path data) throws IOException {
         try (var files = Files.walk(data)) {
             files.sorted(Comparator.reverseOrder())
                     .forEach(file -> file.toFile().delete());
@@ -359,45 +362,48 @@ class ClusterTest {
      * not by their addresses.
      */
     @Test
-    void M11_nodesThatMoveToOtherPortsAreTheSameCluster(@TempDir Path data) throws Exception {
+    void M11_clusterKeepsItsDataAndConfigurationWhenPortsChange(@TempDir Path data) throws Exception {
         long configuration;
-        TestCluster elsewhere;
-        try (TestCluster before = TestCluster.ofThree(data).startAll();
-                KvClient asking = before.client(PATIENT_MS)) {
-            asking.put("a", "1");
+        TestCluster onOtherPorts;
+        try (TestCluster before = TestCluster.ofThreeNodes(data).startAll();
+                KvClient ownClient = before.createClient(REQUEST_TIMEOUT_MS)) {
+            ownClient.put("a", "1");
             // From now on, each node stores its own copy of the shard map.
-            asking.await(asking.steerMovesAsync(null, 1 << 20));
-            configuration =
-                    asking.await(asking.configurationAsync(0)).configuration().number();
+            ownClient.await(ownClient.steerMovesAsync(null, 1 << 20));
+            configuration = ownClient
+                    .await(ownClient.configurationAsync(0))
+                    .configuration()
+                    .number();
             // Created while the old ports are still in use, so that it gets different ones.
-            elsewhere = TestCluster.ofThree(data);
-            assertThat(elsewhere.node(1).port()).isNotEqualTo(before.node(1).port());
+            onOtherPorts = TestCluster.ofThreeNodes(data);
+            assertThat(onOtherPorts.node(1).port()).isNotEqualTo(before.node(1).port());
         }
-        try (TestCluster moved = elsewhere.startAll();
-                KvClient asking = moved.client(PATIENT_MS)) {
-            assertThat(asking.get("a")).isEqualTo("1");
+        try (TestCluster moved = onOtherPorts.startAll();
+                KvClient ownClient = moved.createClient(REQUEST_TIMEOUT_MS)) {
+            assertThat(ownClient.get("a")).isEqualTo("1");
             await().atMost(Duration.ofSeconds(30))
                     .until(
-                            () -> asking.await(asking.mapAsync()).nodes(),
+                            () -> ownClient.await(ownClient.mapAsync()).nodes(),
                             moved.topology.shardMap().nodes()::equals);
-            assertThat(asking.await(asking.configurationAsync(0))
+            assertThat(ownClient
+                            .await(ownClient.configurationAsync(0))
                             .configuration()
                             .number())
                     .isEqualTo(configuration);
-            asking.put("a", "2");
-            assertThat(moved.fatal).isEmpty();
+            ownClient.put("a", "2");
+            assertThat(moved.fatalErrors).isEmpty();
         }
     }
 
     @Test
-    void aSecondNodeOnTheSamePortIsRefusedInOneLine() {
+    void secondNodeOnSamePortFailsToStart() {
         assertThatThrownBy(() -> Node.start(cluster.topology, "n1", directory.resolve("elsewhere"), e -> {}))
                 .isInstanceOf(NodeException.class)
                 .hasMessageContaining("Port " + cluster.node(1).port() + " for n1 is in use");
     }
 
     @Test
-    void D15_aSecondNodeOnTheSameDataIsRefusedInOneLine() {
+    void D15_secondNodeOnSameDataDirectoryFailsWithOneLineError() {
         assertThatThrownBy(() -> Node.start(cluster.topology, "n1", cluster.dataDirectory(1), e -> {}))
                 .hasMessageContaining("is in use by process")
                 .message()

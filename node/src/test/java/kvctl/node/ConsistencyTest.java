@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(600)
 class ConsistencyTest {
     private static final String GROUPS = "{ g1: [n1, n2, n3] }";
-    private static final Freshness HERE = new Freshness(Level.LINEARIZABLE, true, 0, 0);
+    private static final Freshness LOCAL_LINEARIZABLE = new Freshness(Level.LINEARIZABLE, true, 0, 0);
 
     @TempDir
     Path directory;
@@ -46,65 +46,69 @@ class ConsistencyTest {
         });
     }
 
-    private Response ask(int nodeId, Request request) throws IOException, ProtocolException {
-        try (RawClient client = RawClient.to(cluster.node(nodeId))) {
+    private Response call(int nodeId, Request request) throws IOException, ProtocolException {
+        try (RawClient client = RawClient.connect(cluster.node(nodeId))) {
             return client.call(request);
         }
     }
 
     private Response get(int nodeId, Freshness freshness) throws IOException, ProtocolException {
-        return ask(nodeId, new Request.ReadAs(new Request.Get(bytes("a")), freshness));
+        return call(nodeId, new Request.ReadAs(new Request.Get(bytes("a")), freshness));
     }
 
-    private Request.Put put(String value) {
+    private Request.Put newPut(String value) {
         return new Request.Put(new Request.Tag(1, 1, ++seq, 1), bytes("a"), bytes(value));
     }
 
-    private static Freshness stale(long maxAgeMs, long minVersion) {
+    private static Freshness staleFreshness(long maxAgeMs, long minVersion) {
         return new Freshness(Level.STALE, true, maxAgeMs, minVersion);
     }
 
-    private static Code code(Response response) {
+    private static Code errorCode(Response response) {
         return ((Refused) response).code();
     }
 
     private static String value(Response response) {
-        Response answer = response instanceof Relaxed relaxed ? relaxed.answer() : response;
-        assertThat(answer).isInstanceOf(Value.class);
-        return new String(((Value) answer).value(), java.nio.charset.StandardCharsets.UTF_8);
+        Response unwrapped = response instanceof Relaxed relaxed ? relaxed.answer() : response;
+        assertThat(unwrapped).isInstanceOf(Value.class);
+        return new String(((Value) unwrapped).value(), java.nio.charset.StandardCharsets.UTF_8);
     }
 
     @Test
-    void everyNodeAnswersAsItIsAsked() throws Exception {
-        start(TestCluster.CALM);
+    void nodesHonorRequestedReadLevelAndAckMode() throws Exception {
+        start(TestCluster.STABLE_LEADER_SETTINGS);
         try {
-            long version = ((Response.Written) ask(leader, put("1"))).version();
-            assertThat(code(ask(follower, new Request.Get(bytes("a"))))).isEqualTo(Code.NOT_LEADER);
-            assertThat(value(get(follower, HERE))).isEqualTo("1");
-            assertThat(get(follower, HERE)).isInstanceOf(Value.class);
-            assertThat(get(leader, HERE)).isInstanceOf(Value.class);
-            assertThat(code(get(follower, Freshness.LEASE))).isEqualTo(Code.NOT_LEADER);
+            long version = ((Response.Written) call(leader, newPut("1"))).version();
+            assertThat(errorCode(call(follower, new Request.Get(bytes("a"))))).isEqualTo(Code.NOT_LEADER);
+            assertThat(value(get(follower, LOCAL_LINEARIZABLE))).isEqualTo("1");
+            assertThat(get(follower, LOCAL_LINEARIZABLE)).isInstanceOf(Value.class);
+            assertThat(get(leader, LOCAL_LINEARIZABLE)).isInstanceOf(Value.class);
+            assertThat(errorCode(get(follower, Freshness.LEASE))).isEqualTo(Code.NOT_LEADER);
 
             // The follower receives a heartbeat every 50 ms.
-            Relaxed old = await().until(
+            Relaxed staleRead = await().until(
                             () -> (Relaxed) get(follower, Freshness.STALE),
-                            answer -> answer.heardMs() >= 0 && answer.heardMs() < 500);
-            assertThat(value(old)).isEqualTo("1");
-            assertThat(old.shardVersion()).isEqualTo(version);
-            assertThat(code(get(follower, stale(0, version + 1)))).isEqualTo(Code.TOO_OLD);
-            Response page = ask(follower, new Request.ReadAs(new Request.Scan(0, bytes(""), bytes(""), 10), HERE));
+                            response -> response.heardMs() >= 0 && response.heardMs() < 500);
+            assertThat(value(staleRead)).isEqualTo("1");
+            assertThat(staleRead.shardVersion()).isEqualTo(version);
+            assertThat(errorCode(get(follower, staleFreshness(0, version + 1)))).isEqualTo(Code.TOO_OLD);
+            Response page = call(
+                    follower, new Request.ReadAs(new Request.Scan(0, bytes(""), bytes(""), 10), LOCAL_LINEARIZABLE));
             assertThat(page).isInstanceOf(Response.Page.class);
             Request.Scan count = new Request.Scan(0, bytes(""), bytes(""), Request.Scan.COUNT);
-            assertThat(ask(follower, new Request.ReadAs(count, HERE))).isInstanceOf(Response.Counted.class);
-            Relaxed oldCount = (Relaxed) ask(follower, new Request.ReadAs(count, Freshness.STALE));
-            assertThat(oldCount.answer()).isInstanceOf(Response.Counted.class);
+            assertThat(call(follower, new Request.ReadAs(count, LOCAL_LINEARIZABLE)))
+                    .isInstanceOf(Response.Counted.class);
+            Relaxed staleCount = (Relaxed) call(follower, new Request.ReadAs(count, Freshness.STALE));
+            assertThat(staleCount.answer()).isInstanceOf(Response.Counted.class);
 
-            Response.Accepted accepted = (Response.Accepted) ask(leader, new Request.AckBy(put("2"), Ack.LEADER));
+            Response.Accepted accepted = (Response.Accepted) call(leader, new Request.AckBy(newPut("2"), Ack.LEADER));
             assertThat(accepted.index()).isPositive();
             Request.Write other = new Request.Delete(new Request.Tag(1, 1, ++seq, 1), bytes("a"), 99);
-            assertThat(ask(leader, new Request.AckBy(other, Ack.LEADER))).isInstanceOf(Response.Unchanged.class);
-            assertThat(value(get(follower, stale(1, 0)))).as("it has to ask").isEqualTo("2");
-            assertThat(code(ask(follower, new Request.AckBy(put("3"), Ack.LEADER))))
+            assertThat(call(leader, new Request.AckBy(other, Ack.LEADER))).isInstanceOf(Response.Unchanged.class);
+            assertThat(value(get(follower, staleFreshness(1, 0))))
+                    .as("it has to ask")
+                    .isEqualTo("2");
+            assertThat(errorCode(call(follower, new Request.AckBy(newPut("3"), Ack.LEADER))))
                     .isEqualTo(Code.NOT_LEADER);
 
             await().until(() -> get(leader, Freshness.LEASE) instanceof Relaxed);
@@ -114,21 +118,21 @@ class ConsistencyTest {
     }
 
     @Test
-    void C10_C11_withoutAQuorumOnlyWhatPromisesNothingIsAnswered() throws Exception {
-        start(TestCluster.CALM);
+    void C10_C11_onlyRequestsWithoutGuaranteesSucceedWithoutQuorum() throws Exception {
+        start(TestCluster.STABLE_LEADER_SETTINGS);
         try {
-            ask(leader, put("1"));
-            assertThat(value(get(follower, HERE))).isEqualTo("1");
+            call(leader, newPut("1"));
+            assertThat(value(get(follower, LOCAL_LINEARIZABLE))).isEqualTo("1");
             cluster.stop(leader % 3 + 1);
             cluster.stop((leader + 1) % 3 + 1);
-            assertThat(ask(leader, new Request.AckBy(put("2"), Ack.LEADER)))
+            assertThat(call(leader, new Request.AckBy(newPut("2"), Ack.LEADER)))
                     .as("until it notices that nobody answers")
                     .isInstanceOf(Response.Accepted.class);
-            assertThat(code(get(leader, HERE))).isEqualTo(Code.TOO_OLD);
-            assertThat(code(ask(leader, new Request.AckBy(put("3"), Ack.LEADER))))
+            assertThat(errorCode(get(leader, LOCAL_LINEARIZABLE))).isEqualTo(Code.TOO_OLD);
+            assertThat(errorCode(call(leader, new Request.AckBy(newPut("3"), Ack.LEADER))))
                     .isEqualTo(Code.NOT_LEADER);
             assertThat(value(get(leader, Freshness.STALE))).isEqualTo("1");
-            Refused refused = (Refused) get(leader, stale(100, 0));
+            Refused refused = (Refused) get(leader, staleFreshness(100, 0));
             assertThat(refused.code()).isEqualTo(Code.TOO_OLD);
             assertThat(refused.message())
                     .matches("n\\d got no answer .* may be \\d+ ms old, but at most 100 ms are allowed\\.");
@@ -147,29 +151,29 @@ class ConsistencyTest {
      * already expired would not become valid again.
      */
     @Test
-    void C6_aClockBeyondTheBoundBreaksALease() throws Exception {
+    void C6_excessiveClockDriftAllowsStaleLeaseRead() throws Exception {
         start("{ heartbeat: 50ms, election: 2s, faults: true }");
-        try (Breaker breaker = new Breaker(cluster)) {
-            ask(leader, put("1"));
+        try (TestFaultInjector injector = new TestFaultInjector(cluster)) {
+            call(leader, newPut("1"));
             await().until(() -> isServedUnderLease(leader));
-            String old = "n" + leader;
+            String oldLeader = "n" + leader;
             String one = "n" + follower;
             String two = "n" + (follower % 3 + 1);
-            breaker.injectAt(
+            injector.injectOnNode(
                     leader,
                     0,
                     "f1",
-                    "clock " + old + " rate 0.01",
-                    "cut " + old + ">" + one,
-                    "cut " + one + ">" + old,
-                    "cut " + old + ">" + two,
-                    "cut " + two + ">" + old);
+                    "clock " + oldLeader + " rate 0.01",
+                    "cut " + oldLeader + ">" + one,
+                    "cut " + one + ">" + oldLeader,
+                    "cut " + oldLeader + ">" + two,
+                    "cut " + two + ">" + oldLeader);
             await().atMost(Duration.ofSeconds(30))
-                    .until(() -> ask(follower, put("2")) instanceof Response.Written
-                            || ask(follower % 3 + 1, put("2")) instanceof Response.Written);
-            Response answer = get(leader, Freshness.LEASE);
-            assertThat(value(answer)).isEqualTo("1");
-            assertThat(((Relaxed) answer).level()).isEqualTo(Level.LEASE);
+                    .until(() -> call(follower, newPut("2")) instanceof Response.Written
+                            || call(follower % 3 + 1, newPut("2")) instanceof Response.Written);
+            Response response = get(leader, Freshness.LEASE);
+            assertThat(value(response)).isEqualTo("1");
+            assertThat(((Relaxed) response).level()).isEqualTo(Level.LEASE);
         } finally {
             cluster.close();
         }
@@ -180,7 +184,7 @@ class ConsistencyTest {
      * the process resumes, it must not serve the read from the state it had before the pause.
      */
     @Test
-    void C7_aLeaderThatStoodStillReadsNothingOldUnderItsLease() throws Exception {
+    void C7_pausedLeaderServesNoStaleLeaseReadAfterResuming() throws Exception {
         cluster = new TestCluster(directory, 3, GROUPS, "{ heartbeat: 50ms, election: 500ms }");
         cluster.start(1);
         cluster.start(2);
@@ -188,19 +192,19 @@ class ConsistencyTest {
         NodeProcess third = NodeProcess.start(file, "n3", cluster.dataDirectory(3));
         try {
             await().atMost(Duration.ofSeconds(60)).ignoreExceptions().until(() -> {
-                ask(1, new Request.TransferLeadership(1, 3));
-                ask(2, new Request.TransferLeadership(1, 3));
+                call(1, new Request.TransferLeadership(1, 3));
+                call(2, new Request.TransferLeadership(1, 3));
                 return isServedUnderLease(3);
             });
-            ask(3, put("1"));
-            try (RawClient client = RawClient.to(cluster.node(3))) {
-                signal("-STOP", third);
+            call(3, newPut("1"));
+            try (RawClient client = RawClient.connect(cluster.node(3))) {
+                sendSignal("-STOP", third);
                 await().until(() -> isStopped(third.pid()));
-                long id = client.ask(new Request.ReadAs(new Request.Get(bytes("a")), Freshness.LEASE), 20_000);
+                long id = client.sendRequest(new Request.ReadAs(new Request.Get(bytes("a")), Freshness.LEASE), 20_000);
                 await().atMost(Duration.ofSeconds(30))
-                        .until(() -> ask(cluster.awaitLeader(1), put("2")) instanceof Response.Written);
-                signal("-CONT", third);
-                assertThat(code(client.answer(id))).isEqualTo(Code.NOT_LEADER);
+                        .until(() -> call(cluster.awaitLeader(1), newPut("2")) instanceof Response.Written);
+                sendSignal("-CONT", third);
+                assertThat(errorCode(client.awaitResponse(id))).isEqualTo(Code.NOT_LEADER);
             }
         } finally {
             third.kill();
@@ -223,7 +227,7 @@ class ConsistencyTest {
         return true;
     }
 
-    private static void signal(String name, NodeProcess process) throws Exception {
+    private static void sendSignal(String name, NodeProcess process) throws Exception {
         int exit = new ProcessBuilder("kill", name, Long.toString(process.pid()))
                 .start()
                 .waitFor();
@@ -231,17 +235,17 @@ class ConsistencyTest {
     }
 
     @Test
-    void whoDoesNotSayGetsWhatTheTopologySays() throws Exception {
-        start(TestCluster.CALM + "\nread: stale\nack: leader");
+    void readLevelAndAckModeDefaultToTopologySettings() throws Exception {
+        start(TestCluster.STABLE_LEADER_SETTINGS + "\nread: stale\nack: leader");
         try {
-            assertThat(ask(leader, put("1"))).isInstanceOf(Response.Accepted.class);
-            assertThat(ask(leader, new Request.AckBy(put("2"), Ack.QUORUM))).isInstanceOf(Response.Written.class);
+            assertThat(call(leader, newPut("1"))).isInstanceOf(Response.Accepted.class);
+            assertThat(call(leader, new Request.AckBy(newPut("2"), Ack.QUORUM))).isInstanceOf(Response.Written.class);
             Request.Cas cas = new Request.Cas(new Request.Tag(1, 1, ++seq, 1), bytes("b"), 0, bytes("1"));
-            assertThat(ask(leader, cas)).isInstanceOf(Response.Written.class);
+            assertThat(call(leader, cas)).isInstanceOf(Response.Written.class);
             assertThat(get(follower, Freshness.LINEARIZABLE)).isInstanceOf(Refused.class);
             assertThat(value(get(leader, Freshness.LINEARIZABLE))).isEqualTo("2");
-            Response usual = ask(follower, new Request.Get(bytes("a")));
-            assertThat(((Relaxed) usual).level()).isEqualTo(Level.STALE);
+            Response defaultRead = call(follower, new Request.Get(bytes("a")));
+            assertThat(((Relaxed) defaultRead).level()).isEqualTo(Level.STALE);
         } finally {
             cluster.close();
         }

@@ -38,10 +38,10 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(600)
 class DamagedFilesTest {
-    private static final Freshness HERE = new Freshness(Freshness.Level.LINEARIZABLE, true, 0, 0);
+    private static final Freshness LOCAL_LINEARIZABLE = new Freshness(Freshness.Level.LINEARIZABLE, true, 0, 0);
     private static final int VALUE_BYTES = 600_000;
 
-    private enum Damage {
+    private enum CorruptionType {
         FIRST_BYTE,
         MIDDLE_BYTE,
         LAST_BYTE,
@@ -63,16 +63,17 @@ class DamagedFilesTest {
      */
     @BeforeEach
     void start() throws Exception {
-        cluster = TestCluster.ofThree(directory, TestCluster.CALM).startAll();
-        client = cluster.client(20_000);
+        cluster = TestCluster.ofThreeNodes(directory, TestCluster.STABLE_LEADER_SETTINGS)
+                .startAll();
+        client = cluster.createClient(20_000);
         data = cluster.dataDirectory(3);
-        put(3);
-        awaitWhole();
+        putRandomValues(3);
+        awaitNode3CaughtUp();
         cluster.stop(3);
-        wipe(data);
+        deleteRecursively(data);
         cluster.start(3);
-        put(9);
-        awaitWhole();
+        putRandomValues(9);
+        awaitNode3CaughtUp();
         assertThat(data.resolve("founded")).as("the cluster began before it").doesNotExist();
     }
 
@@ -82,7 +83,7 @@ class DamagedFilesTest {
         cluster.close();
     }
 
-    private void put(int count) {
+    private void putRandomValues(int count) {
         SplittableRandom random = new SplittableRandom(values.size());
         for (int i = 0; i < count; i++) {
             byte[] value = new byte[VALUE_BYTES];
@@ -93,7 +94,7 @@ class DamagedFilesTest {
     }
 
     /** Waits until all replicas on node 3 have caught up with their leaders and can vote. */
-    private void awaitWhole() {
+    private void awaitNode3CaughtUp() {
         await().atMost(Duration.ofSeconds(30))
                 .ignoreExceptions()
                 .untilAsserted(() -> assertThat(cluster.status(3).replicas())
@@ -103,8 +104,8 @@ class DamagedFilesTest {
                                 && replica.lastApplied() == replica.lastLogIndex()));
     }
 
-    private static void wipe(Path top) throws IOException {
-        try (Stream<Path> files = Files.walk(top)) {
+    private static void deleteRecursively(Path root) throws IOException {
+        try (Stream<Path> files = Files.walk(root)) {
             for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(file);
             }
@@ -113,7 +114,7 @@ class DamagedFilesTest {
 
     /** Node 3 is started alone, so no other node can tell it what state it has lost. */
     @Test
-    void D4_D5_D11_noDamagedFileMakesANodeForgetAndNotKnowIt() throws Exception {
+    void D4_D5_D11_corruptFileNeverCausesUndetectedStateLoss() throws Exception {
         List<NodeStatus.Replica> before = cluster.status(3).replicas();
         cluster.close();
         List<Path> files;
@@ -123,56 +124,60 @@ class DamagedFilesTest {
                     .sorted()
                     .toList();
         }
-        List<String> wrong = new ArrayList<>();
+        List<String> failures = new ArrayList<>();
         for (int i = 0; i < files.size(); i++) {
-            for (Damage damage : Damage.values()) {
-                if (FULL || damage.ordinal() % 3 == i % 3) {
-                    Path copy = directory.resolve("copy-" + i + damage);
+            for (CorruptionType corruption : CorruptionType.values()) {
+                if (FULL || corruption.ordinal() % 3 == i % 3) {
+                    Path copy = directory.resolve("copy-" + i + corruption);
                     new ProcessBuilder("cp", "-a", data.toString(), copy.toString())
                             .start()
                             .waitFor();
-                    damage(copy.resolve(files.get(i)), damage);
-                    String found = startAlone(copy, files.get(i).getName(0).toString(), before);
-                    String line = "%-20s %-12s %s".formatted(files.get(i), damage, found.replace(copy + "", "DATA"));
+                    corrupt(copy.resolve(files.get(i)), corruption);
+                    String result = startAloneAndDescribeResult(
+                            copy, files.get(i).getName(0).toString(), before);
+                    String line =
+                            "%-20s %-12s %s".formatted(files.get(i), corruption, result.replace(copy + "", "DATA"));
                     System.out.println(line);
-                    if (found.startsWith("WRONG")) {
-                        wrong.add(line);
+                    if (result.startsWith("WRONG")) {
+                        failures.add(line);
                     }
-                    wipe(copy);
+                    deleteRecursively(copy);
                 }
             }
         }
-        assertThat(wrong).isEmpty();
+        assertThat(failures).isEmpty();
         Files.delete(data.resolve("map"));
         Files.delete(data.resolve("map.copy"));
-        assertThat(startAlone(data, "map", before)).startsWith("refused: ").contains("'kvctl node replace n3'");
+        assertThat(startAloneAndDescribeResult(data, "map", before))
+                .startsWith("refused: ")
+                .contains("'kvctl node replace n3'");
     }
 
-    private static void damage(Path file, Damage damage) throws IOException {
-        if (damage == Damage.DELETED) {
+    private static void corrupt(Path file, CorruptionType corruption) throws IOException {
+        if (corruption == CorruptionType.DELETED) {
             Files.delete(file);
             return;
         }
         try (RandomAccessFile each = new RandomAccessFile(file.toFile(), "rw")) {
-            switch (damage) {
+            switch (corruption) {
                 case HALF -> each.setLength(each.length() / 2);
                 case EMPTY -> each.setLength(0);
-                case FIRST_BYTE -> flip(each, 0);
-                case MIDDLE_BYTE -> flip(each, used(file) / 2);
-                default -> flip(each, Math.max(1, used(file)) - 1);
+                case FIRST_BYTE -> flipBit(each, 0);
+                case MIDDLE_BYTE -> flipBit(each, usedLength(file) / 2);
+                default -> flipBit(each, Math.max(1, usedLength(file)) - 1);
             }
         }
     }
 
-    private static void flip(RandomAccessFile file, long at) throws IOException {
-        file.seek(at);
+    private static void flipBit(RandomAccessFile file, long offset) throws IOException {
+        file.seek(offset);
         int old = file.read();
-        file.seek(at);
+        file.seek(offset);
         file.write(old ^ 1);
     }
 
     /** Returns the length of the file without its trailing zero bytes. */
-    private static int used(Path file) throws IOException {
+    private static int usedLength(Path file) throws IOException {
         byte[] all = Files.readAllBytes(file);
         int end = all.length;
         while (end > 0 && all[end - 1] == 0) {
@@ -181,13 +186,14 @@ class DamagedFilesTest {
         return end;
     }
 
-    private String startAlone(Path copy, String file, List<NodeStatus.Replica> before) throws Exception {
+    private String startAloneAndDescribeResult(Path copy, String file, List<NodeStatus.Replica> before)
+            throws Exception {
         ConcurrentLinkedQueue<Throwable> fatal = new ConcurrentLinkedQueue<>();
         Node node;
         try {
             node = Node.start(cluster.topology, "n3", copy, fatal::add);
         } catch (StorageException | NodeException e) {
-            return isHelpful(e, file) ? "refused: " + e.getMessage() : "WRONG, refused: " + e.getMessage();
+            return isActionableError(e, file) ? "refused: " + e.getMessage() : "WRONG, refused: " + e.getMessage();
         }
         try {
             Map<Integer, NodeStatus.Replica> now = new TreeMap<>();
@@ -195,65 +201,66 @@ class DamagedFilesTest {
             List<String> roles = new ArrayList<>();
             for (NodeStatus.Replica old : before) {
                 NodeStatus.Replica replica = now.get(old.groupId());
-                boolean holds = replica != null
+                boolean isSafe = replica != null
                         && (replica.role().equals("forgetful")
                                 || replica.term() >= old.term() && replica.lastLogIndex() >= old.lastLogIndex());
-                if (!holds) {
+                if (!isSafe) {
                     return "WRONG, " + old + " is now " + replica;
                 }
                 roles.add(replica.role().equals("forgetful") ? "forgetful" : "whole");
             }
             return "starts: " + String.join(", ", roles);
         } finally {
-            node.stop(TestCluster.STOP_MS);
+            node.stop(TestCluster.STOP_TIMEOUT_MS);
         }
     }
 
     /**
      * Returns true if the error message is a single line that names the file, or its directory, and a repair command.
      */
-    private static boolean isHelpful(Throwable e, String file) {
+    private static boolean isActionableError(Throwable e, String file) {
         // The dot in the pattern does not match a line feed, so the message must be a single line.
         return e.getMessage().contains(file) && e.getMessage().matches(".*'kvctl (cluster repair|node replace) n3'.*");
     }
 
     @Tag("long")
     @Test
-    void D5_D11_aDamagedNodeIsMendedAsItSaysWhileTheOthersGoOn() throws Exception {
+    void D5_D11_suggestedRepairRestoresCorruptNodeInLiveCluster() throws Exception {
         Path env = data.resolve("env");
-        mend("cluster repair", Damage.FIRST_BYTE, oldest(env));
-        mend("", Damage.EMPTY, data.resolve("journal/0"));
-        mend("", Damage.MIDDLE_BYTE, data.resolve("map"), data.resolve("peers"), data.resolve("origin"));
-        mend("node replace", Damage.EMPTY, data.resolve("promises"));
-        assertThat(cluster.fatal).isEmpty();
+        corruptAndRepair("cluster repair", CorruptionType.FIRST_BYTE, oldestTableFile(env));
+        corruptAndRepair("", CorruptionType.EMPTY, data.resolve("journal/0"));
+        corruptAndRepair(
+                "", CorruptionType.MIDDLE_BYTE, data.resolve("map"), data.resolve("peers"), data.resolve("origin"));
+        corruptAndRepair("node replace", CorruptionType.EMPTY, data.resolve("promises"));
+        assertThat(cluster.fatalErrors).isEmpty();
 
         cluster.stop(3);
         cluster.start(3);
-        awaitWhole();
+        awaitNode3CaughtUp();
         try (Stream<Path> files = Files.list(env)) {
             // Corrupt parts of the table files that the node has not read since it started.
             for (Path file :
                     files.filter(each -> each.toString().endsWith(".xd")).toList()) {
                 try (RandomAccessFile each = new RandomAccessFile(file.toFile(), "rw")) {
-                    for (int at = 1_000; at < used(file); at += 60_000) {
-                        flip(each, at);
+                    for (int offset = 1_000; offset < usedLength(file); offset += 60_000) {
+                        flipBit(each, offset);
                     }
                 }
             }
         }
-        try (RawClient asking = RawClient.to(cluster.node(3))) {
+        try (RawClient rawClient = RawClient.connect(cluster.node(3))) {
             for (String key : values.keySet()) {
-                asking.ask(new Request.ReadAs(new Request.Get(bytes(key)), HERE), 5_000);
+                rawClient.sendRequest(new Request.ReadAs(new Request.Get(bytes(key)), LOCAL_LINEARIZABLE), 5_000);
             }
-            await().atMost(Duration.ofSeconds(30)).until(() -> !cluster.fatal.isEmpty());
+            await().atMost(Duration.ofSeconds(30)).until(() -> !cluster.fatalErrors.isEmpty());
         }
-        assertThat(cluster.fatal).singleElement().matches(e -> isHelpful(e, ".xd is damaged near byte "));
+        assertThat(cluster.fatalErrors).singleElement().matches(e -> isActionableError(e, ".xd is damaged near byte "));
         values.forEach((key, value) ->
                 assertThat(client.get(bytes(key)).value()).as(key).isEqualTo(value));
     }
 
     /** Returns the oldest table file, which the node reads first on every startup. */
-    private static Path oldest(Path env) throws IOException {
+    private static Path oldestTableFile(Path env) throws IOException {
         try (Stream<Path> files = Files.list(env)) {
             return files.filter(file -> file.toString().endsWith(".xd"))
                     .min(Comparator.naturalOrder())
@@ -268,40 +275,40 @@ class DamagedFilesTest {
      * @param command the repair command that the error message must name, or an empty string if the node must start
      *     without a repair
      */
-    private void mend(String command, Damage damage, Path... files) throws Exception {
+    private void corruptAndRepair(String command, CorruptionType corruption, Path... files) throws Exception {
         cluster.stop(3);
-        put(1);
+        putRandomValues(1);
         for (Path file : files) {
-            damage(file, damage);
+            corrupt(file, corruption);
         }
-        String said = "";
+        String errorMessage = "";
         try {
             cluster.start(3);
         } catch (StorageException | NodeException e) {
-            said = e.getMessage();
+            errorMessage = e.getMessage();
             if (command.equals("cluster repair")) {
                 Files.move(data.resolve("env"), directory.resolve("damaged"));
             } else {
-                wipe(data);
+                deleteRecursively(data);
             }
             cluster.start(3);
         }
-        assertThat(said).as("%s %s", files[0], damage).contains(command);
-        assertThat(said.isEmpty()).as(said).isEqualTo(command.isEmpty());
-        awaitWhole();
-        try (RawClient asking = RawClient.to(cluster.node(3))) {
+        assertThat(errorMessage).as("%s %s", files[0], corruption).contains(command);
+        assertThat(errorMessage.isEmpty()).as(errorMessage).isEqualTo(command.isEmpty());
+        awaitNode3CaughtUp();
+        try (RawClient rawClient = RawClient.connect(cluster.node(3))) {
             for (Map.Entry<String, byte[]> each : values.entrySet()) {
-                Request read = new Request.ReadAs(new Request.Get(bytes(each.getKey())), HERE);
-                Response answer = await().atMost(
+                Request read = new Request.ReadAs(new Request.Get(bytes(each.getKey())), LOCAL_LINEARIZABLE);
+                Response response = await().atMost(
                                 Duration.ofSeconds(30)) // On a busy machine, a leader election may be in progress.
-                        .until(() -> asking.call(read), found -> !isTooOld(found));
-                assertThat(answer).as("%s after %s", each.getKey(), files[0]).isInstanceOf(Response.Value.class);
-                assertThat(((Response.Value) answer).value()).isEqualTo(each.getValue());
+                        .until(() -> rawClient.call(read), found -> !isTooOld(found));
+                assertThat(response).as("%s after %s", each.getKey(), files[0]).isInstanceOf(Response.Value.class);
+                assertThat(((Response.Value) response).value()).isEqualTo(each.getValue());
             }
         }
     }
 
-    private static boolean isTooOld(Response answer) {
-        return answer instanceof Response.Refused refused && refused.code() == Response.Code.TOO_OLD;
+    private static boolean isTooOld(Response response) {
+        return response instanceof Response.Refused refused && refused.code() == Response.Code.TOO_OLD;
     }
 }

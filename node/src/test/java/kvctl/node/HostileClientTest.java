@@ -42,7 +42,7 @@ class HostileClientTest {
      * The node's timeout for stalled clients. It is short enough for a test, but long enough for a client that a busy
      * machine delays before it sends its hello.
      */
-    private static final long PATIENCE_MS = 5_000;
+    private static final long STALL_TIMEOUT_MS = 5_000;
 
     @TempDir
     static Path directory;
@@ -53,7 +53,7 @@ class HostileClientTest {
     @BeforeAll
     static void start() throws IOException {
         cluster = new TestCluster(directory, 1, "{ g1: [n1] }", "{ heap: 128m }")
-                .patient(PATIENCE_MS)
+                .withStallTimeout(STALL_TIMEOUT_MS)
                 .startAll();
         cluster.awaitLeader(1);
     }
@@ -64,28 +64,28 @@ class HostileClientTest {
     }
 
     @AfterEach
-    void theNodeGoesOn() {
-        try (KvClient client = cluster.client(20_000)) {
+    void assertNodeStillServes() {
+        try (KvClient client = cluster.createClient(20_000)) {
             client.put("alive", "1");
         }
-        assertThat(cluster.fatal).isEmpty();
+        assertThat(cluster.fatalErrors).isEmpty();
     }
 
-    private static Request.Tag tag() {
+    private static Request.Tag nextRequestId() {
         seq++;
         return new Request.Tag(1_000, 42, seq, seq);
     }
 
-    private static RawClient stranger() throws IOException {
+    private static RawClient connectWithoutHello() throws IOException {
         return new RawClient(cluster.node(1));
     }
 
-    private static RawClient client() throws Exception {
-        return RawClient.to(cluster.node(1));
+    private static RawClient connect() throws Exception {
+        return RawClient.connect(cluster.node(1));
     }
 
-    private static void assertRefused(Response answer, Code code, String message) {
-        assertThat(answer).isInstanceOfSatisfying(Response.Refused.class, refused -> {
+    private static void assertRejected(Response response, Code code, String message) {
+        assertThat(response).isInstanceOfSatisfying(Response.Refused.class, refused -> {
             assertThat(refused.code()).isEqualTo(code);
             assertThat(refused.message()).contains(message);
         });
@@ -98,32 +98,32 @@ class HostileClientTest {
     }
 
     @Test
-    void A6_garbageIsClosed() throws Exception {
+    void A6_randomBytesCloseConnection() throws Exception {
         Random random = new Random(7);
         for (int i = 0; i < 20; i++) {
             byte[] garbage = new byte[100];
             random.nextBytes(garbage);
             garbage[0] = (byte) (i % 2);
-            try (RawClient stranger = stranger()) {
-                stranger.sendBytes(garbage);
-                stranger.readToEnd();
+            try (RawClient client = connectWithoutHello()) {
+                client.sendBytes(garbage);
+                client.readToEnd();
             }
         }
     }
 
     @Test
-    void A6_aWrongChecksumIsNamed() throws Exception {
-        try (RawClient stranger = stranger()) {
-            stranger.sendBytes(new byte[] {0, 0, 0, 2, 1, 2, 3, 4, 1, 1});
-            assertClosedWith(stranger, "frame of 2 bytes has a wrong checksum");
+    void A6_wrongChecksumIsReported() throws Exception {
+        try (RawClient client = connectWithoutHello()) {
+            client.sendBytes(new byte[] {0, 0, 0, 2, 1, 2, 3, 4, 1, 1});
+            assertClosedWith(client, "frame of 2 bytes has a wrong checksum");
         }
     }
 
     @Test
-    void whoSpeaksNoKnownProtocolIsClosed() throws Exception {
-        try (RawClient stranger = stranger()) {
-            stranger.sendBytes(new byte[] {0x7f, 'E', 'L', 'F'});
-            assertThat(stranger.readToEnd()).isEmpty();
+    void unknownProtocolClosesConnection() throws Exception {
+        try (RawClient client = connectWithoutHello()) {
+            client.sendBytes(new byte[] {0x7f, 'E', 'L', 'F'});
+            assertThat(client.readToEnd()).isEmpty();
         }
     }
 
@@ -132,86 +132,86 @@ class HostileClientTest {
      * frame after the hello.
      */
     @Test
-    void A6_whoStopsInTheMiddleIsClosedAndWhoIsIdleStays() throws Exception {
-        try (RawClient idle = client();
-                RawClient half = client();
-                RawClient begun = stranger();
-                RawClient silent = stranger()) {
-            begun.sendBytes(new byte[] {0, 0, 0, 40, 1});
-            half.sendBytes(new byte[] {0, 0, 1, 0, 1, 2, 3});
-            assertThat(begun.receive()).isInstanceOf(Frame.Failure.class);
-            assertThat(begun.readToEnd()).isEmpty();
-            assertThat(half.receive())
+    void A6_partialFrameTimesOutButIdleConnectionStaysOpen() throws Exception {
+        try (RawClient idle = connect();
+                RawClient partialFrame = connect();
+                RawClient partialHello = connectWithoutHello();
+                RawClient silent = connectWithoutHello()) {
+            partialHello.sendBytes(new byte[] {0, 0, 0, 40, 1});
+            partialFrame.sendBytes(new byte[] {0, 0, 1, 0, 1, 2, 3});
+            assertThat(partialHello.receive()).isInstanceOf(Frame.Failure.class);
+            assertThat(partialHello.readToEnd()).isEmpty();
+            assertThat(partialFrame.receive())
                     .isInstanceOfSatisfying(
                             Frame.Failure.class,
                             failure -> assertThat(failure.message()).contains("begun and not ended"));
-            assertThat(half.readToEnd()).isEmpty();
+            assertThat(partialFrame.readToEnd()).isEmpty();
             // The connection that sent half a frame has timed out. The idle connection is older, but must still be
             // open.
             assertThat(idle.call(new Request.GetMap())).isInstanceOf(Response.MapReply.class);
-            assertThat(silent.sendAllAndRead("PING\r\n"))
+            assertThat(silent.sendAndReadToEnd("PING\r\n"))
                     .as("who took time to type")
                     .isEqualTo("+PONG\r\n");
         }
     }
 
     @Test
-    void A6_aFrameOverTheLimitIsNamed() throws Exception {
-        try (RawClient client = client()) {
+    void A6_oversizedFrameIsReported() throws Exception {
+        try (RawClient client = connect()) {
             client.sendBytes(new byte[] {1, 0, 0, 1, 0, 0, 0, 0});
             assertClosedWith(client, "frame of 16777217 bytes; allowed are 1 to 16777216");
         }
     }
 
     @Test
-    void aRequestBeforeTheHelloIsRefused() throws Exception {
-        try (RawClient stranger = stranger()) {
-            stranger.ask(new Request.GetMap(), 1000);
-            assertClosedWith(stranger, "the first frame must be a hello");
+    void requestBeforeHelloIsRejected() throws Exception {
+        try (RawClient client = connectWithoutHello()) {
+            client.sendRequest(new Request.GetMap(), 1000);
+            assertClosedWith(client, "the first frame must be a hello");
         }
     }
 
     @Test
-    void R19_aClientCantSendRaftMessages() throws Exception {
-        try (RawClient client = client()) {
+    void R19_clientCannotSendRaftMessages() throws Exception {
+        try (RawClient client = connect()) {
             client.send(new Frame.Peer(new BytesReader(new byte[] {1, 2, 3})));
             assertThat(client.receive()).isInstanceOf(Frame.Failure.class);
         }
     }
 
-    private static HelloReply.Refused helloRefused(Hello hello) throws Exception {
-        try (RawClient stranger = stranger()) {
-            stranger.send(hello);
-            HelloReply.Refused refused = (HelloReply.Refused) stranger.receive();
-            assertThat(stranger.readToEnd()).isEmpty();
+    private static HelloReply.Refused sendRejectedHello(Hello hello) throws Exception {
+        try (RawClient client = connectWithoutHello()) {
+            client.send(hello);
+            HelloReply.Refused refused = (HelloReply.Refused) client.receive();
+            assertThat(client.readToEnd()).isEmpty();
             return refused;
         }
     }
 
     @Test
-    void R19_anotherClusterIsRefused() throws Exception {
-        assertThat(helloRefused(Hello.ofClient("prod", "c")))
+    void R19_helloForAnotherClusterIsRejected() throws Exception {
+        assertThat(sendRejectedHello(Hello.ofClient("prod", "c")))
                 .isEqualTo(new HelloReply.Refused(
                         HelloReply.Code.WRONG_CLUSTER, "n1 belongs to cluster 'test', not 'prod'"));
-        assertThat(helloRefused(Hello.ofPeer("prod", 1, "n1", 5)).code()).isEqualTo(HelloReply.Code.WRONG_CLUSTER);
-        assertThat(helloRefused(Hello.ofPeer("", 1, "n1", 5)).code()).isEqualTo(HelloReply.Code.WRONG_CLUSTER);
+        assertThat(sendRejectedHello(Hello.ofPeer("prod", 1, "n1", 5)).code()).isEqualTo(HelloReply.Code.WRONG_CLUSTER);
+        assertThat(sendRejectedHello(Hello.ofPeer("", 1, "n1", 5)).code()).isEqualTo(HelloReply.Code.WRONG_CLUSTER);
     }
 
     @Test
-    void A6_whatStrangersCallThemselvesDoesNotFillTheLog() throws Exception {
+    void A6_rejectedHellosCannotFloodOrForgeLogLines() throws Exception {
         ListAppender<ILoggingEvent> lines = new ListAppender<>();
         Logger log = (Logger) LoggerFactory.getLogger(Server.class);
         lines.start();
         log.addAppender(lines);
         try {
-            assertThat(helloRefused(Hello.ofClient("x\n2026-01-01 ERROR all is lost", "c"))
+            assertThat(sendRejectedHello(Hello.ofClient("x\n2026-01-01 ERROR all is lost", "c"))
                             .message())
                     .isEqualTo("n1 belongs to cluster 'test', not '?'");
-            long beganNs = System.nanoTime();
+            long startNs = System.nanoTime();
             for (int i = 0; i < 50; i++) {
-                helloRefused(Hello.ofClient("c" + i, "c"));
+                sendRejectedHello(Hello.ofClient("c" + i, "c"));
             }
-            long seconds = Duration.ofNanos(System.nanoTime() - beganNs).toSeconds();
+            long seconds = Duration.ofNanos(System.nanoTime() - startNs).toSeconds();
             assertThat(lines.list).hasSizeLessThan((int) seconds + 3);
         } finally {
             log.detachAppender(lines);
@@ -219,45 +219,45 @@ class HostileClientTest {
     }
 
     @Test
-    void R19_aPeerThatTheTopologyDoesNotNameIsRefused() throws Exception {
+    void R19_peerMissingFromTopologyIsRejected() throws Exception {
         for (Hello hello : List.of(
                 Hello.ofPeer("test", 1, "n1", 5), Hello.ofPeer("test", 2, "n2", 5), Hello.ofPeer("test", 0, "n0", 5))) {
-            assertThat(helloRefused(hello).code()).isEqualTo(HelloReply.Code.WRONG_CLUSTER);
+            assertThat(sendRejectedHello(hello).code()).isEqualTo(HelloReply.Code.WRONG_CLUSTER);
         }
     }
 
     @Test
-    void A6_anotherProtocolVersionIsRefused() throws Exception {
+    void A6_unsupportedProtocolVersionIsRejected() throws Exception {
         Hello newer = new Hello(Hello.Role.CLIENT, "test", 0, "c", 0, 7, 8, 0, "");
-        assertThat(helloRefused(newer))
+        assertThat(sendRejectedHello(newer))
                 .isEqualTo(new HelloReply.Refused(
                         HelloReply.Code.WRONG_VERSION, "n1 speaks protocol versions 1 to 6, not 7 to 8"));
     }
 
     @Test
-    void tooLargeAValueIsABadRequestAndNothingElse() throws Exception {
-        try (RawClient client = client()) {
+    void oversizedValueIsRejectedWithoutClosingConnection() throws Exception {
+        try (RawClient client = connect()) {
             byte[] value = new byte[(int) (9.2 * (1 << 20))];
-            assertRefused(
-                    client.call(new Request.Put(tag(), bytes("k"), value)),
+            assertRejected(
+                    client.call(new Request.Put(nextRequestId(), bytes("k"), value)),
                     Code.BAD_REQUEST,
                     "Value is 9.2 MiB; limit is 4 MiB.");
-            assertRefused(
-                    client.call(new Request.Put(tag(), bytes("k"), new byte[Limits.MAX_VALUE_BYTES + 1])),
+            assertRejected(
+                    client.call(new Request.Put(nextRequestId(), bytes("k"), new byte[Limits.MAX_VALUE_BYTES + 1])),
                     Code.BAD_REQUEST,
                     "Value is 4.1 MiB; limit is 4 MiB");
-            assertThat(client.call(new Request.Put(tag(), bytes("k"), new byte[Limits.MAX_VALUE_BYTES])))
+            assertThat(client.call(new Request.Put(nextRequestId(), bytes("k"), new byte[Limits.MAX_VALUE_BYTES])))
                     .isInstanceOf(Response.Written.class);
-            Response.Value back = (Response.Value) client.call(new Request.Get(bytes("k")));
-            assertThat(back.value()).hasSize(Limits.MAX_VALUE_BYTES);
+            Response.Value readBack = (Response.Value) client.call(new Request.Get(bytes("k")));
+            assertThat(readBack.value()).hasSize(Limits.MAX_VALUE_BYTES);
         }
     }
 
     @Test
-    void keysHaveOneToThousandBytes() throws Exception {
-        try (RawClient client = client()) {
-            assertRefused(client.call(new Request.Get(new byte[0])), Code.BAD_REQUEST, "A key cannot be empty.");
-            assertRefused(
+    void keyLengthMustBeBetween1And1024Bytes() throws Exception {
+        try (RawClient client = connect()) {
+            assertRejected(client.call(new Request.Get(new byte[0])), Code.BAD_REQUEST, "A key cannot be empty.");
+            assertRejected(
                     client.call(new Request.Get(new byte[1025])),
                     Code.BAD_REQUEST,
                     "Key has 1025 bytes; limit is 1024.");
@@ -266,15 +266,15 @@ class HostileClientTest {
     }
 
     @Test
-    void scansAskForOneShardAndABoundedPage() throws Exception {
+    void scanRequiresValidShardAndPageSize() throws Exception {
         byte[] all = new byte[0];
-        try (RawClient client = client()) {
-            assertRefused(client.call(new Request.Scan(8, all, all, 10)), Code.BAD_REQUEST, "There is no shard 8");
-            assertRefused(
+        try (RawClient client = connect()) {
+            assertRejected(client.call(new Request.Scan(8, all, all, 10)), Code.BAD_REQUEST, "There is no shard 8");
+            assertRejected(
                     client.call(new Request.Scan(0, all, all, 0)),
                     Code.BAD_REQUEST,
                     "A page must have 1 to " + "1000 rows");
-            assertRefused(
+            assertRejected(
                     client.call(new Request.Scan(0, all, all, 1001)),
                     Code.BAD_REQUEST,
                     "A page must have 1 to " + "1000");
@@ -285,58 +285,62 @@ class HostileClientTest {
     }
 
     @Test
-    void A4_aRequestWhoseTimeIsOverIsNotBegun() throws Exception {
-        try (RawClient client = client()) {
-            Request put = new Request.Put(tag(), bytes("late"), bytes("1"));
-            assertRefused(client.answer(client.ask(put, 0)), Code.EXPIRED, "time limit of this request had passed");
+    void A4_expiredRequestIsNotExecuted() throws Exception {
+        try (RawClient client = connect()) {
+            Request put = new Request.Put(nextRequestId(), bytes("late"), bytes("1"));
+            assertRejected(
+                    client.awaitResponse(client.sendRequest(put, 0)),
+                    Code.EXPIRED,
+                    "time limit of this request had passed");
         }
-        try (KvClient client = cluster.client(20_000)) {
+        try (KvClient client = cluster.createClient(20_000)) {
             assertThat(client.get("late")).isNull();
         }
     }
 
     @Test
-    void A2_aClientThatNeverReadsCostsABoundedAmount(@TempDir Path own) throws Exception {
-        try (TestCluster patient = new TestCluster(own, 1, "{ g1: [n1] }", "{ heap: 128m }").startAll();
-                KvClient other = patient.client(20_000);
-                RawClient slow = RawClient.to(patient.node(1))) {
+    void A2_clientThatNeverReadsUsesBoundedMemory(@TempDir Path tempDir) throws Exception {
+        try (TestCluster ownCluster = new TestCluster(tempDir, 1, "{ g1: [n1] }", "{ heap: 128m }").startAll();
+                KvClient other = ownCluster.createClient(20_000);
+                RawClient slow = RawClient.connect(ownCluster.node(1))) {
             other.put(bytes("big"), new byte[1 << 20]);
             other.put("alive", "1");
-            long[] asked = {0};
+            long[] lastRequestId = {0};
             // Keep sending requests, because the responses that fit in the kernel's socket buffers do not stay queued
             // in the node.
             await().atMost(Duration.ofSeconds(30)).until(() -> {
                 for (int i = 0; i < 50; i++) {
-                    asked[0] = slow.ask(new Request.Get(bytes("big")), 60_000);
+                    lastRequestId[0] = slow.sendRequest(new Request.Get(bytes("big")), 60_000);
                 }
-                return patient.queuedAnswerBytes(1) > Server.CLIENT_MARKS.low();
+                return ownCluster.queuedResponseBytes(1) > Server.CLIENT_WATER_MARKS.low();
             });
             for (int i = 0; i < 10; i++) {
                 assertThat(other.get("alive")).isEqualTo("1");
-                assertThat(patient.queuedAnswerBytes(1)).isLessThan(InboundConnection.ANSWER_BYTES + (2 << 20));
+                assertThat(ownCluster.queuedResponseBytes(1))
+                        .isLessThan(InboundConnection.MAX_RESPONSE_BYTES + (2 << 20));
             }
             int values = 0;
-            for (long id = 1; id <= asked[0]; id++) {
-                values += slow.answer(id) instanceof Response.Value ? 1 : 0;
+            for (long id = 1; id <= lastRequestId[0]; id++) {
+                values += slow.awaitResponse(id) instanceof Response.Value ? 1 : 0;
             }
             assertThat(values).as("what is read is served").isPositive();
         }
     }
 
     @Test
-    void A1_requestsOverTheLimitOfAConnectionAreRefused() throws Exception {
-        int asked = 3 * InboundConnection.MAX_IN_FLIGHT;
-        try (RawClient client = client()) {
-            for (int i = 0; i < asked; i++) {
-                client.ask(new Request.Put(tag(), bytes("k" + i % 10), bytes("v")), 30_000);
+    void A1_requestsOverConnectionInFlightLimitAreRejected() throws Exception {
+        int requestCount = 3 * InboundConnection.MAX_IN_FLIGHT;
+        try (RawClient client = connect()) {
+            for (int i = 0; i < requestCount; i++) {
+                client.sendRequest(new Request.Put(nextRequestId(), bytes("k" + i % 10), bytes("v")), 30_000);
             }
             int done = 0;
-            for (long id = 1; id <= asked; id++) {
-                Response answer = client.answer(id);
-                if (answer instanceof Response.Written) {
+            for (long id = 1; id <= requestCount; id++) {
+                Response response = client.awaitResponse(id);
+                if (response instanceof Response.Written) {
                     done++;
                 } else {
-                    assertRefused(answer, Code.BUSY, "");
+                    assertRejected(response, Code.BUSY, "");
                 }
             }
             assertThat(done).isGreaterThanOrEqualTo(InboundConnection.MAX_IN_FLIGHT);

@@ -43,15 +43,16 @@ final class HttpTest {
             .version(HttpClient.Version.HTTP_1_1)
             .followRedirects(HttpClient.Redirect.NEVER)
             .build();
-    private static final HttpClient FOLLOWING = HttpClient.newBuilder()
+    private static final HttpClient REDIRECT_CLIENT = HttpClient.newBuilder()
             .version(HttpClient.Version.HTTP_1_1)
             .followRedirects(HttpClient.Redirect.ALWAYS)
             .build();
 
     @BeforeAll
     static void start() throws IOException {
-        cluster = new TestCluster(directory, 4, "{ g1: [n1, n2, n3], g2: [n4] }", TestCluster.CALM).startAll();
-        awaitSentToLeaders();
+        cluster = new TestCluster(directory, 4, "{ g1: [n1, n2, n3], g2: [n4] }", TestCluster.STABLE_LEADER_SETTINGS)
+                .startAll();
+        awaitRedirectsToLeaders();
     }
 
     @AfterAll
@@ -60,7 +61,7 @@ final class HttpTest {
     }
 
     /** Returns a key that belongs to one of the given group's shards. */
-    private static String keyOf(int groupId) {
+    private static String keyInGroup(int groupId) {
         ShardMap map = cluster.topology.shardMap();
         return IntStream.iterate(0, i -> i + 1)
                 .mapToObj(i -> "key" + i)
@@ -78,18 +79,18 @@ final class HttpTest {
             throws Exception {
         HttpRequest.Builder request = HttpRequest.newBuilder(uri)
                 .method(method, body == null ? BodyPublishers.noBody() : BodyPublishers.ofByteArray(body));
-        HttpRequest whole = (headers.length == 0 ? request : request.headers(headers)).build();
-        return client == FOLLOWING
-                ? PatientHttp.answer(client, whole, BodyHandlers.ofByteArray())
-                : client.send(whole, BodyHandlers.ofByteArray());
+        HttpRequest built = (headers.length == 0 ? request : request.headers(headers)).build();
+        return client == REDIRECT_CLIENT
+                ? RetryingHttp.sendWithRetry(client, built, BodyHandlers.ofByteArray())
+                : client.send(built, BodyHandlers.ofByteArray());
     }
 
     private static String get(int nodeId, String path) throws Exception {
-        return new String(send(FOLLOWING, "GET", uri(nodeId, path), null).body(), UTF_8);
+        return new String(send(REDIRECT_CLIENT, "GET", uri(nodeId, path), null).body(), UTF_8);
     }
 
     /** Sends a raw request to n1 and returns everything received until the node closes the connection. */
-    private static String raw(String request) throws IOException {
+    private static String sendRaw(String request) throws IOException {
         try (RawClient client = new RawClient(cluster.node(1))) {
             client.sendBytes(request.getBytes(ISO_8859_1));
             return client.readToEnd();
@@ -100,21 +101,23 @@ final class HttpTest {
      * Waits until every node redirects requests to the current leaders. A node that does not know a new leader yet
      * searches for it and handles the request itself.
      */
-    private static void awaitSentToLeaders() {
+    private static void awaitRedirectsToLeaders() {
         await().atMost(Duration.ofSeconds(40))
                 // A pooled connection to a node that has been stopped can fail.
                 .ignoreExceptionsInstanceOf(IOException.class)
-                .untilAsserted(HttpTest::assertSentToLeaders);
+                .untilAsserted(HttpTest::assertRedirectsToLeaders);
     }
 
-    private static void assertSentToLeaders() throws Exception {
+    private static void assertRedirectsToLeaders() throws Exception {
         for (int groupId = 1; groupId <= 2; groupId++) {
             int leader = cluster.awaitLeader(groupId);
-            String path = "/v1/kv/" + keyOf(groupId) + "?route=redirect";
-            for (int nodeId : cluster.running()) {
-                HttpResponse<byte[]> there = send(CLIENT, "PUT", uri(nodeId, path), new byte[] {'1'});
-                assertThat(there.statusCode()).as("n%d, g%d", nodeId, groupId).isEqualTo(nodeId == leader ? 200 : 307);
-                assertThat(there.headers()
+            String path = "/v1/kv/" + keyInGroup(groupId) + "?route=redirect";
+            for (int nodeId : cluster.runningNodeIds()) {
+                HttpResponse<byte[]> response = send(CLIENT, "PUT", uri(nodeId, path), new byte[] {'1'});
+                assertThat(response.statusCode())
+                        .as("n%d, g%d", nodeId, groupId)
+                        .isEqualTo(nodeId == leader ? 200 : 307);
+                assertThat(response.headers()
                                 .firstValue("location")
                                 .orElse(uri(leader, path).toString()))
                         .isEqualTo(uri(leader, path).toString());
@@ -123,27 +126,27 @@ final class HttpTest {
     }
 
     @Test
-    void whoeverIsAskedSendsToTheNodeThatLeadsAlsoAfterItHasChanged() throws Exception {
-        awaitSentToLeaders();
+    void everyNodeRedirectsToLeaderEvenAfterLeaderChange() throws Exception {
+        awaitRedirectsToLeaders();
         int killed = cluster.awaitLeader(1);
         cluster.stop(killed);
         try {
-            awaitSentToLeaders();
+            awaitRedirectsToLeaders();
         } finally {
             cluster.start(killed);
-            awaitSentToLeaders();
+            awaitRedirectsToLeaders();
         }
     }
 
     @Test
-    void anyNodeDoesEverythingForWhoFollows() throws Exception {
+    void allOperationsWorkOnAnyNodeIfRedirectsAreFollowed() throws Exception {
         for (int nodeId = 1; nodeId <= 4; nodeId++) {
             String key = "any" + nodeId;
             assertThat(get(nodeId, "/get?key=" + key)).isEqualTo("There is no key '" + key + "'.\n");
             assertThat(get(nodeId, "/set?key=" + key + "&value=a+b%20c")).isEqualTo("ok\n");
             assertThat(get(nodeId, "/append?key=" + key + "&value=%26d")).isEqualTo("ok\n");
             assertThat(get(nodeId, "/get?key=" + key)).isEqualTo("a b c&d");
-            assertThat(send(FOLLOWING, "POST", uri(nodeId, "/v1/kv/" + key), new byte[] {'!'})
+            assertThat(send(REDIRECT_CLIENT, "POST", uri(nodeId, "/v1/kv/" + key), new byte[] {'!'})
                             .statusCode())
                     .isEqualTo(200);
             assertThat(get(nodeId, "/get?route=proxy&key=" + key)).isEqualTo("a b c&d!");
@@ -151,23 +154,23 @@ final class HttpTest {
                             .statusCode())
                     .isEqualTo(200);
             assertThat(get(nodeId, "/delete?key=" + key)).isEqualTo("ok\n");
-            assertThat(send(FOLLOWING, "DELETE", uri(nodeId, "/v1/kv/" + key), null)
+            assertThat(send(REDIRECT_CLIENT, "DELETE", uri(nodeId, "/v1/kv/" + key), null)
                             .statusCode())
                     .isEqualTo(404);
         }
     }
 
     @Test
-    void keysAndValuesAreBytes() throws Exception {
+    void keysAndValuesAreBinarySafe() throws Exception {
         byte[] all = new byte[256];
         IntStream.range(0, 256).forEach(i -> all[i] = (byte) i);
         String encoded = HexFormat.of().withPrefix("%").formatHex(all);
         assertThat(get(1, "/set?key=" + encoded + "&value=" + encoded)).isEqualTo("ok\n");
-        HttpResponse<byte[]> found = send(FOLLOWING, "GET", uri(2, "/v1/kv/" + encoded), null);
+        HttpResponse<byte[]> found = send(REDIRECT_CLIENT, "GET", uri(2, "/v1/kv/" + encoded), null);
         assertThat(found.body()).isEqualTo(all);
         assertThat(found.headers().firstValue("content-type")).contains("application/octet-stream");
         assertThat(new String(
-                        send(FOLLOWING, "GET", uri(2, "/v1/kv/" + encoded), null, "Accept", "application/json")
+                        send(REDIRECT_CLIENT, "GET", uri(2, "/v1/kv/" + encoded), null, "Accept", "application/json")
                                 .body(),
                         UTF_8))
                 .startsWith("{\"key_base64\":\"AAECAwQF")
@@ -175,14 +178,14 @@ final class HttpTest {
     }
 
     @Test
-    void whoClosesItsHalfGetsTheAnswer() throws Exception {
+    void halfClosedConnectionStillGetsResponse() throws Exception {
         String[] requests = {
             "PUT /v1/kv/half?route=proxy HTTP/1.1\r\nHost: localhost\r\nContent-Length: 6\r\n\r\nclosed",
             "GET /v1/kv/half?route=proxy HTTP/1.1\r\nHost: localhost\r\n\r\n"
         };
         for (String request : requests) {
             try (RawClient client = new RawClient(cluster.node(1))) {
-                assertThat(client.sendAllAndRead(request)).startsWith("HTTP/1.1 200 OK\r\n");
+                assertThat(client.sendAndReadToEnd(request)).startsWith("HTTP/1.1 200 OK\r\n");
             }
         }
         assertThat(get(1, "/get?key=half")).isEqualTo("closed");
@@ -194,31 +197,37 @@ final class HttpTest {
         Map<String, String> bodies =
                 Map.of("key=form&value=1%202", "1 2", "value=3&key=form", "3", "key=form&value=issue #4", "issue #4");
         for (Map.Entry<String, String> body : bodies.entrySet()) {
-            send(FOLLOWING, "POST", uri(3, "/set"), body.getKey().getBytes(UTF_8), "Content-Type", form);
+            send(REDIRECT_CLIENT, "POST", uri(3, "/set"), body.getKey().getBytes(UTF_8), "Content-Type", form);
             assertThat(get(1, "/get?key=form")).isEqualTo(body.getValue());
         }
         for (String text : List.of("just text", "https://localhost/?id=7&value=3#top")) {
             // `curl -d` sends plain text with the content type of a form.
-            send(FOLLOWING, "POST", uri(3, "/set?key=form"), text.getBytes(UTF_8), "Content-Type", form);
+            send(REDIRECT_CLIENT, "POST", uri(3, "/set?key=form"), text.getBytes(UTF_8), "Content-Type", form);
             assertThat(get(1, "/get?key=form")).isEqualTo(text);
         }
-        send(FOLLOWING, "PUT", uri(3, "/v1/kv/form"), "value=raw".getBytes(UTF_8), "Content-Type", form);
+        send(REDIRECT_CLIENT, "PUT", uri(3, "/v1/kv/form"), "value=raw".getBytes(UTF_8), "Content-Type", form);
         assertThat(get(1, "/get?key=form")).isEqualTo("value=raw");
-        String[][] slips = {
+        String[][] badRequests = {
             {"/set", "key=form"},
             {"/append", "key=form&vlaue=1"},
             {"/set", "key=form&value=100%"},
             {"/set?key=form", "value=100%"},
             {"/set?key=form&value=1", "2"}
         };
-        for (String[] slip : slips) {
-            assertThat(send(FOLLOWING, "POST", uri(3, slip[0]), slip[1].getBytes(UTF_8), "Content-Type", form)
+        for (String[] badRequest : badRequests) {
+            assertThat(send(
+                                    REDIRECT_CLIENT,
+                                    "POST",
+                                    uri(3, badRequest[0]),
+                                    badRequest[1].getBytes(UTF_8),
+                                    "Content-Type",
+                                    form)
                             .statusCode())
-                    .as(String.join(" ", slip))
+                    .as(String.join(" ", badRequest))
                     .isEqualTo(400);
         }
         String[] parts = {"Content-Type", "multipart/form-data; boundary=x"};
-        assertThat(send(FOLLOWING, "POST", uri(3, "/set?key=form"), "--x--".getBytes(UTF_8), parts)
+        assertThat(send(REDIRECT_CLIENT, "POST", uri(3, "/set?key=form"), "--x--".getBytes(UTF_8), parts)
                         .statusCode())
                 .isEqualTo(415);
         assertThat(get(1, "/get?key=form")).isEqualTo("value=raw");
@@ -229,44 +238,44 @@ final class HttpTest {
      * carries the id.
      */
     @Test
-    void E1_aRepeatedAppendHappensOnceByEveryWayIn() throws Exception {
+    void E1_retriedAppendIsAppliedOnceOnEveryRoute() throws Exception {
         String[] form = {"Content-Type", "application/x-www-form-urlencoded"};
         String[] text = {"Content-Type", "text/plain"};
         int number = 0;
         for (int nodeId : List.of(1, 4)) {
             String key = "again" + nodeId;
             String expected = "";
-            for (int way = 0; way < 8; way++) {
+            for (int variant = 0; variant < 8; variant++) {
                 String id = "request-id=5-%x-1".formatted(++number);
                 String[] header = {"Kvctl-Request-Id", "5-%x-1".formatted(number)};
-                for (int time = 0; time < 2; time++) {
-                    HttpResponse<byte[]> answer = switch (way) {
-                        case 0 -> append(nodeId, "GET", "/append?key=" + key + "&value=x&" + id, null, text);
-                        case 1 -> append(nodeId, "POST", "/append", "key=" + key + "&value=x&" + id, form);
-                        case 2 -> append(nodeId, "POST", "/append?key=" + key, id + "&value=x", form);
-                        case 3 -> append(nodeId, "POST", "/append?" + id, "value=x&key=" + key, form);
-                        case 4 -> append(nodeId, "POST", "/append?key=" + key + "&" + id, "x", text);
-                        case 5 -> append(nodeId, "POST", "/v1/kv/" + key + "?" + id, "x", form);
-                        case 6 -> append(nodeId, "POST", "/append?value=x&key=" + key, id, form);
-                        default -> append(nodeId, "POST", "/v1/kv/" + key, "x", header);
+                for (int attempt = 0; attempt < 2; attempt++) {
+                    HttpResponse<byte[]> response = switch (variant) {
+                        case 0 -> sendText(nodeId, "GET", "/append?key=" + key + "&value=x&" + id, null, text);
+                        case 1 -> sendText(nodeId, "POST", "/append", "key=" + key + "&value=x&" + id, form);
+                        case 2 -> sendText(nodeId, "POST", "/append?key=" + key, id + "&value=x", form);
+                        case 3 -> sendText(nodeId, "POST", "/append?" + id, "value=x&key=" + key, form);
+                        case 4 -> sendText(nodeId, "POST", "/append?key=" + key + "&" + id, "x", text);
+                        case 5 -> sendText(nodeId, "POST", "/v1/kv/" + key + "?" + id, "x", form);
+                        case 6 -> sendText(nodeId, "POST", "/append?value=x&key=" + key, id, form);
+                        default -> sendText(nodeId, "POST", "/v1/kv/" + key, "x", header);
                     };
-                    assertThat(answer.statusCode()).as("way %d", way).isEqualTo(200);
+                    assertThat(response.statusCode()).as("way %d", variant).isEqualTo(200);
                 }
                 expected += "x";
-                assertThat(get(2, "/get?key=" + key)).as("way %d", way).isEqualTo(expected);
+                assertThat(get(2, "/get?key=" + key)).as("way %d", variant).isEqualTo(expected);
             }
         }
     }
 
-    private static HttpResponse<byte[]> append(int nodeId, String method, String path, String body, String... headers)
+    private static HttpResponse<byte[]> sendText(int nodeId, String method, String path, String body, String... headers)
             throws Exception {
-        return send(FOLLOWING, method, uri(nodeId, path), body == null ? null : body.getBytes(UTF_8), headers);
+        return send(REDIRECT_CLIENT, method, uri(nodeId, path), body == null ? null : body.getBytes(UTF_8), headers);
     }
 
     @Test
-    void everyWayInKnowsTheSameParametersAndRefusesOthers() throws Exception {
+    void allRoutesValidateParametersConsistently() throws Exception {
         String[] form = {"Content-Type", "application/x-www-form-urlencoded"};
-        String[][] refused = {
+        String[][] rejected = {
             {
                 "GET",
                 "/set?key=strict&value=1&tll=5",
@@ -285,28 +294,28 @@ final class HttpTest {
             {"GET", "/delete?key=strict&value=1", null, "A request that reads or deletes can't have a value"},
             {"GET", "/get?key=strict&route=prxy", null, "route must be proxy or redirect, not prxy"}
         };
-        for (String[] each : refused) {
-            HttpResponse<byte[]> answer = append(1, each[0], each[1], each[2], form);
-            assertThat(new String(answer.body(), UTF_8))
+        for (String[] each : rejected) {
+            HttpResponse<byte[]> response = sendText(1, each[0], each[1], each[2], form);
+            assertThat(new String(response.body(), UTF_8))
                     .as("%s %s", each[1], each[2])
                     .startsWith(each[3]);
-            assertThat(answer.statusCode()).isEqualTo(400);
+            assertThat(response.statusCode()).isEqualTo(400);
         }
         assertThat(get(1, "/get?key=strict")).startsWith("There is no key");
-        HttpResponse<byte[]> less = append(1, "POST", "/set", "key=less&value=1&ack=leader&route=proxy", form);
-        assertThat(less.statusCode()).isEqualTo(202);
+        HttpResponse<byte[]> leaderAck = sendText(1, "POST", "/set", "key=less&value=1&ack=leader&route=proxy", form);
+        assertThat(leaderAck.statusCode()).isEqualTo(202);
     }
 
     /** Sends the requests that a browser would send for the forms on the node's home page. */
     @Test
-    void formsOfThePageWorkWhoeverLeads() throws Exception {
+    void homePageFormsWorkOnEveryNode() throws Exception {
         Pattern form = Pattern.compile("<form action=\"(/\\w+)\"( method=\"post\")?>"
                 + "(?:<input type=\"hidden\" name=\"(\\w+)\" value=\"(\\w+)\">)?");
         for (int nodeId = 1; nodeId <= 4; nodeId++) {
             List<MatchResult> forms = form.matcher(get(nodeId, "/")).results().toList();
             assertThat(forms).hasSize(2);
             for (int groupId = 1; groupId <= 2; groupId++) {
-                String key = keyOf(groupId);
+                String key = keyInGroup(groupId);
                 MatchResult get = forms.get(0);
                 MatchResult set = forms.get(1);
                 String[] type = {"Content-Type", "application/x-www-form-urlencoded", "Sec-Fetch-Site", "same-origin"};
@@ -323,40 +332,41 @@ final class HttpTest {
     }
 
     @Test
-    void conditionsAreOnVersions() throws Exception {
+    void conditionalRequestsUseVersionsAsEtags() throws Exception {
         URI uri = uri(1, "/v1/kv/if");
         byte[] body = {'1'};
-        assertThat(send(FOLLOWING, "PUT", uri, body, "If-Match", "\"7\"").statusCode())
+        assertThat(send(REDIRECT_CLIENT, "PUT", uri, body, "If-Match", "\"7\"").statusCode())
                 .isEqualTo(412);
-        HttpResponse<byte[]> made = send(FOLLOWING, "PUT", uri, body, "If-None-Match", "*");
-        assertThat(made.statusCode()).isEqualTo(200);
-        String tag = made.headers().firstValue("etag").orElseThrow();
-        HttpResponse<byte[]> second = send(FOLLOWING, "PUT", uri, body, "If-None-Match", "*");
+        HttpResponse<byte[]> created = send(REDIRECT_CLIENT, "PUT", uri, body, "If-None-Match", "*");
+        assertThat(created.statusCode()).isEqualTo(200);
+        String etag = created.headers().firstValue("etag").orElseThrow();
+        HttpResponse<byte[]> second = send(REDIRECT_CLIENT, "PUT", uri, body, "If-None-Match", "*");
         assertThat(second.statusCode()).isEqualTo(412);
-        assertThat(second.headers().firstValue("etag")).contains(tag);
-        assertThat(send(FOLLOWING, "GET", uri, null, "If-None-Match", tag).statusCode())
+        assertThat(second.headers().firstValue("etag")).contains(etag);
+        assertThat(send(REDIRECT_CLIENT, "GET", uri, null, "If-None-Match", etag)
+                        .statusCode())
                 .isEqualTo(304);
-        assertThat(send(FOLLOWING, "DELETE", uri, null, "If-Match", "\"999999\"")
+        assertThat(send(REDIRECT_CLIENT, "DELETE", uri, null, "If-Match", "\"999999\"")
                         .statusCode())
                 .isEqualTo(412);
-        assertThat(send(FOLLOWING, "POST", uri, body, "If-Match", tag).statusCode())
+        assertThat(send(REDIRECT_CLIENT, "POST", uri, body, "If-Match", etag).statusCode())
                 .isEqualTo(400);
-        assertThat(send(FOLLOWING, "DELETE", uri, null, "If-Match", tag).statusCode())
+        assertThat(send(REDIRECT_CLIENT, "DELETE", uri, null, "If-Match", etag).statusCode())
                 .isEqualTo(200);
-        assertThat(send(FOLLOWING, "GET", uri, null).statusCode()).isEqualTo(404);
+        assertThat(send(REDIRECT_CLIENT, "GET", uri, null).statusCode()).isEqualTo(404);
     }
 
     @Test
-    void readsAndWritesMayAskForLess() throws Exception {
+    void readsAndWritesCanRequestWeakerConsistency() throws Exception {
         int leader = cluster.awaitLeader(1);
         int follower = leader % 3 + 1;
-        String path = "/v1/kv/" + keyOf(1);
+        String path = "/v1/kv/" + keyInGroup(1);
         HttpResponse<byte[]> accepted = send(CLIENT, "PUT", uri(leader, path + "?ack=leader"), new byte[] {'7'});
         assertThat(accepted.statusCode()).isEqualTo(202);
         HttpResponse<byte[]> stale = await().atMost(Duration.ofSeconds(20))
                 .until(
                         () -> send(CLIENT, "GET", uri(follower, path + "?read=stale:5s"), null),
-                        answer -> Arrays.equals(answer.body(), new byte[] {'7'}));
+                        response -> Arrays.equals(response.body(), new byte[] {'7'}));
         assertThat(stale.statusCode()).isEqualTo(200);
         assertThat(stale.headers().firstValue("kvctl-read").orElseThrow()).startsWith("stale; term=");
         assertThat(send(CLIENT, "GET", uri(follower, path + "?read=lease"), null)
@@ -366,23 +376,24 @@ final class HttpTest {
     }
 
     @Test
-    void A1_largestValueGoesThroughAndNothingLarger() throws Exception {
+    void A1_maxSizeValueIsAcceptedAndLargerRequestsAreRejected() throws Exception {
         byte[] large = new byte[Limits.MAX_VALUE_BYTES];
         new Random(1).nextBytes(large);
-        assertThat(send(FOLLOWING, "PUT", uri(2, "/v1/kv/large"), large).statusCode())
+        assertThat(send(REDIRECT_CLIENT, "PUT", uri(2, "/v1/kv/large"), large).statusCode())
                 .isEqualTo(200);
-        assertThat(send(FOLLOWING, "GET", uri(3, "/v1/kv/large"), null).body()).isEqualTo(large);
+        assertThat(send(REDIRECT_CLIENT, "GET", uri(3, "/v1/kv/large"), null).body())
+                .isEqualTo(large);
         String head = "PUT /v1/kv/a?route=proxy HTTP/1.1\r\nHost: localhost\r\nContent-Length: ";
-        assertThat(raw(head + "5000000\r\nExpect: 100-continue\r\n\r\n")).startsWith("HTTP/1.1 413 ");
-        assertThat(raw(head + "1\r\nConnection: close\r\nExpect: 100-continue\r\n\r\nx"))
+        assertThat(sendRaw(head + "5000000\r\nExpect: 100-continue\r\n\r\n")).startsWith("HTTP/1.1 413 ");
+        assertThat(sendRaw(head + "1\r\nConnection: close\r\nExpect: 100-continue\r\n\r\nx"))
                 .startsWith("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK");
-        assertThat(raw("GET /" + "x".repeat(70_000) + " HTTP/1.1\r\n\r\n")).startsWith("HTTP/1.1 414 ");
-        assertThat(raw("GET / HTTP/1.1\r\nX: " + "x".repeat(20_000) + "\r\n\r\n"))
+        assertThat(sendRaw("GET /" + "x".repeat(70_000) + " HTTP/1.1\r\n\r\n")).startsWith("HTTP/1.1 414 ");
+        assertThat(sendRaw("GET / HTTP/1.1\r\nX: " + "x".repeat(20_000) + "\r\n\r\n"))
                 .startsWith("HTTP/1.1 431 ");
     }
 
     @Test
-    void pipelinedRequestsAreAnsweredInOrder() throws Exception {
+    void pipelinedResponsesArriveInOrder() throws Exception {
         StringBuilder requests = new StringBuilder();
         for (int i = 0; i < 50; i++) {
             String chunked = "Transfer-Encoding: chunked\r\n\r\n1\r\nv\r\n%x\r\n%d\r\n0\r\n\r\n";
@@ -391,10 +402,10 @@ final class HttpTest {
                     .append("GET /v1/kv/pipe?route=proxy HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n");
         }
         requests.append("HEAD /v1/kv/pipe?route=proxy HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n");
-        String answers = raw(requests.toString());
-        List<String> bodies = Arrays.stream(answers.split("HTTP/1.1 200 OK\r\n"))
+        String responses = sendRaw(requests.toString());
+        List<String> bodies = Arrays.stream(responses.split("HTTP/1.1 200 OK\r\n"))
                 .skip(1)
-                .map(answer -> answer.substring(answer.indexOf("\r\n\r\n") + 4))
+                .map(response -> response.substring(response.indexOf("\r\n\r\n") + 4))
                 .toList();
         assertThat(bodies).hasSize(101);
         for (int i = 0; i < 50; i++) {
@@ -402,27 +413,27 @@ final class HttpTest {
             assertThat(bodies.get(2 * i + 1)).isEqualTo("v" + i);
         }
         assertThat(bodies.get(100)).isEmpty();
-        assertThat(answers.substring(answers.lastIndexOf("HTTP/1.1"))).contains("Content-Length: 3\r\n");
+        assertThat(responses.substring(responses.lastIndexOf("HTTP/1.1"))).contains("Content-Length: 3\r\n");
     }
 
     @Test
-    void oldClientsAndThoseThatTakeItForAProxyAreServed() throws Exception {
+    void http10RequestsWithAbsoluteUriAreServed() throws Exception {
         String old = "GET http://127.0.0.1/healthz HTTP/1.0\r\n";
-        String[] answers =
-                raw(old + "Connection: keep-alive\r\n\r\n" + old + "\r\n").split("HTTP/1.1 200 OK");
-        assertThat(answers).hasSize(3);
-        assertThat(answers[1]).contains("connection: keep-alive\r\n");
-        assertThat(answers[2]).contains("connection: close\r\n");
+        String[] responses =
+                sendRaw(old + "Connection: keep-alive\r\n\r\n" + old + "\r\n").split("HTTP/1.1 200 OK");
+        assertThat(responses).hasSize(3);
+        assertThat(responses[1]).contains("connection: keep-alive\r\n");
+        assertThat(responses[2]).contains("connection: close\r\n");
     }
 
     @Test
-    void A1_manyPipelinedRefusalsTakeNoMoreStackThanOne() throws Exception {
+    void A1_manyPipelinedErrorsDoNotOverflowStack() throws Exception {
         String all = "GET /x HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(5_000) + "GET /x HTTP/1.0\r\n\r\n";
-        assertThat(raw(all).split("HTTP/1.1 404 Not Found")).hasSize(5_002);
+        assertThat(sendRaw(all).split("HTTP/1.1 404 Not Found")).hasSize(5_002);
     }
 
     @Test
-    void nodesTellOfThemselves() throws Exception {
+    void nodesServeHealthStatusAndConfigEndpoints() throws Exception {
         assertThat(get(1, "/healthz")).isEqualTo("ok\n");
         await().until(() -> get(4, "/readyz").equals("ready\n"));
         assertThat(get(1, "/v1/status"))
@@ -436,22 +447,22 @@ final class HttpTest {
 
     /** Reads the event stream in the same way as {@code curl -N} and the node's home page. */
     @Test
-    void whatANodeSeesIsToldAsItHappens() throws Exception {
+    void eventStreamReportsNodeStatusChanges() throws Exception {
         HttpRequest events = HttpRequest.newBuilder(uri(1, "/v1/events")).build();
-        HttpResponse<Stream<String>> answer = CLIENT.send(events, BodyHandlers.ofLines());
-        assertThat(answer.headers().firstValue("content-type")).contains("text/event-stream; charset=utf-8");
-        try (Stream<String> lines = answer.body()) {
-            Iterator<String> told = lines.iterator();
-            assertThat(next(told, "data: {\"nodeId\":1,")).contains("\"kind\":\"", "\"role\":\"");
-            String later;
+        HttpResponse<Stream<String>> response = CLIENT.send(events, BodyHandlers.ofLines());
+        assertThat(response.headers().firstValue("content-type")).contains("text/event-stream; charset=utf-8");
+        try (Stream<String> lines = response.body()) {
+            Iterator<String> iterator = lines.iterator();
+            assertThat(nextLineStartingWith(iterator, "data: {\"nodeId\":1,")).contains("\"kind\":\"", "\"role\":\"");
+            String update;
             do { // Read until an update has no new events. Events that were already sent are not repeated.
-                later = next(told, "data: {\"nodeId\":1,");
-            } while (!later.endsWith(",\"events\":[]}"));
-            long writes = sum(later);
-            String key = keyOf(1);
+                update = nextLineStartingWith(iterator, "data: {\"nodeId\":1,");
+            } while (!update.endsWith(",\"events\":[]}"));
+            long writes = totalWrites(update);
+            String key = keyInGroup(1);
             assertThat(get(1, "/set?key=" + key + "&value=1&route=proxy")).isEqualTo("ok\n");
-            while (sum(later) == writes) {
-                later = next(told, "data: {\"nodeId\":1,");
+            while (totalWrites(update) == writes) {
+                update = nextLineStartingWith(iterator, "data: {\"nodeId\":1,");
             }
         }
         assertThat(get(1, "/")).contains(" src=\"/picture/home.js\"");
@@ -464,15 +475,15 @@ final class HttpTest {
     }
 
     @Test
-    void A1_onlySoManyClientsWatchANode() throws Exception {
+    void A1_numberOfEventStreamClientsIsLimited() throws Exception {
         HttpRequest events = HttpRequest.newBuilder(uri(2, "/v1/events")).build();
         List<HttpResponse<Stream<String>>> all = new ArrayList<>();
         for (int i = 0; i < 33; i++) {
             all.add(CLIENT.send(events, BodyHandlers.ofLines()));
         }
-        assertThat(all.subList(0, 32)).allMatch(answer -> answer.statusCode() == 200);
+        assertThat(all.subList(0, 32)).allMatch(response -> response.statusCode() == 200);
         assertThat(all.get(32).statusCode()).isEqualTo(503);
-        all.forEach(answer -> answer.body().close());
+        all.forEach(response -> response.body().close());
         await().atMost(Duration.ofSeconds(20)).until(() -> {
             HttpResponse<Stream<String>> again = CLIENT.send(events, BodyHandlers.ofLines());
             again.body().close();
@@ -480,17 +491,17 @@ final class HttpTest {
         });
     }
 
-    private static String next(Iterator<String> lines, String start) {
+    private static String nextLineStartingWith(Iterator<String> lines, String prefix) {
         String line;
         do {
             line = lines.next();
-        } while (!line.startsWith(start));
+        } while (!line.startsWith(prefix));
         return line;
     }
 
-    private static long sum(String sight) {
+    private static long totalWrites(String statusJson) {
         return Pattern.compile("\"writes\":(\\d+)")
-                .matcher(sight)
+                .matcher(statusJson)
                 .results()
                 .mapToLong(found -> Long.parseLong(found.group(1)))
                 .sum();

@@ -40,7 +40,11 @@ final class HttpTxnTest {
 
     @BeforeAll
     static void start() throws IOException {
-        cluster = new TestCluster(directory, 2, "{ g1: [n1], g2: [n2] }", TestCluster.CALM + "\nnames: [kv.example]")
+        cluster = new TestCluster(
+                        directory,
+                        2,
+                        "{ g1: [n1], g2: [n2] }",
+                        TestCluster.STABLE_LEADER_SETTINGS + "\nnames: [kv.example]")
                 .startAll();
         cluster.awaitLeader(1);
         cluster.awaitLeader(2);
@@ -55,36 +59,37 @@ final class HttpTxnTest {
         return HttpRequest.newBuilder(URI.create("http://" + cluster.node(1).address() + path));
     }
 
-    private static HttpResponse<String> answer(HttpRequest.Builder request) throws Exception {
-        return PatientHttp.answer(CLIENT, request.build(), BodyHandlers.ofString());
+    private static HttpResponse<String> sendForResponse(HttpRequest.Builder request) throws Exception {
+        return RetryingHttp.sendWithRetry(CLIENT, request.build(), BodyHandlers.ofString());
     }
 
     private static String send(HttpRequest.Builder request) throws Exception {
-        return PatientHttp.send(CLIENT, request);
+        return RetryingHttp.sendForStatusAndBody(CLIENT, request);
     }
 
     private static String get(String path) throws Exception {
         return send(request(path));
     }
 
-    private static String header(String path, String name) throws Exception {
-        return answer(request(path)).headers().firstValue(name).orElse(null);
+    private static String responseHeader(String path, String name) throws Exception {
+        return sendForResponse(request(path)).headers().firstValue(name).orElse(null);
     }
 
-    private static HttpRequest.Builder txn(String json) {
+    private static HttpRequest.Builder txnRequest(String json) {
         return request("/v1/txn").POST(BodyPublishers.ofString(json.replace('\'', '"')));
     }
 
-    private static HttpRequest.Builder put(String key) {
+    private static HttpRequest.Builder putRequest(String key) {
         return request("/v1/kv/" + key).PUT(BodyPublishers.ofString("new"));
     }
 
     @Test
-    void aKeyTellsItsTimeAndEnds() throws Exception {
+    void keyReportsItsTtlAndExpires() throws Exception {
         assertThat(get("/set?key=session&value=ann&ttl=1h")).isEqualTo("200 ok");
-        assertThat(Long.parseLong(header("/get?key=session", "kvctl-ttl-ms"))).isBetween(3_000_000L, 3_600_000L);
+        assertThat(Long.parseLong(responseHeader("/get?key=session", "kvctl-ttl-ms")))
+                .isBetween(3_000_000L, 3_600_000L);
         assertThat(get("/persist?key=session")).isEqualTo("200 ok");
-        assertThat(header("/get?key=session", "kvctl-ttl-ms")).isNull();
+        assertThat(responseHeader("/get?key=session", "kvctl-ttl-ms")).isNull();
         assertThat(get("/expire?key=session&ttl=50ms")).isEqualTo("200 ok");
         await().atMost(Duration.ofSeconds(30))
                 .until(() -> get("/get?key=session").startsWith("404"));
@@ -92,7 +97,7 @@ final class HttpTxnTest {
     }
 
     @Test
-    void aCounterCountsARepeatOnce() throws Exception {
+    void retriedIncrementIsAppliedOnce() throws Exception {
         assertThat(get("/incr?key=hits")).isEqualTo("200 1");
         for (int i = 0; i < 2; i++) {
             assertThat(get("/incr?key=hits&by=-5&request-id=first")).isEqualTo("200 -4");
@@ -101,18 +106,19 @@ final class HttpTxnTest {
     }
 
     @Test
-    void aTransactionWritesAllOrNothing() throws Exception {
+    void transactionWritesAllOrNothing() throws Exception {
         String open =
                 "{'if': [{'key': '{b}a', 'exists': false}], 'then': [{'op': 'put', 'key': '{b}a', 'value_base64': 'OTA='},"
                         + " {'op': 'incr', 'key': '{b}n', 'by': 10}]}";
         for (int i = 0; i < 2; i++) {
-            assertThat(send(txn(open).header("Idempotency-Key", "open")))
+            assertThat(send(txnRequest(open).header("Idempotency-Key", "open")))
                     .startsWith("200 {\"committed\":true,\"sum\":10,");
         }
-        assertThat(send(txn(open))).startsWith("412 {\"committed\":false,\"condition\":0,\"version\":");
+        assertThat(send(txnRequest(open))).startsWith("412 {\"committed\":false,\"condition\":0,\"version\":");
         assertThat(get("/get?key=%7Bb%7Da")).isEqualTo("200 90");
         assertThat(get("/get?key=%7Bb%7Dn")).isEqualTo("200 10");
-        assertThat(send(txn(open).header("Origin", "http://other.example"))).startsWith("403");
+        assertThat(send(txnRequest(open).header("Origin", "http://other.example")))
+                .startsWith("403");
     }
 
     @ParameterizedTest
@@ -127,8 +133,8 @@ final class HttpTxnTest {
             {'then': [{'op': 'expire', 'key': 'a', 'ttl': 0}]}      | not a time such as
             {'if': [{'key': 'a', 'version': 0}, {'key': 'b', 'version': 0}]} | 'a' is in shard 7 and 'b' in shard 1
             """)
-    void aTransactionThatMakesNoSenseIsRefusedWithItsCause(String json, String cause) throws Exception {
-        assertThat(send(txn(json))).startsWith("400 ").contains(cause);
+    void invalidTransactionIsRejectedWithReason(String json, String cause) throws Exception {
+        assertThat(send(txnRequest(json))).startsWith("400 ").contains(cause);
     }
 
     @ParameterizedTest
@@ -141,26 +147,29 @@ final class HttpTxnTest {
             /v1/watch?prefix=&after=5      | 400 '5' is no position
             /v1/txn                        | 405
             """)
-    void anAddressThatMakesNoSenseIsRefusedWithItsCause(String path, String answer) throws Exception {
-        assertThat(get(path)).startsWith(answer);
+    void invalidUrlIsRejectedWithReason(String path, String expected) throws Exception {
+        assertThat(get(path)).startsWith(expected);
     }
 
     @Test
-    void aWatchGoesOnFromItsLastId() throws Exception {
+    void watchResumesFromLastEventId() throws Exception {
         String id;
-        try (Stream<String> lines = watch(request("/v1/watch?prefix=w"))) {
-            Iterator<String> told = lines.iterator();
-            assertThat(next(told).get(0)).isEqualTo("event: begun");
+        try (Stream<String> lines = openWatch(request("/v1/watch?prefix=w"))) {
+            Iterator<String> iterator = lines.iterator();
+            assertThat(nextEvent(iterator).get(0)).isEqualTo("event: begun");
             get("/set?key=other&value=1");
             get("/set?key=w1&value=one");
-            List<String> event = next(told);
+            List<String> event = nextEvent(iterator);
             assertThat(event.get(2)).startsWith("data: {\"key\":\"w1\",\"value\":\"one\",\"version\":");
             id = event.get(1).substring("id: ".length());
         }
         get("/set?key=w2&value=two&ttl=10ms");
-        try (Stream<String> lines = watch(request("/v1/watch?prefix=w").header("Last-Event-ID", id))) {
-            Iterator<String> told = lines.iterator();
-            assertThat(List.of(next(told).get(0), next(told).get(0), next(told).get(0)))
+        try (Stream<String> lines = openWatch(request("/v1/watch?prefix=w").header("Last-Event-ID", id))) {
+            Iterator<String> iterator = lines.iterator();
+            assertThat(List.of(
+                            nextEvent(iterator).get(0),
+                            nextEvent(iterator).get(0),
+                            nextEvent(iterator).get(0)))
                     .containsExactly("event: begun", "event: put", "event: expire");
         }
     }
@@ -176,52 +185,56 @@ final class HttpTxnTest {
         }
     }
 
-    private static Stream<String> watch(HttpRequest.Builder request) throws Exception {
-        HttpResponse<Stream<String>> answer = CLIENT.send(request.build(), BodyHandlers.ofLines());
-        assertThat(answer.statusCode()).isEqualTo(200);
-        assertThat(answer.headers().firstValue("X-Accel-Buffering")).contains("no");
-        return answer.body();
+    private static Stream<String> openWatch(HttpRequest.Builder request) throws Exception {
+        HttpResponse<Stream<String>> response = CLIENT.send(request.build(), BodyHandlers.ofLines());
+        assertThat(response.statusCode()).isEqualTo(200);
+        assertThat(response.headers().firstValue("X-Accel-Buffering")).contains("no");
+        return response.body();
     }
 
     /** Returns the lines of the next server-sent event, skipping blocks that have no event name. */
-    private static List<String> next(Iterator<String> lines) {
+    private static List<String> nextEvent(Iterator<String> lines) {
         List<String> event = new ArrayList<>();
         for (String line = lines.next(); !line.isEmpty(); line = lines.next()) {
             event.add(line);
         }
-        return event.get(0).startsWith("event") ? event : next(lines);
+        return event.get(0).startsWith("event") ? event : nextEvent(lines);
     }
 
     @Test
-    void conditionsAreThoseOfTheRfc() throws Exception {
-        assertThat(send(put("rfc").header("If-Match", "*"))).startsWith("412");
+    void conditionalHeadersFollowHttpRfc() throws Exception {
+        assertThat(send(putRequest("rfc").header("If-Match", "*"))).startsWith("412");
         get("/set?key=rfc&value=old");
-        String tag = header("/v1/kv/rfc", "etag");
-        for (String known : List.of("*", "W/" + tag, "\"999\", " + tag)) {
-            HttpResponse<String> same = answer(request("/v1/kv/rfc").header("If-None-Match", known));
-            assertThat(same.statusCode()).as(known).isEqualTo(304);
-            assertThat(same.headers().map()).containsKey("date").doesNotContainKey("content-length");
+        String etag = responseHeader("/v1/kv/rfc", "etag");
+        for (String known : List.of("*", "W/" + etag, "\"999\", " + etag)) {
+            HttpResponse<String> response =
+                    sendForResponse(request("/v1/kv/rfc").header("If-None-Match", known));
+            assertThat(response.statusCode()).as(known).isEqualTo(304);
+            assertThat(response.headers().map()).containsKey("date").doesNotContainKey("content-length");
         }
-        assertThat(send(put("rfc").header("If-Match", "\"998\", \"999\""))).startsWith("412");
-        assertThat(send(put("rfc").header("If-Match", "\"999\", " + tag))).isEqualTo("200 ok");
-        assertThat(send(put("rfc").header("If-Match", "*"))).isEqualTo("200 ok");
+        assertThat(send(putRequest("rfc").header("If-Match", "\"998\", \"999\"")))
+                .startsWith("412");
+        assertThat(send(putRequest("rfc").header("If-Match", "\"999\", " + etag)))
+                .isEqualTo("200 ok");
+        assertThat(send(putRequest("rfc").header("If-Match", "*"))).isEqualTo("200 ok");
         assertThat(send(request("/v1/kv/rfc").header("Accept", "text/plain, application/json;q=0")))
                 .isEqualTo("200 new");
     }
 
     @Test
-    void aRequestHasOneHostAndIsRedirectedOnlyIfItKnowsTheNodesAddress() throws Exception {
-        assertThat(raw("")).startsWith("HTTP/1.1 400");
-        assertThat(raw("Host: localhost\r\nHost: localhost\r\n")).startsWith("HTTP/1.1 400");
+    void hostHeaderIsValidatedAndOnlyNodeAddressGetsRedirect() throws Exception {
+        assertThat(sendRawGet("")).startsWith("HTTP/1.1 400");
+        assertThat(sendRawGet("Host: localhost\r\nHost: localhost\r\n")).startsWith("HTTP/1.1 400");
         await().atMost(Duration.ofSeconds(30))
-                .until(() -> raw("Host: " + cluster.node(1).address() + "\r\n").startsWith("HTTP/1.1 307"));
+                .until(() -> sendRawGet("Host: " + cluster.node(1).address() + "\r\n")
+                        .startsWith("HTTP/1.1 307"));
         await().atMost(Duration.ofSeconds(30))
-                .until(() -> raw("Host: kv.example\r\n").startsWith("HTTP/1.1 404"));
-        assertThat(raw("Host: other.example\r\n")).startsWith("HTTP/1.1 403");
+                .until(() -> sendRawGet("Host: kv.example\r\n").startsWith("HTTP/1.1 404"));
+        assertThat(sendRawGet("Host: other.example\r\n")).startsWith("HTTP/1.1 403");
     }
 
     /** Sends n1 a read with the given headers, for a key whose leader is n2, and returns the raw response. */
-    private static String raw(String headers) throws IOException {
+    private static String sendRawGet(String headers) throws IOException {
         try (RawClient client = new RawClient(cluster.node(1))) {
             client.sendBytes(
                     ("GET /get?key=a HTTP/1.1\r\nConnection: close\r\n" + headers + "\r\n").getBytes(ISO_8859_1));

@@ -36,7 +36,8 @@ final class HttpWritesTest {
 
     @BeforeAll
     static void start() throws IOException {
-        cluster = new TestCluster(directory, 3, "{ g1: [n1, n2], g2: [n3] }", TestCluster.CALM).startAll();
+        cluster = new TestCluster(directory, 3, "{ g1: [n1, n2], g2: [n3] }", TestCluster.STABLE_LEADER_SETTINGS)
+                .startAll();
         cluster.awaitLeader(1);
         cluster.awaitLeader(2);
     }
@@ -52,7 +53,7 @@ final class HttpWritesTest {
     }
 
     private static String send(HttpRequest.Builder request) throws Exception {
-        return PatientHttp.send(CLIENT, request);
+        return RetryingHttp.sendForStatusAndBody(CLIENT, request);
     }
 
     private static String get(String key) throws Exception {
@@ -61,7 +62,7 @@ final class HttpWritesTest {
 
     /** Uses keys of both groups, so that every node receives a write for a group that it does not lead. */
     @Test
-    void anyNodeTakesAWriteWhoseBodyCanBeSentOnce() throws Exception {
+    void anyNodeAcceptsWriteWithNonRepeatableBody() throws Exception {
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
             for (int i = 0; i < 4; i++) {
                 String key = "once" + nodeId + i;
@@ -76,7 +77,7 @@ final class HttpWritesTest {
     }
 
     @Test
-    void aPageOfAnotherSiteHasNoWriteCarriedAnywhere() throws Exception {
+    void crossSiteWriteIsRejectedByEveryNode() throws Exception {
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
             HttpRequest.Builder foreign = request(nodeId, "/v1/kv/foreign").header("Sec-Fetch-Site", "cross-site");
             assertThat(send(foreign.PUT(BodyPublishers.ofString("x")))).startsWith("403 Pages of other sites");
@@ -89,15 +90,15 @@ final class HttpWritesTest {
      * may be stored as the value.
      */
     @Test
-    void aBodyThatIsNotTheWholeValueAsItIsChangesNothing() throws Exception {
+    void partialOrCompressedBodyIsRejected() throws Exception {
         assertThat(send(request(1, "/v1/kv/whole").PUT(BodyPublishers.ofString("Hello World"))))
                 .isEqualTo("200 ok");
-        String[][] refused = {
+        String[][] rejected = {
             {"Content-Range", "bytes 6-10/11", "400 Send the whole value"},
             {"Content-Encoding", "gzip", "415 Send the value without"},
             {"Content-Encoding", "identity, br", "415 Send the value without"}
         };
-        for (String[] each : refused) {
+        for (String[] each : rejected) {
             for (String method : new String[] {"PUT", "POST"}) {
                 HttpRequest.Builder part = request(2, "/v1/kv/whole").method(method, BodyPublishers.ofString("World"));
                 assertThat(send(part.header(each[0], each[1]))).startsWith(each[2]);
@@ -109,34 +110,34 @@ final class HttpWritesTest {
         HttpRequest.Builder same = request(3, "/v1/kv/whole").POST(BodyPublishers.ofString("!"));
         assertThat(send(same.header("Content-Encoding", "identity"))).isEqualTo("200 ok");
         try (RawClient client = new RawClient(cluster.node(1))) {
-            String packed =
+            String compressed =
                     "PUT /v1/kv/whole HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nTransfer-Encoding: gzip, chunked\r\n\r\n";
-            client.sendBytes((packed + "1\r\nx\r\n0\r\n\r\n").getBytes(UTF_8));
+            client.sendBytes((compressed + "1\r\nx\r\n0\r\n\r\n").getBytes(UTF_8));
             assertThat(client.readToEnd()).startsWith("HTTP/1.1 501 ");
         }
         assertThat(get("whole")).isEqualTo("200 Hello World!");
     }
 
     @Test
-    void whatCurlSaysOfItsWritesIsTrue() throws Exception {
-        assumeThat(System.getenv("PATH").split(":")).anyMatch(folder -> Files.exists(Path.of(folder, "curl")));
+    void curlExitCodeMatchesWriteOutcome() throws Exception {
+        assumeThat(System.getenv("PATH").split(":")).anyMatch(dir -> Files.exists(Path.of(dir, "curl")));
         String file =
                 Files.writeString(directory.resolve("upload"), "Hello World").toString();
         for (int nodeId = 1; nodeId <= 3; nodeId++) {
             String url = "http://" + cluster.node(nodeId).address() + "/v1/kv/typed";
-            assertThat(curl("-X", "PUT", "-d", "x", url)).isZero();
+            assertThat(runCurl("-X", "PUT", "-d", "x", url)).isZero();
             assertThat(get("typed")).isEqualTo("200 x");
-            assertThat(curl("-T", file, url)).isZero();
-            assertThat(curl("-C", "6", "-T", file, url))
+            assertThat(runCurl("-T", file, url)).isZero();
+            assertThat(runCurl("-C", "6", "-T", file, url))
                     .as("the rest of a file")
                     .isEqualTo(22);
             assertThat(get("typed")).isEqualTo("200 Hello World");
         }
     }
 
-    private static int curl(String... words) throws Exception {
+    private static int runCurl(String... args) throws Exception {
         List<String> command = new ArrayList<>(List.of("curl", "-sf", "--retry", "9"));
-        command.addAll(List.of(words));
+        command.addAll(List.of(args));
         return new ProcessBuilder(command)
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                 .start()
@@ -145,7 +146,7 @@ final class HttpWritesTest {
 
     /** Browsers prefetch links and partially typed URLs before the user has decided to open them. */
     @Test
-    void whatABrowserFetchesAheadChangesNothing() throws Exception {
+    void browserPrefetchCannotModifyData() throws Exception {
         assertThat(send(request(1, "/set?key=ahead&value=1"))).isEqualTo("200 ok");
         for (String path : new String[] {"/set?value=2&key=", "/append?value=2&key=", "/delete?key="}) {
             for (int nodeId = 1; nodeId <= 3; nodeId++) {
@@ -158,15 +159,15 @@ final class HttpWritesTest {
     }
 
     @Test
-    void aPersistThatChangesNothingReturnsTheVersionOfItsKey() throws Exception {
-        String version = etag(request(1, "/set?key=%7Bp%7Dkept&value=1"));
-        assertThat(etag(request(1, "/set?key=%7Bp%7Dother&value=1"))).isNotEqualTo(version);
+    void noOpPersistReturnsCurrentVersionOfKey() throws Exception {
+        String version = sendAndGetEtag(request(1, "/set?key=%7Bp%7Dkept&value=1"));
+        assertThat(sendAndGetEtag(request(1, "/set?key=%7Bp%7Dother&value=1"))).isNotEqualTo(version);
         assertThat(send(request(1, "/persist?key=%7Bp%7Dkept").header("Accept", "application/json")))
                 .contains("\"version\":" + version.replace("\"", "") + ",");
     }
 
     @Test
-    void aRequestIdInTheFormatOfAnAnswerCannotBeReusedForAnotherWrite() throws Exception {
+    void requestIdInServerFormatCannotBeReusedForAnotherWrite() throws Exception {
         String id = "&request-id=19a2b3c4d5e-7c1e9a0b12345678-1";
         assertThat(send(request(1, "/set?key=reused&value=1" + id))).isEqualTo("200 ok");
         assertThat(send(request(2, "/set?key=reused&value=2" + id))).startsWith("400 This request id");
@@ -176,16 +177,16 @@ final class HttpWritesTest {
 
     /** The first attempt matches the second listed version; the retry matches none. */
     @Test
-    void aRetryWithSeveralVersionsInIfMatchGetsTheOriginalResult() throws Exception {
-        String version = etag(request(1, "/set?key=listed&value=1"));
+    void retryWithSeveralVersionsInIfMatchGetsOriginalResult() throws Exception {
+        String version = sendAndGetEtag(request(1, "/set?key=listed&value=1"));
         HttpRequest.Builder put = request(1, "/v1/kv/listed")
                 .PUT(BodyPublishers.ofString("2"))
                 .header("If-Match", "\"999999\", " + version)
                 .header("Idempotency-Key", "listed");
-        assertThat(etag(put)).isNotEqualTo(version).isEqualTo(etag(put));
+        assertThat(sendAndGetEtag(put)).isNotEqualTo(version).isEqualTo(sendAndGetEtag(put));
     }
 
-    private static String etag(HttpRequest.Builder request) throws Exception {
+    private static String sendAndGetEtag(HttpRequest.Builder request) throws Exception {
         HttpResponse<String> response = CLIENT.send(request.build(), HttpResponse.BodyHandlers.ofString());
         assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
         return response.headers().firstValue("ETag").orElseThrow();
@@ -193,22 +194,23 @@ final class HttpWritesTest {
 
     /** Simulates tools that retry a request automatically by sending the same bytes, possibly to another node. */
     @Test
-    void E1_aClientMayNameAWriteBeforeItsFirstTry() throws Exception {
+    void E1_clientChosenRequestIdDeduplicatesRetries() throws Exception {
         for (String key : new String[] {"named1", "named2"}) {
             String expected = "";
-            for (String name : new String[] {"order 66", "1-2-3", "2026-12-24", "\u00fc".repeat(300)}) {
-                String encoded = URLEncoder.encode(name, ISO_8859_1);
+            for (String requestId : new String[] {"order 66", "1-2-3", "2026-12-24", "\u00fc".repeat(300)}) {
+                String encoded = URLEncoder.encode(requestId, ISO_8859_1);
                 for (int nodeId = 1; nodeId <= 3; nodeId++) {
                     HttpRequest.Builder append =
                             request(nodeId, "/append?key=" + key + "&value=x&request-id=" + encoded);
-                    assertThat(send(append)).as(name).isEqualTo("200 ok");
+                    assertThat(send(append)).as(requestId).isEqualTo("200 ok");
                 }
                 HttpRequest.Builder header = request(2, "/v1/kv/" + key).POST(BodyPublishers.ofString("x"));
-                if (name.length() < 100) {
-                    assertThat(send(header.header("Idempotency-Key", name))).isEqualTo("200 ok");
+                if (requestId.length() < 100) {
+                    assertThat(send(header.header("Idempotency-Key", requestId)))
+                            .isEqualTo("200 ok");
                 }
                 expected += "x";
-                assertThat(get(key)).as(name).isEqualTo("200 " + expected);
+                assertThat(get(key)).as(requestId).isEqualTo("200 " + expected);
             }
             HttpRequest.Builder other = request(1, "/v1/kv/" + key).PUT(BodyPublishers.ofString("y"));
             assertThat(send(other.header("Idempotency-Key", "order 66")))

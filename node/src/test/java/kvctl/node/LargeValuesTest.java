@@ -58,7 +58,7 @@ class LargeValuesTest {
 
     @BeforeAll
     static void startNode() throws IOException {
-        port = TestCluster.freePorts(1).get(0);
+        port = TestCluster.findFreePorts(1).get(0);
         String yaml =
                 "cluster: test\nshards: 8\nanswer_within: 20s\nnodes:\n  n1: { port: %d }\ngroups: { g1: [n1] }\n";
         Path topology = Files.writeString(directory.resolve("topology.yaml"), yaml.formatted(port));
@@ -82,29 +82,29 @@ class LargeValuesTest {
             socket.close();
         }
         assertThat(node.isAlive()).as("the node is alive").isTrue();
-        await().atMost(Duration.ofMillis(TIMEOUT_MS)).until(() -> unreadBytes() < 64 << 10);
+        await().atMost(Duration.ofMillis(TIMEOUT_MS)).until(() -> unreadResponseBytes() < 64 << 10);
     }
 
     @Test
-    void zeroBytesArriveAsJsonAndAsEvent() throws IOException {
-        assertArrivesAsJsonAndAsEvent(largest(0));
+    void valueOfNulBytesIsDeliveredAsJsonAndAsWatchEvent() throws IOException {
+        assertDeliveredAsJsonAndAsEvent(maxSizeValue(0));
     }
 
     @ParameterizedTest
     @Tag("long")
     @ValueSource(ints = {'"', 0xff})
-    void quotesAndInvalidUtf8ArriveAsJsonAndAsEvent(int fill) throws IOException {
-        assertArrivesAsJsonAndAsEvent(largest(fill));
+    void quotesAndInvalidUtf8AreDeliveredAsJsonAndAsWatchEvent(int fill) throws IOException {
+        assertDeliveredAsJsonAndAsEvent(maxSizeValue(fill));
     }
 
-    private void assertArrivesAsJsonAndAsEvent(byte[] value) throws IOException {
-        BufferedReader events = lines(watch("worst"));
+    private void assertDeliveredAsJsonAndAsEvent(byte[] value) throws IOException {
+        BufferedReader events = asReader(openWatch("worst"));
         put("worst", value);
 
-        assertThat(Arrays.equals(nextValue(events), value)).isTrue();
+        assertThat(Arrays.equals(readNextEventValue(events), value)).isTrue();
         String[] response = get("/v1/kv/worst", ACCEPT_JSON).split("\r\n\r\n", 2);
         assertThat(response[0]).startsWith("HTTP/1.1 200").contains("Content-Length: " + response[1].length());
-        assertThat(Arrays.equals(valueOf(response[1]), value)).isTrue();
+        assertThat(Arrays.equals(parseValue(response[1]), value)).isTrue();
     }
 
     @Test
@@ -120,37 +120,37 @@ class LargeValuesTest {
     @Test
     void A2_stalledWatchersAreDisconnectedWithoutBlockingOtherClients() throws IOException {
         for (int i = 0; i < 24; i++) {
-            watch("shared");
+            openWatch("shared");
         }
-        BufferedReader healthy = lines(watch("shared"));
+        BufferedReader healthy = asReader(openWatch("shared"));
         for (int i = 0; i < 6; i++) {
-            byte[] value = largest('a' + i);
+            byte[] value = maxSizeValue('a' + i);
             put("shared", value);
-            assertThat(Arrays.equals(nextValue(healthy), value)).isTrue();
+            assertThat(Arrays.equals(readNextEventValue(healthy), value)).isTrue();
             assertThat(get("/v1/kv/small", "")).startsWith("HTTP/1.1 200");
         }
         // Each of these stalled watchers buffers a different value, so together they exceed the node's memory budget.
         for (int i = 0; i < 5; i++) {
-            watch("own" + i);
-            put("own" + i, largest(0));
+            openWatch("own" + i);
+            put("own" + i, maxSizeValue(0));
             assertThat(get("/v1/kv/small", "")).startsWith("HTTP/1.1 200");
         }
         await().atMost(Duration.ofMillis(TIMEOUT_MS))
-                .until(() -> Files.readString(node.output()).contains("reads its events too slowly"));
-        assertThat(unreadBytes()).isLessThan(20 << 20);
+                .until(() -> Files.readString(node.stdoutFile()).contains("reads its events too slowly"));
+        assertThat(unreadResponseBytes()).isLessThan(20 << 20);
         put("shared", bytes("last"));
-        assertThat(nextValue(healthy)).isEqualTo(bytes("last"));
+        assertThat(readNextEventValue(healthy)).isEqualTo(bytes("last"));
     }
 
     @Test
     void A2_clientsThatDoNotReadAreDisconnectedWhenTheyBlockReads() throws IOException {
-        put("unread", largest(0));
+        put("unread", maxSizeValue(0));
         for (int i = 0; i < 6; i++) {
             InputStream in = send("GET /v1/kv/unread HTTP/1.0\r\n" + ACCEPT_JSON + "\r\n");
             assertThat(readStatus(in)).isEqualTo(bytes("HTTP/1.1 200"));
         }
         await().atMost(Duration.ofMillis(TIMEOUT_MS))
-                .until(() -> Files.readString(node.output()).contains("does not read its answers"));
+                .until(() -> Files.readString(node.stdoutFile()).contains("does not read its answers"));
         assertThat(client.get("small")).isEqualTo("1");
     }
 
@@ -159,26 +159,26 @@ class LargeValuesTest {
         List<InputStream> subscribers = new ArrayList<>();
         for (int i = 0; i < 12; i++) {
             subscribers.add(send("subscribe c\r\n"));
-            expect(subscribers.get(i), "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n");
+            assertNextBytes(subscribers.get(i), "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n");
         }
-        byte[] value = largest(0xff);
+        byte[] value = maxSizeValue(0xff);
         client.txn(Txn.of(Txn.Write.publish(bytes("c"), value)));
         client.txn(Txn.of(Txn.Write.publish(bytes("c"), bytes("next"))));
 
         String head = "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$";
         for (InputStream in : subscribers) {
-            expect(in, head + value.length + "\r\n");
+            assertNextBytes(in, head + value.length + "\r\n");
             assertThat(Arrays.equals(in.readNBytes(value.length), value)).isTrue();
-            expect(in, "\r\n" + head + "4\r\nnext\r\n");
+            assertNextBytes(in, "\r\n" + head + "4\r\nnext\r\n");
         }
     }
 
     @Test
-    void burstOfLargeMessagesIsCountedOnceForAllSubscribers() throws IOException {
+    void burstOfLargeMessagesCountsOnceAgainstMemoryBudget() throws IOException {
         List<InputStream> subscribers = new ArrayList<>();
         for (int i = 0; i < 40; i++) {
             subscribers.add(send("subscribe b\r\n"));
-            expect(subscribers.get(i), "*3\r\n$9\r\nsubscribe\r\n$1\r\nb\r\n:1\r\n");
+            assertNextBytes(subscribers.get(i), "*3\r\n$9\r\nsubscribe\r\n$1\r\nb\r\n:1\r\n");
         }
         String message = "m".repeat(40_000);
         Txn.Write[] burst = new Txn.Write[20];
@@ -195,29 +195,29 @@ class LargeValuesTest {
     void pipelinedSetsOverwriteValuesThatAreTooLargeForOneTransaction() throws IOException {
         StringBuilder pipeline = new StringBuilder();
         for (int i = 0; i < 4; i++) {
-            put("{old}" + i, largest(0));
+            put("{old}" + i, maxSizeValue(0));
             pipeline.append("set {old}").append(i).append(" new\r\n");
         }
-        expect(send(pipeline.toString()), "+OK\r\n".repeat(4));
+        assertNextBytes(send(pipeline.toString()), "+OK\r\n".repeat(4));
         assertThat(client.get("{old}3")).isEqualTo("new");
     }
 
     @Test
     void idleWatchSurvivesLargeEventsOfAnotherKeyInItsShard() throws IOException {
-        BufferedReader idle = lines(watch("%7Bw%7Didle"));
-        BufferedReader busy = lines(watch("%7Bw%7Dbusy"));
+        BufferedReader idle = asReader(openWatch("%7Bw%7Didle"));
+        BufferedReader busy = asReader(openWatch("%7Bw%7Dbusy"));
         for (int i = 0; i < 8; i++) {
-            put("{w}busy", largest('a'));
-            assertThat(nextValue(busy).length).isEqualTo(Limits.MAX_VALUE_BYTES);
+            put("{w}busy", maxSizeValue('a'));
+            assertThat(readNextEventValue(busy).length).isEqualTo(Limits.MAX_VALUE_BYTES);
         }
         put("{w}idle", bytes("first"));
-        assertThat(nextValue(idle)).isEqualTo(bytes("first"));
+        assertThat(readNextEventValue(idle)).isEqualTo(bytes("first"));
     }
 
     @Test
     void eventSourceIsToldToRetryWhereOtherClientsGet503() throws IOException {
         for (int i = 0; i < 32; i++) {
-            watch("idle");
+            openWatch("idle");
         }
         for (String path : List.of("/v1/watch?key=idle", "/v1/events")) {
             assertThat(get(path, "")).startsWith("HTTP/1.1 503");
@@ -229,13 +229,13 @@ class LargeValuesTest {
     }
 
     @Test
-    void scanBuffersABoundedAmountAndReturnsEveryKeyInOrder() {
+    void scanUsesBoundedMemoryAndReturnsEveryKeyInOrder() {
         int shards = client.mapAsync().join().shardGroups().length;
         Set<Integer> usedShards = new HashSet<>();
         List<String> keys = new ArrayList<>();
         for (int i = 100; usedShards.size() < 7; i++) {
             if (usedShards.add(Shards.forKey(bytes("scan:big" + i), shards))) {
-                put("scan:big" + i, largest(0));
+                put("scan:big" + i, maxSizeValue(0));
                 keys.add("scan:big" + i);
             }
         }
@@ -260,7 +260,7 @@ class LargeValuesTest {
         return keys;
     }
 
-    private static byte[] largest(int fill) {
+    private static byte[] maxSizeValue(int fill) {
         byte[] value = new byte[Limits.MAX_VALUE_BYTES];
         Arrays.fill(value, (byte) fill);
         return value;
@@ -290,7 +290,7 @@ class LargeValuesTest {
         }
     }
 
-    private long unreadBytes() throws IOException {
+    private long unreadResponseBytes() throws IOException {
         return get("/metrics", "")
                 .lines()
                 .filter(line -> line.startsWith("kvctl_unread_answer_bytes"))
@@ -299,7 +299,7 @@ class LargeValuesTest {
     }
 
     /** Opens a watch and reads up to the end of its first event, {@code begun}. */
-    private InputStream watch(String key) throws IOException {
+    private InputStream openWatch(String key) throws IOException {
         // The watchers of an earlier test count against the limit until the node notices that they have closed.
         InputStream in = await().atMost(Duration.ofMillis(TIMEOUT_MS))
                 .pollDelay(Duration.ZERO)
@@ -320,23 +320,23 @@ class LargeValuesTest {
         }
     }
 
-    private static void expect(InputStream in, String text) throws IOException {
+    private static void assertNextBytes(InputStream in, String text) throws IOException {
         assertThat(new String(in.readNBytes(text.length()), ISO_8859_1)).isEqualTo(text);
     }
 
-    private static BufferedReader lines(InputStream in) {
+    private static BufferedReader asReader(InputStream in) {
         return new BufferedReader(new InputStreamReader(in, UTF_8));
     }
 
-    private static byte[] nextValue(BufferedReader events) throws IOException {
+    private static byte[] readNextEventValue(BufferedReader events) throws IOException {
         String data = events.lines()
                 .filter(line -> line.startsWith("data: "))
                 .findFirst()
                 .orElseThrow(() -> new AssertionError("the stream has ended"));
-        return valueOf(data.substring("data: ".length()));
+        return parseValue(data.substring("data: ".length()));
     }
 
-    private static byte[] valueOf(String json) throws IOException {
+    private static byte[] parseValue(String json) throws IOException {
         JsonNode fields = new ObjectMapper().readTree(json);
         assertThat(fields.has("version")).isTrue();
         return fields.has("value")

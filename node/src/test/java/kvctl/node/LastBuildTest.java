@@ -18,21 +18,21 @@ final class LastBuildTest {
     Path data;
 
     @Test
-    void aBuildThatCannotOpenTheDataNamesTheOneThatDid() throws IOException {
+    void storageErrorNamesBuildThatLastOpenedData() throws IOException {
         Files.writeString(data.resolve("build"), "9.0.0+28bc628d\n");
-        assertThat(new LastBuild(data).explain(failure))
+        assertThat(new LastBuildFile(data).addBuildInfo(failure))
                 .hasMessage(
                         "use the newer release (kvctl 9.0.0+28bc628d opened the data last; this is %s)",
                         Build.CURRENT.name());
-        new LastBuild(data).record();
+        new LastBuildFile(data).recordCurrentBuild();
         assertThat(data.resolve("build")).hasContent(Build.CURRENT.name());
-        assertThat(new LastBuild(data).explain(failure)).isSameAs(failure);
+        assertThat(new LastBuildFile(data).addBuildInfo(failure)).isSameAs(failure);
     }
 
     @Test
-    void aMissingOrDamagedFileNamesNoBuild() throws IOException {
-        assertThat(new LastBuild(data).explain(failure)).isSameAs(failure);
+    void missingOrCorruptBuildFileLeavesErrorUnchanged() throws IOException {
+        assertThat(new LastBuildFile(data).addBuildInfo(failure)).isSameAs(failure);
         Files.writeString(data.resolve("build"), "9.0.0+28b");
-        assertThat(new LastBuild(data).explain(failure)).isSameAs(failure);
+        assertThat(new LastBuildFile(data).addBuildInfo(failure)).isSameAs(failure);
     }
 }

@@ -33,86 +33,86 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @Timeout(600)
 class LinkFaultsTest {
-    private static final long PATIENT_MS = 20_000;
+    private static final long REQUEST_TIMEOUT_MS = 20_000;
 
     @TempDir
     static Path directory;
 
     private static TestCluster cluster;
-    private static Wires wires;
+    private static PeerTrafficProxy proxy;
     private static KvClient client;
 
-    private Breaker breaker;
+    private TestFaultInjector injector;
     private int leader;
     private int follower;
     private int third;
 
-    private final AtomicBoolean enough = new AtomicBoolean();
-    private final AtomicLong written = new AtomicLong();
+    private final AtomicBoolean stopLoad = new AtomicBoolean();
+    private final AtomicLong writeCount = new AtomicLong();
     private CompletableFuture<Void> load = CompletableFuture.completedFuture(null);
 
     @BeforeAll
     static void start() throws IOException {
-        wires = new Wires(3);
-        cluster = TestCluster.obeyingFaults(directory, 3);
-        cluster.wired(wires.join(cluster.topology)).startAll();
-        client = cluster.client(PATIENT_MS);
+        proxy = new PeerTrafficProxy(3);
+        cluster = TestCluster.withFaultsEnabled(directory, 3);
+        cluster.withProxy(proxy.start(cluster.topology)).startAll();
+        client = cluster.createClient(REQUEST_TIMEOUT_MS);
     }
 
     @AfterAll
     static void stop() throws IOException {
         client.close();
         cluster.close();
-        wires.close();
-        assertThat(cluster.fatal).isEmpty();
+        proxy.close();
+        assertThat(cluster.fatalErrors).isEmpty();
     }
 
     @BeforeEach
     void findLeader() {
-        breaker = new Breaker(cluster);
+        injector = new TestFaultInjector(cluster);
         client.put("a", "0");
         leader = cluster.awaitLeader(1);
         follower = leader % 3 + 1;
         third = follower % 3 + 1;
         for (int from = 1; from <= 3; from++) {
-            breaker.awaitLink(from, from % 3 + 1);
-            breaker.awaitLink(from % 3 + 1, from);
+            injector.awaitLinkUp(from, from % 3 + 1);
+            injector.awaitLinkUp(from % 3 + 1, from);
         }
     }
 
     @AfterEach
-    void heal() throws Exception {
-        enough.set(true);
-        breaker.heal("");
+    void healAndStopLoad() throws Exception {
+        stopLoad.set(true);
+        injector.heal("");
         load.get(60, TimeUnit.SECONDS);
-        breaker.close();
-        assertThat(cluster.fatal).isEmpty();
+        injector.close();
+        assertThat(cluster.fatalErrors).isEmpty();
     }
 
-    private static ConditionFactory soon() {
+    private static ConditionFactory eventually() {
         return await().atMost(Duration.ofMinutes(3)).pollInterval(Duration.ofMillis(10));
     }
 
     /** Starts a background writer that runs until the test ends. */
     private void startLoad() {
         load = CompletableFuture.runAsync(() -> {
-            while (!enough.get()) {
+            while (!stopLoad.get()) {
                 try {
-                    client.put("load", Long.toString(written.get()));
+                    client.put("load", Long.toString(writeCount.get()));
                 } catch (KvException e) {
                     continue; // There is no leader at the moment.
                 }
-                written.incrementAndGet();
+                writeCount.incrementAndGet();
             }
         });
     }
 
-    private void awaitWrites(int more) {
-        long before = written.get();
-        soon().until(() -> written.get() >= before + more);
+    private void awaitWrites(int count) {
+        long before = writeCount.get();
+        eventually().until(() -> writeCount.get() >= before + count);
     }
 
-    private String link(int from, int to) {
+    private String linkName(int from, int to) {
         return "n" + from + ">n" + to;
     }
 
@@ -121,9 +121,10 @@ class LinkFaultsTest {
      * messages. A busy machine causes occasional elections, but if such a replica could depose the leader, it would do
      * so continually.
      */
-    private void awaitNoElections() {
+    private void awaitStableTerm() {
         long[] last = {0};
-        soon().pollInterval(Duration.ofMillis(100))
+        eventually()
+                .pollInterval(Duration.ofMillis(100))
                 .during(Duration.ofSeconds(2))
                 .until(() -> {
                     long before = last[0];
@@ -134,109 +135,114 @@ class LinkFaultsTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void A10_R10_aOneWayCutLeaksNoByteOnEitherDialDirection(boolean fromLeader) throws Exception {
+    void A10_R10_oneWayCutBlocksAllBytesWhicheverNodeConnects(boolean fromLeader) throws Exception {
         int from = fromLeader ? leader : follower;
         int to = fromLeader ? follower : leader;
         startLoad();
         awaitWrites(20);
-        assertThat(wires.open(from, to)).isPositive();
+        assertThat(proxy.openConnectionCount(from, to)).isPositive();
 
-        breaker.inject("f1", "cut " + link(from, to));
-        long sent = wires.sentWhenQuiet(from, to);
-        long other = wires.sent(to, from);
+        injector.inject("f1", "cut " + linkName(from, to));
+        long sent = proxy.bytesSentOnceIdle(from, to);
+        long other = proxy.bytesSent(to, from);
 
         for (int i = 0; i < 20; i++) {
-            breaker.probe(from, to);
+            injector.sendProbe(from, to);
         }
         awaitWrites(40);
-        breaker.awaitLink(to, from);
+        injector.awaitLinkUp(to, from);
         // The reverse connection must now be reopened, and its hello gets no response across the cut.
-        wires.breakOff(to, from);
-        soon().until(() -> wires.open(to, from) > 0);
-        breaker.awaitLink(to, from);
+        proxy.closeConnections(to, from);
+        eventually().until(() -> proxy.openConnectionCount(to, from) > 0);
+        injector.awaitLinkUp(to, from);
         awaitWrites(40);
-        awaitNoElections();
-        assertThat(wires.sent(to, from)).as("the other direction works").isGreaterThan(other);
+        awaitStableTerm();
+        assertThat(proxy.bytesSent(to, from)).as("the other direction works").isGreaterThan(other);
 
-        assertThat(wires.sent(from, to)).as("bytes across the cut").isEqualTo(sent);
-        assertThat(wires.open(from, to)).isZero();
-        assertThat(breaker.hits(from, "f1")).isGreaterThanOrEqualTo(20);
+        assertThat(proxy.bytesSent(from, to)).as("bytes across the cut").isEqualTo(sent);
+        assertThat(proxy.openConnectionCount(from, to)).isZero();
+        assertThat(injector.hitCount(from, "f1")).isGreaterThanOrEqualTo(20);
 
-        breaker.heal("f1");
-        breaker.awaitLink(from, to);
-        soon().until(() -> cluster.replica(follower, 1).lastApplied()
-                >= cluster.replica(leader, 1).commitIndex() - 50);
+        injector.heal("f1");
+        injector.awaitLinkUp(from, to);
+        eventually()
+                .until(() -> cluster.replica(follower, 1).lastApplied()
+                        >= cluster.replica(leader, 1).commitIndex() - 50);
     }
 
     @Test
-    void A10_R10_theOtherSideOfAnIsolatedLeaderGoesOnAndNoByteCrosses() throws Exception {
+    void A10_R10_majorityContinuesAndNoBytesReachIsolatedLeader() throws Exception {
         startLoad();
-        breaker.inject(
+        injector.inject(
                 "f1",
-                "cut " + link(leader, follower),
-                "cut " + link(follower, leader),
-                "cut " + link(leader, third),
-                "cut " + link(third, leader));
+                "cut " + linkName(leader, follower),
+                "cut " + linkName(follower, leader),
+                "cut " + linkName(leader, third),
+                "cut " + linkName(third, leader));
         long sent = 0;
         for (int other : List.of(follower, third)) {
-            sent += wires.sentWhenQuiet(leader, other) + wires.sentWhenQuiet(other, leader);
+            sent += proxy.bytesSentOnceIdle(leader, other) + proxy.bytesSentOnceIdle(other, leader);
         }
-        soon().until(() ->
-                List.of("leader").contains(cluster.replica(follower, 1).role())
+        eventually()
+                .until(() -> List.of("leader")
+                                .contains(cluster.replica(follower, 1).role())
                         || List.of("leader").contains(cluster.replica(third, 1).role()));
         awaitWrites(40);
-        soon().untilAsserted(() ->
-                assertThat(cluster.replica(leader, 1).role()).as("C2 R10").isNotEqualTo("leader"));
-        assertThat(wires.sent(leader, follower)
-                        + wires.sent(leader, third)
-                        + wires.sent(follower, leader)
-                        + wires.sent(third, leader))
+        eventually()
+                .untilAsserted(() -> assertThat(cluster.replica(leader, 1).role())
+                        .as("C2 R10")
+                        .isNotEqualTo("leader"));
+        assertThat(proxy.bytesSent(leader, follower)
+                        + proxy.bytesSent(leader, third)
+                        + proxy.bytesSent(follower, leader)
+                        + proxy.bytesSent(third, leader))
                 .isEqualTo(sent);
         assertThat(cluster.status(leader).faults()).containsExactly("f1");
-        assertThat(breaker.list(leader)).singleElement().satisfies(fault -> {
+        assertThat(injector.listFaults(leader)).singleElement().satisfies(fault -> {
             assertThat(fault.rules()).hasSize(4);
             assertThat(fault.leftMs()).isZero();
             assertThat(fault.description()).isEqualTo("of a test");
         });
-        breaker.heal("");
+        injector.heal("");
         assertThat(cluster.status(leader).faults()).isEmpty();
-        breaker.awaitLink(leader, follower);
-        breaker.awaitLink(follower, leader);
+        injector.awaitLinkUp(leader, follower);
+        injector.awaitLinkUp(follower, leader);
     }
 
     @Test
-    void A10_theReceiverAloneKeepsOutWhatASenderThatWasNotToldSends() throws Exception {
+    void A10_cutInjectedOnlyOnReceiverBlocksMessages() throws Exception {
         // Also cut the link from the third node, which may have become the leader by now.
-        breaker.injectAt(follower, 0, "f1", "cut " + link(leader, follower), "cut " + link(third, follower));
-        long before = breaker.probe(leader, follower);
+        injector.injectOnNode(
+                follower, 0, "f1", "cut " + linkName(leader, follower), "cut " + linkName(third, follower));
+        long before = injector.sendProbe(leader, follower);
         startLoad();
         awaitWrites(20);
-        soon().until(() -> breaker.hits(follower, "f1") > 3); // The sender keeps reconnecting.
-        breaker.awaitLink(follower, leader);
+        eventually().until(() -> injector.hitCount(follower, "f1") > 3); // The sender keeps reconnecting.
+        injector.awaitLinkUp(follower, leader);
         for (int i = 0; i < 10; i++) {
-            breaker.probe(leader, follower);
+            injector.sendProbe(leader, follower);
         }
         awaitWrites(20);
-        assertThat(breaker.arrived(leader, follower)).allMatch(number -> number < before);
+        assertThat(injector.receivedProbes(leader, follower)).allMatch(number -> number < before);
         long applied = cluster.replica(follower, 1).lastApplied();
         awaitWrites(20);
         assertThat(cluster.replica(follower, 1).lastApplied()).isEqualTo(applied);
-        breaker.heal("f1");
-        breaker.awaitLink(leader, follower);
+        injector.heal("f1");
+        injector.awaitLinkUp(leader, follower);
     }
 
     @Test
-    void A10_theSenderAloneSendsNothingToAReceiverThatWasNotTold() throws Exception {
-        breaker.injectAt(leader, 0, "f1", "cut " + link(leader, follower));
-        long sent = wires.sentWhenQuiet(leader, follower);
-        wires.breakOff(follower, leader);
+    void A10_cutInjectedOnlyOnSenderBlocksMessages() throws Exception {
+        injector.injectOnNode(leader, 0, "f1", "cut " + linkName(leader, follower));
+        long sent = proxy.bytesSentOnceIdle(leader, follower);
+        proxy.closeConnections(follower, leader);
         startLoad();
-        long back = wires.sent(follower, leader);
+        long reverseBytes = proxy.bytesSent(follower, leader);
         awaitWrites(20);
         // The follower reconnects and sends its hello, but gets no response.
-        soon().until(() -> wires.sent(follower, leader) > back);
+        eventually().until(() -> proxy.bytesSent(follower, leader) > reverseBytes);
         awaitWrites(20);
-        assertThat(wires.sent(leader, follower)).isEqualTo(sent);
+        assertThat(proxy.bytesSent(leader, follower)).isEqualTo(sent);
     }
 
     /**
@@ -244,137 +250,138 @@ class LinkFaultsTest {
      * can delay the recovery.
      */
     @Test
-    void aHealRestoresAtOnce() {
-        soon().until(() -> {
-            breaker.inject("f1", "cut " + link(leader, follower), "cut " + link(follower, leader));
-            soon().pollInterval(Duration.ofMillis(50))
+    void healingRestoresLinkImmediately() {
+        eventually().until(() -> {
+            injector.inject("f1", "cut " + linkName(leader, follower), "cut " + linkName(follower, leader));
+            eventually()
+                    .pollInterval(Duration.ofMillis(50))
                     .until(
                             () -> { // Keep the link cut long enough for the reconnect backoff to reach its maximum.
-                                breaker.probe(leader, follower);
-                                return breaker.hits(leader, "f1") > 20;
+                                injector.sendProbe(leader, follower);
+                                return injector.hitCount(leader, "f1") > 20;
                             });
             long startNanos = System.nanoTime();
-            breaker.heal("f1");
-            breaker.awaitLink(leader, follower);
-            breaker.awaitLink(follower, leader);
+            injector.heal("f1");
+            injector.awaitLinkUp(leader, follower);
+            injector.awaitLinkUp(follower, leader);
             return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos) < 2000;
         });
     }
 
     @Test
-    void aFaultEndsByTimeAndNotBefore() throws Exception {
+    void timedFaultExpiresAfterItsFullDuration() throws Exception {
         long startNanos = System.nanoTime();
-        List<FaultStatus> faults = breaker.injectAt(leader, 700, "f1", "cut " + link(leader, follower));
+        List<FaultStatus> faults = injector.injectOnNode(leader, 700, "f1", "cut " + linkName(leader, follower));
         assertThat(faults)
                 .singleElement()
                 .satisfies(fault -> assertThat(fault.leftMs()).isBetween(1L, 700L));
-        breaker.inject("f2", "delay " + link(follower, leader) + " 1ms");
-        breaker.awaitLink(leader, follower);
+        injector.inject("f2", "delay " + linkName(follower, leader) + " 1ms");
+        injector.awaitLinkUp(leader, follower);
         assertThat(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos))
                 .isGreaterThanOrEqualTo(700);
-        assertThat(breaker.list(leader)).extracting(FaultStatus::id).containsExactly("f2");
+        assertThat(injector.listFaults(leader)).extracting(FaultStatus::id).containsExactly("f2");
         assertThat(cluster.status(leader).faults()).containsExactly("f2");
     }
 
     @Test
-    void aReplacedFaultIsNotEndedByTheTimeOfItsPredecessor() throws Exception {
-        breaker.injectFor(300, "f1", "cut " + link(leader, follower));
-        breaker.inject("f1", "cut " + link(leader, follower));
-        breaker.injectFor(600, "f2", "delay " + link(leader, third) + " 1ms");
-        soon().until(() -> breaker.list(leader).size() == 1);
-        assertThat(breaker.list(leader)).extracting(FaultStatus::id).containsExactly("f1");
+    void replacementFaultIgnoresExpiryOfReplacedFault() throws Exception {
+        injector.injectWithDuration(300, "f1", "cut " + linkName(leader, follower));
+        injector.inject("f1", "cut " + linkName(leader, follower));
+        injector.injectWithDuration(600, "f2", "delay " + linkName(leader, third) + " 1ms");
+        eventually().until(() -> injector.listFaults(leader).size() == 1);
+        assertThat(injector.listFaults(leader)).extracting(FaultStatus::id).containsExactly("f1");
     }
 
     @Test
-    void aDelayLastsAtLeastThatLongAndKeepsTheOrder() throws Exception {
-        breaker.inject("f1", "delay " + link(leader, follower) + " 300ms");
+    void delayFaultDelaysMessagesAndPreservesOrder() throws Exception {
+        injector.inject("f1", "delay " + linkName(leader, follower) + " 300ms");
         List<Long> sent = new ArrayList<>();
         long startNanos = System.nanoTime();
         for (int i = 0; i < 20; i++) {
-            sent.add(breaker.probe(leader, follower));
+            sent.add(injector.sendProbe(leader, follower));
         }
-        soon().until(() -> breaker.arrived(leader, follower).contains(sent.get(0)));
+        eventually().until(() -> injector.receivedProbes(leader, follower).contains(sent.get(0)));
         assertThat(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos))
                 .isGreaterThanOrEqualTo(300);
-        soon().until(() -> breaker.arrived(leader, follower).containsAll(sent));
-        assertThat(breaker.arrived(leader, follower)).endsWith(sent.toArray(Long[]::new));
-        breaker.awaitLink(follower, leader);
+        eventually().until(() -> injector.receivedProbes(leader, follower).containsAll(sent));
+        assertThat(injector.receivedProbes(leader, follower)).endsWith(sent.toArray(Long[]::new));
+        injector.awaitLinkUp(follower, leader);
     }
 
     @Test
-    void aClogHoldsAndDeliversWhenItIsHealed() throws Exception {
-        breaker.inject("f1", "clog " + link(leader, follower));
+    void cloggedLinkBuffersMessagesUntilHealed() throws Exception {
+        injector.inject("f1", "clog " + linkName(leader, follower));
         List<Long> sent = new ArrayList<>();
         for (int i = 0; i < 20; i++) {
-            sent.add(breaker.probe(leader, follower));
+            sent.add(injector.sendProbe(leader, follower));
         }
         startLoad();
         awaitWrites(20);
-        soon().until(() -> breaker.hits(leader, "f1") >= sent.size());
-        assertThat(breaker.arrived(leader, follower)).doesNotContainAnyElementsOf(sent);
-        breaker.heal("f1");
-        soon().until(() -> breaker.arrived(leader, follower).containsAll(sent));
-        assertThat(breaker.arrived(leader, follower)).endsWith(sent.toArray(Long[]::new));
+        eventually().until(() -> injector.hitCount(leader, "f1") >= sent.size());
+        assertThat(injector.receivedProbes(leader, follower)).doesNotContainAnyElementsOf(sent);
+        injector.heal("f1");
+        eventually().until(() -> injector.receivedProbes(leader, follower).containsAll(sent));
+        assertThat(injector.receivedProbes(leader, follower)).endsWith(sent.toArray(Long[]::new));
         awaitWrites(20);
     }
 
     @Test
-    void A1_aCloggedLinkCostsABoundedAmountAndTheRestOfTheNodeGoesOn() throws Exception {
-        breaker.inject("f1", "clog " + link(leader, follower), "clog " + link(leader, third));
+    void A1_cloggedLinkUsesBoundedMemoryAndDoesNotBlockNode() throws Exception {
+        injector.inject("f1", "clog " + linkName(leader, follower), "clog " + linkName(leader, third));
         byte[] value = new byte[1 << 20];
-        try (KvClient hasty = cluster.client(2000)) {
+        try (KvClient shortTimeoutClient = cluster.createClient(2000)) {
             for (int i = 0; i < 30; i++) {
-                hasty.putAsync(bytes("big" + i), value);
+                shortTimeoutClient.putAsync(bytes("big" + i), value);
             }
-            soon().until(() -> breaker.hits(leader, "f1") > 20);
-            breaker.awaitLink(follower, third);
+            eventually().until(() -> injector.hitCount(leader, "f1") > 20);
+            injector.awaitLinkUp(follower, third);
         }
-        breaker.heal("f1");
+        injector.heal("f1");
         client.put("a", "1");
         assertThat(client.get("a")).isEqualTo("1");
     }
 
     @Test
-    void A5_aLossIsAboutAsOftenAsAskedFor() throws Exception {
-        breaker.inject("f1", "drop " + link(follower, third) + " 50%");
+    void A5_dropRateIsCloseToConfiguredPercentage() throws Exception {
+        injector.inject("f1", "drop " + linkName(follower, third) + " 50%");
         int arrived = 0;
         for (int round = 0; round < 5; round++) {
             List<Long> sent = new ArrayList<>();
             for (int i = 0; i < 40; i++) {
-                sent.add(breaker.probe(follower, third));
+                sent.add(injector.sendProbe(follower, third));
             }
             // Once a later probe has arrived, each earlier probe has either arrived or been dropped.
-            breaker.awaitLink(follower, third);
-            List<Long> there = breaker.arrived(follower, third);
-            arrived += (int) sent.stream().filter(there::contains).count();
+            injector.awaitLinkUp(follower, third);
+            List<Long> received = injector.receivedProbes(follower, third);
+            arrived += (int) sent.stream().filter(received::contains).count();
         }
         assertThat(arrived).as("of 200").isBetween(65, 135);
     }
 
     @Test
-    void A5_R4_C2_appendsAreDoneOnceAndInOrderWhateverTheLinksDo() throws Exception {
+    void A5_R4_C2_appendsAreAppliedOnceAndInOrderOverFaultyLinks() throws Exception {
         List<String> rules = new ArrayList<>();
         for (int from = 1; from <= 3; from++) {
             for (int to = 1; to <= 3; to++) {
                 if (from != to) {
-                    rules.add("drop " + link(from, to) + " 5%");
-                    rules.add("duplicate " + link(from, to) + " 50%");
-                    rules.add("reorder " + link(from, to) + " 30% 60ms");
-                    rules.add("delay " + link(from, to) + " 5ms jitter 5ms");
+                    rules.add("drop " + linkName(from, to) + " 5%");
+                    rules.add("duplicate " + linkName(from, to) + " 50%");
+                    rules.add("reorder " + linkName(from, to) + " 30% 60ms");
+                    rules.add("delay " + linkName(from, to) + " 5ms jitter 5ms");
                 }
             }
         }
-        breaker.inject("f1", rules.toArray(String[]::new));
+        injector.inject("f1", rules.toArray(String[]::new));
         StringBuilder expected = new StringBuilder();
         for (int i = 0; i < 60; i++) {
             client.append(bytes("log"), bytes(i + ","));
             expected.append(i).append(',');
             assertThat(client.get("log")).isEqualTo(expected.toString());
         }
-        assertThat(breaker.list(leader).get(0).rules())
+        assertThat(injector.listFaults(leader).get(0).rules())
                 .allSatisfy(rule -> assertThat(rule.lost()).isZero());
-        breaker.heal("f1");
-        soon().untilAsserted(() -> {
+        injector.heal("f1");
+        eventually().untilAsserted(() -> {
             long applied = cluster.replica(leader, 1).commitIndex();
             assertThat(cluster.replica(follower, 1).lastApplied()).isEqualTo(applied);
             assertThat(cluster.replica(third, 1).lastApplied()).isEqualTo(applied);
@@ -387,38 +394,39 @@ class LinkFaultsTest {
      * opened.
      */
     @Test
-    void A6_aFlippedBitBetweenPeersClosesTheConnectionAndIsNeverApplied() throws Exception {
+    void A6_corruptPeerFrameClosesConnectionAndIsNeverApplied() throws Exception {
         startLoad();
         awaitWrites(20);
         for (int round = 0; round < 2; round++) {
             int from = round == 0 ? leader : follower;
             int to = round == 0 ? follower : leader;
-            long dials = wires.dials(from, to);
-            wires.flipNext(from, to);
-            soon().until(() -> !wires.flips(from, to) && wires.dials(from, to) > dials);
+            long connectCount = proxy.connectCount(from, to);
+            proxy.flipBitInNextChunk(from, to);
+            eventually().until(() -> !proxy.isBitFlipPending(from, to) && proxy.connectCount(from, to) > connectCount);
             awaitWrites(20);
-            breaker.awaitLink(from, to);
+            injector.awaitLinkUp(from, to);
         }
-        enough.set(true);
+        stopLoad.set(true);
         load.get(60, TimeUnit.SECONDS);
-        assertThat(client.get("load")).isEqualTo(Long.toString(written.get() - 1));
-        soon().untilAsserted(() -> assertThat(cluster.replica(follower, 1).lastApplied())
-                .isEqualTo(cluster.replica(leader, 1).commitIndex()));
+        assertThat(client.get("load")).isEqualTo(Long.toString(writeCount.get() - 1));
+        eventually()
+                .untilAsserted(() -> assertThat(cluster.replica(follower, 1).lastApplied())
+                        .isEqualTo(cluster.replica(leader, 1).commitIndex()));
     }
 
     @Test
-    void aProbeShowsEachDirectionOfALink() throws Exception {
-        breaker.inject("f1", "cut " + link(leader, follower));
-        long lost = breaker.probe(leader, follower);
-        breaker.awaitLink(follower, leader);
-        breaker.awaitLink(leader, third);
-        assertThat(breaker.arrived(leader, follower)).doesNotContain(lost);
+    void probesTestEachLinkDirectionSeparately() throws Exception {
+        injector.inject("f1", "cut " + linkName(leader, follower));
+        long lost = injector.sendProbe(leader, follower);
+        injector.awaitLinkUp(follower, leader);
+        injector.awaitLinkUp(leader, third);
+        assertThat(injector.receivedProbes(leader, follower)).doesNotContain(lost);
     }
 
     @Test
-    void A10_aRestartForgetsTheFault() throws Exception {
-        breaker.inject("f1", "cut " + link(leader, follower), "cut " + link(follower, leader));
-        breaker.close();
+    void A10_restartClearsFaultsOfNode() throws Exception {
+        injector.inject("f1", "cut " + linkName(leader, follower), "cut " + linkName(follower, leader));
+        injector.close();
         cluster.stop(follower);
         cluster.start(follower);
         assertThat(cluster.status(follower).faults()).isEmpty();

@@ -17,13 +17,13 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the metrics that real nodes report about their groups, their peer connections and their host. */
 final class MetricsTest {
-    private static final String CAN_LOSE = "kvctl_group_can_lose{group=\"g1\"} ";
-    private static final long PATIENCE_MS = 60_000;
+    private static final String FAULT_TOLERANCE_METRIC = "kvctl_group_can_lose{group=\"g1\"} ";
+    private static final long TIMEOUT_MS = 60_000;
 
     @TempDir
     Path directory;
 
-    private static String page(TestCluster cluster, String path) throws IOException {
+    private static String httpGet(TestCluster cluster, String path) throws IOException {
         try (RawClient scraper = new RawClient(cluster.node(1))) {
             String request = "GET " + path + " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
             scraper.sendBytes(request.getBytes(US_ASCII));
@@ -32,63 +32,69 @@ final class MetricsTest {
     }
 
     private static void awaitMetrics(TestCluster cluster, String... lines) {
-        await().atMost(Duration.ofMillis(PATIENCE_MS))
+        await().atMost(Duration.ofMillis(TIMEOUT_MS))
                 .ignoreExceptionsInstanceOf(IOException.class)
                 .untilAsserted(
-                        () -> assertThat(page(cluster, "/metrics").lines()).contains(lines));
+                        () -> assertThat(httpGet(cluster, "/metrics").lines()).contains(lines));
     }
 
-    private static Vitals vitals(TestCluster cluster) {
-        try (KvClient client = cluster.client(PATIENCE_MS)) {
-            return await().atMost(Duration.ofMillis(PATIENCE_MS))
+    private static Vitals fetchHostHealth(TestCluster cluster) {
+        try (KvClient client = cluster.createClient(TIMEOUT_MS)) {
+            return await().atMost(Duration.ofMillis(TIMEOUT_MS))
                     .ignoreExceptions()
-                    .until(() -> Machines.vitals(client, 1, PATIENCE_MS).join(), vitals -> vitals.mostFiles() > 0);
+                    .until(() -> Machines.vitals(client, 1, TIMEOUT_MS).join(), vitals -> vitals.mostFiles() > 0);
         }
     }
 
     @Test
-    void aNodeThatIsGoneAndOneThatRefusesAreToldApart() throws Exception {
-        try (TestCluster cluster = TestCluster.ofThree(directory).startAll()) {
-            awaitMetrics(cluster, CAN_LOSE + 1, "kvctl_peer_connected{peer=\"n3\"} 1");
+    void metricsDistinguishStoppedPeerFromPeerThatRejectsHello() throws Exception {
+        try (TestCluster cluster = TestCluster.ofThreeNodes(directory).startAll()) {
+            awaitMetrics(cluster, FAULT_TOLERANCE_METRIC + 1, "kvctl_peer_connected{peer=\"n3\"} 1");
             cluster.stop(3);
             awaitMetrics(
-                    cluster, CAN_LOSE + 0, "kvctl_peer_connected{peer=\"n3\"} 0", "kvctl_peer_refused{peer=\"n3\"} 0");
+                    cluster,
+                    FAULT_TOLERANCE_METRIC + 0,
+                    "kvctl_peer_connected{peer=\"n3\"} 0",
+                    "kvctl_peer_refused{peer=\"n3\"} 0");
             cluster.stop(2);
-            awaitMetrics(cluster, CAN_LOSE + -1);
+            awaitMetrics(cluster, FAULT_TOLERANCE_METRIC + -1);
 
             String yaml = "cluster: other\nnodes: { a: { port: %d } }\ngroups: { g1: [a] }\n";
             Topology other =
                     Topology.parse("other.yaml", yaml.formatted(cluster.node(3).port()));
-            Node stranger = Node.start(other, "a", directory.resolve("other"), cluster.fatal::add);
+            Node foreignNode = Node.start(other, "a", directory.resolve("other"), cluster.fatalErrors::add);
             try {
                 awaitMetrics(cluster, "kvctl_peer_refused{peer=\"n3\"} 1", "kvctl_peer_refused{peer=\"n2\"} 0");
             } finally {
-                stranger.stop();
+                foreignNode.stop();
             }
             awaitMetrics(cluster, "kvctl_peer_refused{peer=\"n3\"} 0");
         }
     }
 
     @Test
-    void aNodeWithAnEmptyDiskSaysSo() throws Exception {
-        try (TestCluster cluster = TestCluster.ofThree(directory)) {
+    void nodeWithEmptyDiskReportsRoleNew() throws Exception {
+        try (TestCluster cluster = TestCluster.ofThreeNodes(directory)) {
             cluster.start(1);
-            awaitMetrics(cluster, "kvctl_raft_role{group=\"g1\",role=\"new\"} 1", CAN_LOSE + -2);
-            assertThat(page(cluster, "/v1/status")).startsWith("HTTP/1.1 200").contains("\"role\":\"new\"");
-            assertThat(page(cluster, "/")).startsWith("HTTP/1.1 200");
-            assertThat(page(cluster, "/readyz")).startsWith("HTTP/1.1 503").contains("g1 has no leader");
+            awaitMetrics(cluster, "kvctl_raft_role{group=\"g1\",role=\"new\"} 1", FAULT_TOLERANCE_METRIC + -2);
+            assertThat(httpGet(cluster, "/v1/status"))
+                    .startsWith("HTTP/1.1 200")
+                    .contains("\"role\":\"new\"");
+            assertThat(httpGet(cluster, "/")).startsWith("HTTP/1.1 200");
+            assertThat(httpGet(cluster, "/readyz")).startsWith("HTTP/1.1 503").contains("g1 has no leader");
         }
     }
 
     @Test
-    void theTimeOfTheLastBackupOutlivesTheProcess() throws Exception {
-        try (TestCluster cluster = new TestCluster(directory, 1, "{ g1: [n1] }", TestCluster.CALM).startAll()) {
+    void lastBackupTimeSurvivesRestart() throws Exception {
+        try (TestCluster cluster =
+                new TestCluster(directory, 1, "{ g1: [n1] }", TestCluster.STABLE_LEADER_SETTINGS).startAll()) {
             awaitMetrics(cluster, "kvctl_last_backup_timestamp_seconds 0");
             long beforeMs = System.currentTimeMillis();
-            try (KvClient client = cluster.client(PATIENCE_MS)) {
-                Machines.noteBackup(client, 1, PATIENCE_MS).join();
+            try (KvClient client = cluster.createClient(TIMEOUT_MS)) {
+                Machines.noteBackup(client, 1, TIMEOUT_MS).join();
             }
-            Vitals vitals = vitals(cluster);
+            Vitals vitals = fetchHostHealth(cluster);
             assertThat(vitals.backupMs()).isBetween(beforeMs, vitals.nowMs());
             assertThat(vitals.openFiles()).isBetween(1L, vitals.mostFiles());
             assertThat(vitals.flaws()).isEmpty();

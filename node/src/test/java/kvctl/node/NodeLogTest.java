@@ -17,26 +17,26 @@ import org.slf4j.LoggerFactory;
 
 /** Tests that logging does not block the calling thread when the log file cannot be written. */
 class NodeLogTest {
-    private static final int LINES = 10_000;
+    private static final int LINE_COUNT = 10_000;
 
     /** Marks the end of the output. This character does not occur in any log line. */
-    private static final char END = 4;
+    private static final char END_MARKER = 4;
 
     @TempDir
     Path directory;
 
     @AfterEach
-    void restore() throws JoranException {
-        logAsOtherTestsDo();
+    void restoreLogging() throws JoranException {
+        resetLoggingConfiguration();
     }
 
-    static void logAsOtherTestsDo() throws JoranException {
+    static void resetLoggingConfiguration() throws JoranException {
         LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
         context.reset();
         new ContextInitializer(context).autoConfig();
     }
 
-    private static Thread daemon(Runnable body) {
+    private static Thread startDaemonThread(Runnable body) {
         Thread thread = new Thread(body);
         thread.setDaemon(true);
         thread.start();
@@ -48,35 +48,36 @@ class NodeLogTest {
      * than block.
      */
     @Test
-    void C12_whoLogsNeverWaitsForWhoWrites() throws Exception {
+    void C12_loggingNeverBlocksOnLogFileWrites() throws Exception {
         Path pipe = directory.resolve("node.log");
         assertThat(new ProcessBuilder("mkfifo", pipe.toString()).start().waitFor())
                 .isZero();
-        try (RandomAccessFile both = new RandomAccessFile(pipe.toFile(), "rw")) {
-            NodeLog.open(directory);
+        try (RandomAccessFile pipeFile = new RandomAccessFile(pipe.toFile(), "rw")) {
+            NodeLog.configure(directory);
             Logger log = LoggerFactory.getLogger("kvctl.test");
-            Thread logging = daemon(() -> {
-                for (int i = 0; i < LINES; i++) {
+            Thread logging = startDaemonThread(() -> {
+                for (int i = 0; i < LINE_COUNT; i++) {
                     log.info("{} and so on, and so on, and so on, and so on, and so on", i);
                 }
             });
             logging.join(20_000);
             assertThat(logging.isAlive()).as("still logging").isFalse();
-            Thread reading = daemon(() -> readToEnd(both));
+            Thread reading = startDaemonThread(() -> readToEnd(pipeFile));
             NodeLog.close();
-            both.write(END); // Written while the reader thread is running, because the pipe may still be full.
+            pipeFile.write(
+                    END_MARKER); // Written while the reader thread is running, because the pipe may still be full.
             reading.join();
         }
     }
 
     private static void readToEnd(RandomAccessFile pipe) {
-        byte[] some = new byte[1 << 16];
+        byte[] buffer = new byte[1 << 16];
         try {
             int count;
             do {
-                count = pipe.read(some);
+                count = pipe.read(buffer);
                 assertThat(count).isPositive();
-            } while (new String(some, 0, count, US_ASCII).indexOf(END) < 0);
+            } while (new String(buffer, 0, count, US_ASCII).indexOf(END_MARKER) < 0);
         } catch (IOException e) {
             throw new java.io.UncheckedIOException(e);
         }

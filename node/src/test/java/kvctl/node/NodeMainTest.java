@@ -35,24 +35,24 @@ class NodeMainTest {
 
     @BeforeEach
     void prepare() throws IOException {
-        port = TestCluster.freePorts(1).get(0);
-        topology = write("topology.yaml", port);
+        port = TestCluster.findFreePorts(1).get(0);
+        topology = writeTopology("topology.yaml", port);
         data = directory.resolve("solo").resolve("data");
     }
 
     @AfterEach
-    void killWhatIsLeft() throws InterruptedException {
+    void killNodeProcess() throws InterruptedException {
         if (node != null) {
             node.kill();
         }
     }
 
-    private Path write(String file, int port) throws IOException {
+    private Path writeTopology(String file, int port) throws IOException {
         String yaml = "cluster: test\nnodes:\n  solo: { port: %d }\ngroups: { g1: [solo] }\n".formatted(port);
         return Files.writeString(directory.resolve(file), yaml);
     }
 
-    private KvClient client() {
+    private KvClient createClient() {
         return KvClient.builder()
                 .endpoints(List.of("127.0.0.1:" + port))
                 .requestTimeoutMs(30_000)
@@ -60,25 +60,25 @@ class NodeMainTest {
     }
 
     /** Runs a node that is expected to fail at startup, and returns the lines that it prints to standard error. */
-    private List<String> refusal(Path file) throws JoranException {
-        PrintStream before = System.err;
-        ByteArrayOutputStream said = new ByteArrayOutputStream();
+    private List<String> runFailingStartup(Path file) throws JoranException {
+        PrintStream originalErr = System.err;
+        ByteArrayOutputStream stderr = new ByteArrayOutputStream();
         try {
-            System.setErr(new PrintStream(said, true, UTF_8));
+            System.setErr(new PrintStream(stderr, true, UTF_8));
             int exit = NodeMain.run(new NodeArguments(
                     file.toString(), "solo", data, null, null, null, NodeArguments.Secrets.NONE, null, false));
-            assertThat(exit).isEqualTo(NodeMain.UNUSABLE);
+            assertThat(exit).isEqualTo(NodeMain.EXIT_BAD_CONFIG);
         } finally {
-            System.setErr(before);
-            NodeLogTest.logAsOtherTestsDo();
+            System.setErr(originalErr);
+            NodeLogTest.resetLoggingConfiguration();
         }
-        return said.toString(UTF_8).lines().toList();
+        return stderr.toString(UTF_8).lines().toList();
     }
 
     @Test
-    void D2_whatWasAcknowledgedSurvivesKillAndAnOrderlyEnd() throws Exception {
+    void D2_acknowledgedWritesSurviveKillAndGracefulShutdown() throws Exception {
         node = NodeProcess.start(topology, "solo", data);
-        try (KvClient client = client()) {
+        try (KvClient client = createClient()) {
             client.put("a", "1");
             node.kill();
             node = NodeProcess.start(topology, "solo", data);
@@ -87,7 +87,7 @@ class NodeMainTest {
             node.terminate();
             int exit = node.awaitExit();
             assertThat(exit).as("143: the disk was slower than an end may take").isIn(0, 143);
-            assertThat(node.output())
+            assertThat(node.stdoutFile())
                     .content()
                     .contains("ready: solo listens at 127.0.0.1:" + port)
                     .contains(exit == 0 ? "stopped" : "did not stop in time");
@@ -97,11 +97,11 @@ class NodeMainTest {
     }
 
     @Test
-    void aNodeDoesNotOutliveItsLauncher() throws Exception {
+    void nodeExitsWhenItsLauncherDies() throws Exception {
         Process launcher = new ProcessBuilder("sleep", "1000").start();
         long startMs = launcher.info().startInstant().orElseThrow().toEpochMilli();
         node = NodeProcess.start(topology, "solo", data, launcher.pid() + ":" + startMs);
-        try (KvClient client = client()) {
+        try (KvClient client = createClient()) {
             client.put("a", "1");
             assertThat(node.isAlive()).isTrue();
         }
@@ -110,35 +110,38 @@ class NodeMainTest {
     }
 
     @Test
-    void D11_aNodeDoesNotGoOnWithoutItsFiles() throws Exception {
+    void D11_nodeExitsWhenItsDataDirectoryIsMoved() throws Exception {
         node = NodeProcess.start(topology, "solo", data);
-        try (KvClient client = client()) {
+        try (KvClient client = createClient()) {
             client.put("a", "1");
         }
         Files.move(data, data.resolveSibling("away"));
-        assertThat(node.awaitExit()).isEqualTo(NodeMain.FAILED);
-        assertThat(node.errorLines())
+        assertThat(node.awaitExit()).isEqualTo(NodeMain.EXIT_FAILED);
+        assertThat(node.stderrLines())
                 .containsExactly(
                         "node stopped: the files in " + data + " were deleted or moved while the node was running");
     }
 
     @Test
-    void aTakenPortIsOneLineAndExitCode8() throws Exception {
+    void portInUseFailsWithOneLineErrorAndExitCode8() throws Exception {
         try (ServerSocket taken = new ServerSocket(port, 1, InetAddress.getByName("127.0.0.1"))) {
             assertThat(taken.isBound()).isTrue();
-            assertThat(refusal(topology)).singleElement().asString().contains("Port " + port + " for solo is in use");
+            assertThat(runFailingStartup(topology))
+                    .singleElement()
+                    .asString()
+                    .contains("Port " + port + " for solo is in use");
         }
     }
 
     /** Simulates a host whose installer mapped the host name to the loopback address 127.0.1.1 in /etc/hosts. */
     @Test
-    void aNodeThatOtherMachinesCannotReachIsOneLineAndExitCode8() throws Exception {
+    void unreachableAddressFailsWithOneLineErrorAndExitCode8() throws Exception {
         Files.writeString(topology, """
                 cluster: test
                 nodes: { solo: { host: localhost }, db2: { host: 198.51.100.2 } }
                 groups: { g1: [solo] }
                 """);
-        assertThat(refusal(topology))
+        assertThat(runFailingStartup(topology))
                 .singleElement()
                 .asString()
                 .startsWith(
@@ -146,29 +149,35 @@ class NodeMainTest {
     }
 
     @Test
-    void D15_lockedDataIsOneLineAndExitCode8() throws Exception {
+    void D15_lockedDataDirectoryFailsWithOneLineErrorAndExitCode8() throws Exception {
         node = NodeProcess.start(topology, "solo", data);
-        try (KvClient client = client()) {
+        try (KvClient client = createClient()) {
             client.put("a", "1");
-            Path elsewhere = write("elsewhere.yaml", TestCluster.freePorts(1).get(0));
-            assertThat(refusal(elsewhere)).singleElement().asString().contains("is in use by process " + node.pid());
+            Path otherPortTopology =
+                    writeTopology("elsewhere.yaml", TestCluster.findFreePorts(1).get(0));
+            assertThat(runFailingStartup(otherPortTopology))
+                    .singleElement()
+                    .asString()
+                    .contains("is in use by process " + node.pid());
             assertThat(client.get("a")).isEqualTo("1");
         }
     }
 
     @Test
-    void aWrongTopologyIsExitCode8() throws Exception {
+    void invalidTopologyFailsWithExitCode8() throws Exception {
         Files.writeString(topology, "cluster: test\nnodez: {}\n");
-        assertThat(refusal(topology)).anySatisfy(line -> assertThat(line).contains("topology.yaml:2:1"));
+        assertThat(runFailingStartup(topology))
+                .anySatisfy(line -> assertThat(line).contains("topology.yaml:2:1"));
     }
 
     @Test
-    void aLauncherIsKnownByPidAndStartTime() {
+    void launcherIsIdentifiedByPidAndStartTime() {
         ProcessHandle self = ProcessHandle.current();
         long startMs = self.info().startInstant().orElseThrow().toEpochMilli();
-        assertThat(NodeMain.process(self.pid() + ":" + startMs)).isPresent();
-        assertThat(NodeMain.process(self.pid() + ":0")).isPresent();
-        assertThat(NodeMain.process(self.pid() + ":" + (startMs - 60_000))).isEmpty();
-        assertThat(NodeMain.process("999999999:0")).isEmpty();
+        assertThat(NodeMain.findLiveProcess(self.pid() + ":" + startMs)).isPresent();
+        assertThat(NodeMain.findLiveProcess(self.pid() + ":0")).isPresent();
+        assertThat(NodeMain.findLiveProcess(self.pid() + ":" + (startMs - 60_000)))
+                .isEmpty();
+        assertThat(NodeMain.findLiveProcess("999999999:0")).isEmpty();
     }
 }

@@ -17,13 +17,13 @@ import kvctl.node.topology.Topology;
  */
 final class NodeProcess {
     private final Process process;
-    private final Path errors;
-    private final Path output;
+    private final Path stderrFile;
+    private final Path stdoutFile;
 
-    private NodeProcess(Process process, Path errors, Path output) {
+    private NodeProcess(Process process, Path stderrFile, Path stdoutFile) {
         this.process = process;
-        this.errors = errors;
-        this.output = output;
+        this.stderrFile = stderrFile;
+        this.stdoutFile = stdoutFile;
     }
 
     /** Runs the node. This is the entry point of the child process. */
@@ -34,20 +34,20 @@ final class NodeProcess {
     }
 
     static NodeProcess start(Path topology, String name, Path data, String... launcher) throws IOException {
-        List<String> words = new ArrayList<>();
-        words.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        words.addAll(Topology.Settings.DEFAULT.jvmFlags());
-        words.addAll(List.of("-XX:TieredStopAtLevel=1", "--add-opens", "java.base/sun.nio.ch=ALL-UNNAMED"));
-        words.addAll(List.of("-cp", System.getProperty("java.class.path"), NodeProcess.class.getName()));
-        words.addAll(List.of(topology.toString(), name, data.toString()));
-        words.addAll(List.of(launcher));
-        Path errors = Files.createTempFile(topology.getParent(), name, ".err");
-        Path output = Files.createTempFile(topology.getParent(), name, ".out");
-        Process process = new ProcessBuilder(words)
-                .redirectError(errors.toFile())
-                .redirectOutput(output.toFile())
+        List<String> command = new ArrayList<>();
+        command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+        command.addAll(Topology.Settings.DEFAULT.jvmFlags());
+        command.addAll(List.of("-XX:TieredStopAtLevel=1", "--add-opens", "java.base/sun.nio.ch=ALL-UNNAMED"));
+        command.addAll(List.of("-cp", System.getProperty("java.class.path"), NodeProcess.class.getName()));
+        command.addAll(List.of(topology.toString(), name, data.toString()));
+        command.addAll(List.of(launcher));
+        Path stderrFile = Files.createTempFile(topology.getParent(), name, ".err");
+        Path stdoutFile = Files.createTempFile(topology.getParent(), name, ".out");
+        Process process = new ProcessBuilder(command)
+                .redirectError(stderrFile.toFile())
+                .redirectOutput(stdoutFile.toFile())
                 .start();
-        return new NodeProcess(process, errors, output);
+        return new NodeProcess(process, stderrFile, stdoutFile);
     }
 
     /** Kills the process with SIGKILL and waits for it to exit. */
@@ -70,27 +70,27 @@ final class NodeProcess {
 
     int awaitExit() throws IOException, InterruptedException {
         if (!process.waitFor(30, TimeUnit.SECONDS)) {
-            String threads = threads();
+            String threadDump = dumpThreads();
             process.destroyForcibly();
-            throw new AssertionError("the node did not end: " + errorLines() + "\n" + threads);
+            throw new AssertionError("the node did not end: " + stderrLines() + "\n" + threadDump);
         }
         return process.exitValue();
     }
 
     /** Sends SIGQUIT to the process and returns its standard output, which then includes the JVM's thread dump. */
-    private String threads() throws IOException, InterruptedException {
+    private String dumpThreads() throws IOException, InterruptedException {
         new ProcessBuilder("kill", "-QUIT", Long.toString(pid())).start().waitFor();
         await().atMost(Duration.ofSeconds(20))
-                .until(() -> !isAlive() || Files.readString(output).contains("JNI global refs"));
-        return Files.readString(output);
+                .until(() -> !isAlive() || Files.readString(stdoutFile).contains("JNI global refs"));
+        return Files.readString(stdoutFile);
     }
 
     /** Returns the file that captures the node's standard output, which contains its log. */
-    Path output() {
-        return output;
+    Path stdoutFile() {
+        return stdoutFile;
     }
 
-    List<String> errorLines() throws IOException {
-        return Files.readAllLines(errors);
+    List<String> stderrLines() throws IOException {
+        return Files.readAllLines(stderrFile);
     }
 }

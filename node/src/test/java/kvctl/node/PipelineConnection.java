@@ -57,7 +57,7 @@ final class PipelineConnection implements AutoCloseable {
         for (Call call : calls) {
             PutCommand put = random.nextBoolean() ? PutCommand.SET : PutCommand.values()[random.nextInt(4)];
             puts.add(put);
-            requests.append(protocol == Protocol.HTTP ? httpRequest(call) : respCommand(call, put));
+            requests.append(protocol == Protocol.HTTP ? formatHttpRequest(call) : formatRespCommand(call, put));
         }
         socket.getOutputStream().write(requests.toString().getBytes(US_ASCII));
         List<Operation> operations = new ArrayList<>();
@@ -73,7 +73,7 @@ final class PipelineConnection implements AutoCloseable {
         return operations;
     }
 
-    private static String respCommand(Call call, PutCommand put) {
+    private static String formatRespCommand(Call call, PutCommand put) {
         String command = switch (call.kind()) {
             case GET -> "GET %s";
             case APPEND -> "APPEND %s %s";
@@ -100,12 +100,14 @@ final class PipelineConnection implements AutoCloseable {
         boolean hasSecondLine = line.startsWith("*") || line.startsWith("$") && !line.equals("$-1");
         String value = hasSecondLine ? readLine() : null;
         if (isPut && put == PutCommand.GETSET) {
-            return List.of(done(Call.get(call.process(), call.key(), call.startNs()), value), done(call, null));
+            return List.of(
+                    completedOperation(Call.get(call.process(), call.key(), call.startNs()), value),
+                    completedOperation(call, null));
         }
-        return List.of(done(call, value));
+        return List.of(completedOperation(call, value));
     }
 
-    private static String httpRequest(Call call) {
+    private static String formatHttpRequest(Call call) {
         String method = switch (call.kind()) {
             case GET -> "GET";
             case APPEND -> "POST";
@@ -128,15 +130,15 @@ final class PipelineConnection implements AutoCloseable {
         }
         String body = new String(in.readNBytes(length), US_ASCII);
         return switch (status) {
-            case 200 -> done(call, body);
-            case 404 -> done(call, null);
+            case 200 -> completedOperation(call, body);
+            case 404 -> completedOperation(call, null);
             case 424 -> call.unknown();
             case 503 -> call.failed(System.nanoTime());
             default -> throw new AssertionError(call + " was answered with " + status + " " + body);
         };
     }
 
-    private static Operation done(Call call, String value) {
+    private static Operation completedOperation(Call call, String value) {
         return call.kind() == Operation.Kind.GET
                 ? call.read(System.nanoTime(), value, Operation.NOT_TOLD)
                 : call.written(System.nanoTime(), Operation.NOT_TOLD);

@@ -17,14 +17,14 @@ import kvctl.node.topology.Topology;
 
 /**
  * A workload of randomly generated pipelines, sent by one RESP client and one HTTP client per node. Each connection
- * writes its own keys, as {@link ConnectionOrder} requires, and reads the keys of the other connections. All
+ * writes its own keys, as {@link ConnectionOrderChecker} requires, and reads the keys of the other connections. All
  * connections also read and write a few shared keys.
  */
 final class PipelineWorkload implements AutoCloseable {
     /** The hash tags of a connection's keys. Initially, group g1 owns {3} and g2 owns {0}. */
-    static final List<String> TAGS = List.of("{0}", "{0}", "{3}", "{3}");
+    static final List<String> HASH_TAGS = List.of("{0}", "{0}", "{3}", "{3}");
 
-    private static final String SHARED = "shared";
+    private static final String SHARED_KEY_NAME = "shared";
 
     private final List<Client> clients = new ArrayList<>();
     private final AtomicInteger connections = new AtomicInteger();
@@ -40,7 +40,7 @@ final class PipelineWorkload implements AutoCloseable {
     }
 
     static boolean hasSingleWriter(Operation operation) {
-        return !operation.key().contains(SHARED);
+        return !operation.key().contains(SHARED_KEY_NAME);
     }
 
     /** Waits until every client has completed {@code count} more pipelines, successfully or not. */
@@ -95,7 +95,7 @@ final class PipelineWorkload implements AutoCloseable {
                 connectionId = connections.incrementAndGet();
                 try (PipelineConnection connection = new PipelineConnection(protocol, node)) {
                     while (!stopped && !connection.isClosedByServer()) {
-                        operations.addAll(connection.send(generate(), random));
+                        operations.addAll(connection.send(generatePipeline(), random));
                         pipelines.incrementAndGet();
                     }
                 }
@@ -104,7 +104,7 @@ final class PipelineWorkload implements AutoCloseable {
         }
 
         /** Generates runs of similar calls, because the node batches consecutive reads and consecutive writes. */
-        private List<Call> generate() {
+        private List<Call> generatePipeline() {
             long startNs = System.nanoTime();
             List<Call> calls = new ArrayList<>();
             int runs = protocol == Protocol.HTTP ? 1 : random.nextInt(1, 3);
@@ -115,28 +115,28 @@ final class PipelineWorkload implements AutoCloseable {
                         left > 0;
                         left--) {
                     if (kind == 0) {
-                        calls.add(sharedCall(startNs));
+                        calls.add(randomSharedKeyCall(startNs));
                     } else if (kind < 4) {
-                        calls.add(Call.put(connectionId, key("c" + connectionId), nextValue(), startNs));
+                        calls.add(Call.put(connectionId, randomKey("c" + connectionId), nextValue(), startNs));
                     } else {
-                        calls.add(Call.get(connectionId, key("c" + owner), startNs));
+                        calls.add(Call.get(connectionId, randomKey("c" + owner), startNs));
                     }
                 }
             }
             return calls;
         }
 
-        private Call sharedCall(long startNs) {
+        private Call randomSharedKeyCall(long startNs) {
             return switch (random.nextInt(4)) {
-                case 0 -> Call.put(connectionId, key(SHARED), nextValue(), startNs);
-                case 1 -> Call.append(connectionId, key(SHARED), nextValue(), startNs);
-                default -> Call.get(connectionId, key(SHARED), startNs);
+                case 0 -> Call.put(connectionId, randomKey(SHARED_KEY_NAME), nextValue(), startNs);
+                case 1 -> Call.append(connectionId, randomKey(SHARED_KEY_NAME), nextValue(), startNs);
+                default -> Call.get(connectionId, randomKey(SHARED_KEY_NAME), startNs);
             };
         }
 
-        private String key(String owner) {
-            int index = random.nextInt(TAGS.size());
-            return TAGS.get(index) + owner + "-" + index;
+        private String randomKey(String owner) {
+            int index = random.nextInt(HASH_TAGS.size());
+            return HASH_TAGS.get(index) + owner + "-" + index;
         }
 
         private String nextValue() {

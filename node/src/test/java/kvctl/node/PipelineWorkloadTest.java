@@ -44,7 +44,7 @@ final class PipelineWorkloadTest {
 
     private TestCluster cluster;
     private KvClient admin;
-    private Breaker breaker;
+    private TestFaultInjector injector;
     private PipelineWorkload workload;
 
     private enum Fault {
@@ -57,22 +57,22 @@ final class PipelineWorkloadTest {
 
     @Test
     void E13_generatedPipelinesKeepTheirOrderUnderFaults() throws Exception {
-        run(Long.getLong("kvctl.seed", 1));
+        runAndCheck(Long.getLong("kvctl.seed", 1));
     }
 
     @Tag("long")
     @ParameterizedTest
     @ValueSource(longs = {2, 3, 4})
     void generatedPipelinesKeepTheirOrderWithMoreSeeds(long seed) throws Exception {
-        run(seed);
+        runAndCheck(seed);
     }
 
-    private void run(long seed) throws Exception {
-        List<Operation> operations = record(new SplittableRandom(seed));
+    private void runAndCheck(long seed) throws Exception {
+        List<Operation> operations = recordHistory(new SplittableRandom(seed));
         Verdict verdict = Linearizability.check(new History(operations));
         assertThat(verdict.kind()).as("seed %d: %s", seed, verdict).isNotEqualTo(Verdict.Kind.VIOLATED);
         assertThat(verdict.counts().undecided()).isLessThan(verdict.counts().keys() / 4);
-        assertThat(ConnectionOrder.findViolation(operations.stream()
+        assertThat(ConnectionOrderChecker.findViolation(operations.stream()
                         .filter(PipelineWorkload::hasSingleWriter)
                         .toList()))
                 .as("seed %d: operations that violate the order of their connections", seed)
@@ -83,21 +83,21 @@ final class PipelineWorkloadTest {
                 .isGreaterThan(500);
     }
 
-    private List<Operation> record(SplittableRandom random) throws Exception {
+    private List<Operation> recordHistory(SplittableRandom random) throws Exception {
         List<Fault> faults = new ArrayList<>(List.of(Fault.values()));
         Collections.shuffle(faults, new Random(random.nextLong()));
-        cluster = TestCluster.ofThree(directory, SETTINGS);
+        cluster = TestCluster.ofThreeNodes(directory, SETTINGS);
         try (TestCluster nodes = cluster.startAll();
-                KvClient client = nodes.client(30_000);
-                Breaker links = new Breaker(nodes)) {
+                KvClient client = nodes.createClient(30_000);
+                TestFaultInjector faultInjector = new TestFaultInjector(nodes)) {
             admin = client;
-            breaker = links;
-            transfer(2, otherNode(cluster.awaitLeader(1), random));
+            injector = faultInjector;
+            transferLeadership(2, otherNode(cluster.awaitLeader(1), random));
             try (PipelineWorkload clients = new PipelineWorkload(cluster.topology.nodes(), random)) {
                 workload = clients;
                 for (Fault fault : faults) {
                     inject(fault, random);
-                    breaker.heal("");
+                    injector.heal("");
                     cluster.awaitLeader(1);
                     cluster.awaitLeader(2);
                     workload.awaitPipelines(PIPELINES_PER_PHASE);
@@ -113,25 +113,30 @@ final class PipelineWorkloadTest {
         int other = otherNode(leader, random);
         switch (fault) {
             case DELAY_LINK -> {
-                breaker.inject("delay", "delay n" + other + ">n" + leader + " 10ms");
+                injector.inject("delay", "delay n" + other + ">n" + leader + " 10ms");
                 workload.awaitPipelines(PIPELINES_PER_PHASE);
             }
             case CUT_LINK -> {
-                breaker.inject("cut", "cut n" + leader + ">n" + other);
+                injector.inject("cut", "cut n" + leader + ">n" + other);
                 workload.awaitPipelines(PIPELINES_PER_OUTAGE);
             }
             case ISOLATE_LEADER -> {
                 int third = 6 - leader - other;
-                breaker.inject(
-                        "isolate", link(leader, other), link(other, leader), link(leader, third), link(third, leader));
+                injector.inject(
+                        "isolate",
+                        cutRule(leader, other),
+                        cutRule(other, leader),
+                        cutRule(leader, third),
+                        cutRule(third, leader));
                 workload.awaitPipelines(PIPELINES_PER_OUTAGE);
             }
-            case TRANSFER_LEADERSHIP -> transfer(groupId, other);
-            case MOVE_SHARD -> moveShard(PipelineWorkload.TAGS.get(random.nextInt(PipelineWorkload.TAGS.size())));
+            case TRANSFER_LEADERSHIP -> transferLeadership(groupId, other);
+            case MOVE_SHARD ->
+                moveShard(PipelineWorkload.HASH_TAGS.get(random.nextInt(PipelineWorkload.HASH_TAGS.size())));
         }
     }
 
-    private static String link(int from, int to) {
+    private static String cutRule(int from, int to) {
         return "cut n" + from + ">n" + to;
     }
 
@@ -139,7 +144,7 @@ final class PipelineWorkloadTest {
         return (nodeId + random.nextInt(2)) % 3 + 1;
     }
 
-    private void transfer(int groupId, int nodeId) {
+    private void transferLeadership(int groupId, int nodeId) {
         retryUntil(() -> {
             admin.await(admin.transferAsync(groupId, nodeId));
             return cluster.awaitLeader(groupId) == nodeId;

@@ -22,12 +22,12 @@ import kvctl.protocol.Tls;
 
 /** A blocking, low-level connection to a node that lets a test send arbitrary bytes or frames. */
 final class RawClient implements AutoCloseable {
-    private static final int PATIENCE_MS = 30_000;
+    private static final int TIMEOUT_MS = 30_000;
 
     private final Socket socket;
     private final DataInputStream in;
-    private final Map<Long, Response> early = new HashMap<>();
-    private long lastId;
+    private final Map<Long, Response> bufferedResponses = new HashMap<>();
+    private long lastCorrelationId;
 
     RawClient(Topology.Node node) throws IOException {
         this(node, null);
@@ -40,19 +40,19 @@ final class RawClient implements AutoCloseable {
      */
     RawClient(Topology.Node node, Tls tls) throws IOException {
         Socket plain = new Socket();
-        plain.connect(new InetSocketAddress(node.host(), node.port()), PATIENCE_MS);
-        plain.setSoTimeout(PATIENCE_MS);
+        plain.connect(new InetSocketAddress(node.host(), node.port()), TIMEOUT_MS);
+        plain.setSoTimeout(TIMEOUT_MS);
         plain.setTcpNoDelay(true);
         socket = tls == null ? plain : tls.over(plain, node.host(), node.port());
         in = new DataInputStream(socket.getInputStream());
     }
 
     /** Connects to the node and completes the hello handshake. */
-    static RawClient to(Topology.Node node) throws IOException, ProtocolException {
-        return to(node, Credentials.NONE);
+    static RawClient connect(Topology.Node node) throws IOException, ProtocolException {
+        return connect(node, Credentials.NONE);
     }
 
-    static RawClient to(Topology.Node node, Credentials credentials) throws IOException, ProtocolException {
+    static RawClient connect(Topology.Node node, Credentials credentials) throws IOException, ProtocolException {
         RawClient client = new RawClient(node, credentials.open());
         client.send(Hello.ofClient("", "test").withToken(credentials.token()));
         client.receive();
@@ -63,9 +63,9 @@ final class RawClient implements AutoCloseable {
      * Connects as a client that is treated as co-located with the given node id. Sends the hello, but does not wait for
      * the response.
      */
-    static RawClient placed(Topology.Node node, int at) throws IOException {
+    static RawClient connectColocated(Topology.Node node, int colocatedNodeId) throws IOException {
         RawClient client = new RawClient(node);
-        client.send(Hello.ofClient("", "test").placedAt(at));
+        client.send(Hello.ofClient("", "test").placedAt(colocatedNodeId));
         return client;
     }
 
@@ -78,7 +78,7 @@ final class RawClient implements AutoCloseable {
      * Sends the text, half-closes the connection, and returns everything received until the node closes its side. This
      * is what {@code nc -N} does at the end of its input.
      */
-    String sendAllAndRead(String text) throws IOException {
+    String sendAndReadToEnd(String text) throws IOException {
         sendBytes(text.getBytes(StandardCharsets.ISO_8859_1));
         socket.shutdownOutput();
         return readToEnd();
@@ -91,22 +91,22 @@ final class RawClient implements AutoCloseable {
     }
 
     /** Sends a request without waiting for the response, and returns the request's correlation id. */
-    long ask(Request request, long timeLeftMs) throws IOException {
-        lastId++;
-        send(new Frame.Ask(lastId, timeLeftMs, request));
-        return lastId;
+    long sendRequest(Request request, long timeLeftMs) throws IOException {
+        lastCorrelationId++;
+        send(new Frame.Ask(lastCorrelationId, timeLeftMs, request));
+        return lastCorrelationId;
     }
 
     Response call(Request request) throws IOException, ProtocolException {
-        return answer(ask(request, PATIENCE_MS));
+        return awaitResponse(sendRequest(request, TIMEOUT_MS));
     }
 
-    Response answer(long id) throws IOException, ProtocolException {
-        while (!early.containsKey(id)) {
-            Frame.Answer answer = (Frame.Answer) receive();
-            early.put(answer.correlationId(), answer.response());
+    Response awaitResponse(long id) throws IOException, ProtocolException {
+        while (!bufferedResponses.containsKey(id)) {
+            Frame.Answer frame = (Frame.Answer) receive();
+            bufferedResponses.put(frame.correlationId(), frame.response());
         }
-        return early.remove(id);
+        return bufferedResponses.remove(id);
     }
 
     /** Reads the next frame. Throws an exception at the end of the stream. */
@@ -114,21 +114,21 @@ final class RawClient implements AutoCloseable {
         byte[] header = new byte[Frames.HEADER_BYTES];
         in.readFully(header);
         int length = Frames.readBodyLength(header, 0, Limits.MAX_FRAME_BYTES);
-        byte[] whole = new byte[Frames.HEADER_BYTES + length];
-        System.arraycopy(header, 0, whole, 0, header.length);
-        in.readFully(whole, header.length, length);
-        return Frames.read(whole, header.length, length);
+        byte[] frameBytes = new byte[Frames.HEADER_BYTES + length];
+        System.arraycopy(header, 0, frameBytes, 0, header.length);
+        in.readFully(frameBytes, header.length, length);
+        return Frames.read(frameBytes, header.length, length);
     }
 
     /** Returns true if no byte arrives within 300 ms and the connection stays open. */
-    boolean nothingComes() throws IOException {
+    boolean receivesNothing() throws IOException {
         socket.setSoTimeout(300);
         try {
             return in.read() < -1;
         } catch (SocketTimeoutException expected) {
             return true;
         } finally {
-            socket.setSoTimeout(PATIENCE_MS);
+            socket.setSoTimeout(TIMEOUT_MS);
         }
     }
 

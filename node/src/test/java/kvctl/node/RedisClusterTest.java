@@ -51,22 +51,25 @@ final class RedisClusterTest {
      * key.
      */
     private record Worker(
-            String name, BiConsumer<String, String> set, Function<String, String> get, Map<String, String> done) {
+            String name,
+            BiConsumer<String, String> set,
+            Function<String, String> get,
+            Map<String, String> acknowledged) {
         Worker(String name, BiConsumer<String, String> set, Function<String, String> get) {
             this(name, set, get, new ConcurrentSkipListMap<>());
         }
 
-        int work(AtomicBoolean stop) {
+        int runUntilStopped(AtomicBoolean stop) {
             int count = 0;
             while (!stop.get()) {
                 String key = name + count % 50;
                 String value = "v" + count++;
-                insist(() -> {
+                withRetry(() -> {
                     set.accept(key, value);
                     return null;
                 });
-                done.put(key, value);
-                assertThat(insist(() -> get.apply(key))).isEqualTo(value);
+                acknowledged.put(key, value);
+                assertThat(withRetry(() -> get.apply(key))).isEqualTo(value);
             }
             return count;
         }
@@ -75,7 +78,7 @@ final class RedisClusterTest {
          * Runs a command, retrying it after transient errors. On a busy machine, a node may find no leader for several
          * seconds and report an error. Retrying is safe because a repeated SET writes the same value.
          */
-        private static String insist(Supplier<String> command) {
+        private static String withRetry(Supplier<String> command) {
             while (true) {
                 try {
                     return command.get();
@@ -91,7 +94,7 @@ final class RedisClusterTest {
     }
 
     @Test
-    void jedisAndLettuceGoOnThroughTheDeathOfALeaderAndTheMoveOfAShard() throws Exception {
+    void jedisAndLettuceSurviveLeaderFailureAndShardMigration() throws Exception {
         try (TestCluster cluster = new TestCluster(
                         directory,
                         4,
@@ -100,7 +103,7 @@ final class RedisClusterTest {
                 .startAll()) {
             cluster.awaitLeader(2);
             // Retried because the node may at first proxy the command to the leader instead of redirecting it.
-            soon().ignoreExceptions().untilAsserted(() -> assertSaysWhere(cluster));
+            eventually().ignoreExceptions().untilAsserted(() -> assertMovedRedirects(cluster));
             int other = cluster.awaitLeader(1) % 3 + 1;
             RedisClusterClient lettuce = RedisClusterClient.create(uri(cluster, other));
             lettuce.setOptions(ClusterClientOptions.builder()
@@ -110,24 +113,24 @@ final class RedisClusterTest {
                     .build());
             HostAndPort start = new HostAndPort(
                     cluster.node(other).host(), cluster.node(other).port());
-            DefaultJedisClientConfig patient = DefaultJedisClientConfig.builder()
+            DefaultJedisClientConfig clientConfig = DefaultJedisClientConfig.builder()
                     .socketTimeoutMillis(10_000)
                     .build();
             try (redis.clients.jedis.RedisClusterClient jedis = redis.clients.jedis.RedisClusterClient.builder()
                     .nodes(Set.of(start))
-                    .clientConfig(patient)
+                    .clientConfig(clientConfig)
                     .maxAttempts(20)
                     .build()) {
                 RedisAdvancedClusterCommands<String, String> commands =
                         lettuce.connect().sync();
                 List<Worker> workers =
                         List.of(new Worker("j", jedis::set, jedis::get), new Worker("l", commands::set, commands::get));
-                work(cluster, workers);
+                runWorkersThroughFailoverAndMigration(cluster, workers);
                 for (Worker worker : workers) {
-                    assertThat(worker.done()).hasSize(50);
-                    worker.done()
+                    assertThat(worker.acknowledged()).hasSize(50);
+                    worker.acknowledged()
                             .forEach((key, value) -> assertThat(
-                                            Worker.insist(() -> worker.get().apply(key)))
+                                            Worker.withRetry(() -> worker.get().apply(key)))
                                     .isEqualTo(value));
                 }
             } finally {
@@ -141,21 +144,24 @@ final class RedisClusterTest {
      * a node. Each node must therefore have a single role.
      */
     @Test
-    void whoLeadsAnythingIsAMasterAndNobodysReplica() throws Exception {
+    void leaderOfAnyGroupIsReportedOnlyAsMaster() throws Exception {
         try (TestCluster cluster = new TestCluster(
-                        directory, 3, "{ g1: [n1, n2, n3], g2: [n1, n2, n3] }", TestCluster.CALM + "\nredis: moved")
+                        directory,
+                        3,
+                        "{ g1: [n1, n2, n3], g2: [n1, n2, n3] }",
+                        TestCluster.STABLE_LEADER_SETTINGS + "\nredis: moved")
                 .startAll()) {
             int first = cluster.awaitLeader(1);
             int second = first % 3 + 1;
             int follower = second % 3 + 1;
-            try (KvClient client = cluster.client(30_000)) {
-                fill(client);
-                lead(cluster, client, Map.of(1, first, 2, second));
+            try (KvClient client = cluster.createClient(30_000)) {
+                putTestKeys(client);
+                assignLeaders(cluster, client, Map.of(1, first, 2, second));
             }
-            for (Topology.Node asked : cluster.topology.nodes()) {
-                soon().untilAsserted(() -> {
-                    try (Jedis jedis = jedis(asked)) {
-                        assertThat(roles((List<?>) jedis.sendCommand(Command.CLUSTER, "SLOTS")))
+            for (Topology.Node node : cluster.topology.nodes()) {
+                eventually().untilAsserted(() -> {
+                    try (Jedis jedis = connectJedis(node)) {
+                        assertThat(parseRolesByPort((List<?>) jedis.sendCommand(Command.CLUSTER, "SLOTS")))
                                 .isEqualTo(Map.of(
                                         cluster.node(first).port(), "master",
                                         cluster.node(second).port(), "master",
@@ -171,31 +177,34 @@ final class RedisClusterTest {
                     }
                 });
             }
-            soon().untilAsserted(() ->
-                    assertThat(keys(cluster, first) + keys(cluster, second)).isEqualTo(100));
-            soon().untilAsserted(() -> assertThat(keys(cluster, follower))
-                    .as("of which it has copies")
-                    .isEqualTo(100));
-            assertThat(replication(cluster, first)).contains("role:master\r\n", "connected_slaves:2\r\n");
-            assertThat(replication(cluster, follower)).contains("role:slave\r\n", "master_link_status:up\r\n");
+            eventually()
+                    .untilAsserted(() -> assertThat(countKeysAt(cluster, first) + countKeysAt(cluster, second))
+                            .isEqualTo(100));
+            eventually()
+                    .untilAsserted(() -> assertThat(countKeysAt(cluster, follower))
+                            .as("of which it has copies")
+                            .isEqualTo(100));
+            assertThat(replicationInfo(cluster, first)).contains("role:master\r\n", "connected_slaves:2\r\n");
+            assertThat(replicationInfo(cluster, follower)).contains("role:slave\r\n", "master_link_status:up\r\n");
         }
     }
 
     /** The controller group owns no shards, so leading it must not make a node the master of all keys. */
     @Test
-    void aMasterDeletesItsOwnKeysOnly() throws Exception {
-        try (TestCluster cluster = ofMasters().startAll();
-                KvClient client = cluster.client(30_000)) {
-            fill(client);
-            lead(cluster, client, Map.of(ShardMap.CONTROLLER, 1, 1, 1, 2, 2));
-            soon().untilAsserted(() ->
-                    assertThat(keys(cluster, 1) + keys(cluster, 2)).isEqualTo(100));
-            int ofOther = keys(cluster, 2);
-            try (Jedis jedis = jedis(cluster.node(1))) {
+    void flushAllOnMasterDeletesOnlyItsOwnKeys() throws Exception {
+        try (TestCluster cluster = createRedirectingCluster().startAll();
+                KvClient client = cluster.createClient(30_000)) {
+            putTestKeys(client);
+            assignLeaders(cluster, client, Map.of(ShardMap.CONTROLLER, 1, 1, 1, 2, 2));
+            eventually()
+                    .untilAsserted(() -> assertThat(countKeysAt(cluster, 1) + countKeysAt(cluster, 2))
+                            .isEqualTo(100));
+            int otherMasterKeys = countKeysAt(cluster, 2);
+            try (Jedis jedis = connectJedis(cluster.node(1))) {
                 jedis.clusterShards();
                 assertThat(jedis.flushAll()).isEqualTo("OK");
             }
-            assertThat(count(client)).isEqualTo(ofOther).isPositive();
+            assertThat(countAllKeys(client)).isEqualTo(otherMasterKeys).isPositive();
         }
     }
 
@@ -204,28 +213,30 @@ final class RedisClusterTest {
      * replica of the new one for all slots.
      */
     @Test
-    void whoKnowsOnlyTheOldLeadersMissesNoKey() throws Exception {
-        try (TestCluster cluster = ofMasters().startAll();
-                KvClient client = cluster.client(30_000)) {
-            fill(client);
-            lead(cluster, client, Map.of(1, 1, 2, 1));
-            soon().untilAsserted(() -> assertThat(keys(cluster, 1)).isEqualTo(100));
-            try (Jedis before = jedis(cluster.node(1));
-                    Jedis beside = jedis(cluster.node(2))) {
+    void clientWithStaleTopologyStillSeesAllKeys() throws Exception {
+        try (TestCluster cluster = createRedirectingCluster().startAll();
+                KvClient client = cluster.createClient(30_000)) {
+            putTestKeys(client);
+            assignLeaders(cluster, client, Map.of(1, 1, 2, 1));
+            eventually().untilAsserted(() -> assertThat(countKeysAt(cluster, 1)).isEqualTo(100));
+            try (Jedis before = connectJedis(cluster.node(1));
+                    Jedis atOtherNode = connectJedis(cluster.node(2))) {
                 before.ping();
-                beside.ping();
-                lead(cluster, client, Map.of(1, 1, 2, 2));
-                soon().untilAsserted(() -> assertThat(keys(cluster, 1)).isBetween(1, 99));
-                soon().untilAsserted(() -> assertThat(keys(cluster, 2)).isBetween(1, 99));
-                for (Jedis old : List.of(before, beside)) {
+                atOtherNode.ping();
+                assignLeaders(cluster, client, Map.of(1, 1, 2, 2));
+                eventually()
+                        .untilAsserted(() -> assertThat(countKeysAt(cluster, 1)).isBetween(1, 99));
+                eventually()
+                        .untilAsserted(() -> assertThat(countKeysAt(cluster, 2)).isBetween(1, 99));
+                for (Jedis old : List.of(before, atOtherNode)) {
                     assertThat(old.keys("*").size()).isEqualTo(100);
                     assertThat(old.scan("0", new ScanParams().count(1000)).getResult())
                             .hasSize(100);
                 }
                 assertThatThrownBy(before::flushAll).hasMessageStartingWith("ERR the masters have changed");
-                assertThat(count(client)).isEqualTo(100);
+                assertThat(countAllKeys(client)).isEqualTo(100);
                 before.clusterShards();
-                assertThat(before.keys("*")).as("once it has asked").hasSize(keys(cluster, 1));
+                assertThat(before.keys("*")).as("once it has asked").hasSize(countKeysAt(cluster, 1));
             }
         }
     }
@@ -235,69 +246,72 @@ final class RedisClusterTest {
      * topology.
      */
     @Test
-    void whoConnectsToAnOldLeaderMissesNoKey() throws Exception {
-        try (TestCluster cluster = ofMasters().startAll();
-                KvClient client = cluster.client(30_000)) {
-            fill(client);
-            lead(cluster, client, Map.of(1, 1, 2, 1));
-            soon().untilAsserted(() -> assertThat(keys(cluster, 1)).isEqualTo(100));
-            lead(cluster, client, Map.of(1, 1, 2, 3));
-            soon().untilAsserted(() -> assertThat(keys(cluster, 1)).isBetween(1, 99));
-            try (Jedis late = jedis(cluster.node(1))) {
+    void newConnectionToFormerLeaderStillSeesAllKeys() throws Exception {
+        try (TestCluster cluster = createRedirectingCluster().startAll();
+                KvClient client = cluster.createClient(30_000)) {
+            putTestKeys(client);
+            assignLeaders(cluster, client, Map.of(1, 1, 2, 1));
+            eventually().untilAsserted(() -> assertThat(countKeysAt(cluster, 1)).isEqualTo(100));
+            assignLeaders(cluster, client, Map.of(1, 1, 2, 3));
+            eventually().untilAsserted(() -> assertThat(countKeysAt(cluster, 1)).isBetween(1, 99));
+            try (Jedis late = connectJedis(cluster.node(1))) {
                 assertThat(late.keys("*")).hasSize(100);
                 assertThatThrownBy(late::flushAll).hasMessageContaining("send CLUSTER SLOTS");
                 assertThatThrownBy(late::flushDB).hasMessageContaining("nothing was deleted");
-                assertThat(count(client)).isEqualTo(100);
+                assertThat(countAllKeys(client)).isEqualTo(100);
                 long counted = late.dbSize();
                 late.clusterShards();
                 assertThat(late.flushAll()).isEqualTo("OK");
-                assertThat(count(client)).isEqualTo(100 - counted);
+                assertThat(countAllKeys(client)).isEqualTo(100 - counted);
             }
         }
     }
 
     @Test
-    void flushIsRefusedAtBothEndsOfAShardMove() throws Exception {
+    void flushIsRejectedOnSourceAndTargetOfMigration() throws Exception {
         try (TestCluster cluster = new TestCluster(
                                 directory,
                                 2,
                                 "{ g1: [n1], g2: [n2] }",
                                 "{ heartbeat: 50ms, election: 300ms }\nredis: moved")
                         .startAll();
-                KvClient client = cluster.client(30_000)) {
-            fill(client);
+                KvClient client = cluster.createClient(30_000)) {
+            putTestKeys(client);
             client.await(client.steerMovesAsync(true, -1));
             client.await(client.reconfigureAsync(new Change.Move(0, "g2"), 0, false));
             for (Topology.Node node : cluster.topology.nodes()) {
-                soon().until(() -> {
-                    try (RawClient raw = RawClient.to(node)) {
+                eventually().until(() -> {
+                    try (RawClient raw = RawClient.connect(node)) {
                         return ((Response.MapReply) raw.call(new Request.GetMap()))
                                         .map()
                                         .moves()
                                 == 1;
                     }
                 });
-                try (Jedis jedis = jedis(node)) {
+                try (Jedis jedis = connectJedis(node)) {
                     jedis.clusterShards();
                     assertThatThrownBy(jedis::flushAll).hasMessageStartingWith("TRYAGAIN shard 0 is moving");
                 }
             }
-            assertThat(count(client)).isEqualTo(100);
+            assertThat(countAllKeys(client)).isEqualTo(100);
         }
     }
 
-    private TestCluster ofMasters() throws IOException {
+    private TestCluster createRedirectingCluster() throws IOException {
         return new TestCluster(
-                directory, 3, "{ g1: [n1, n2, n3], g2: [n1, n2, n3] }", TestCluster.CALM + "\nredis: moved");
+                directory,
+                3,
+                "{ g1: [n1, n2, n3], g2: [n1, n2, n3] }",
+                TestCluster.STABLE_LEADER_SETTINGS + "\nredis: moved");
     }
 
-    private static void fill(KvClient client) {
+    private static void putTestKeys(KvClient client) {
         for (int i = 0; i < 100; i++) {
             client.put("k" + i, "v");
         }
     }
 
-    private static long count(KvClient client) {
+    private static long countAllKeys(KvClient client) {
         return client.await(
                 client.scan(new byte[0], new byte[0], Long.MAX_VALUE).count());
     }
@@ -307,8 +321,8 @@ final class RedisClusterTest {
      *
      * @param leaders the id of the desired leader node for each group id
      */
-    private static void lead(TestCluster cluster, KvClient client, Map<Integer, Integer> leaders) {
-        soon().until(() -> {
+    private static void assignLeaders(TestCluster cluster, KvClient client, Map<Integer, Integer> leaders) {
+        eventually().until(() -> {
             leaders.forEach((groupId, nodeId) -> client.await(client.transferAsync(groupId, nodeId)));
             return leaders.entrySet().stream().allMatch(each -> cluster.awaitLeader(each.getKey()) == each.getValue());
         });
@@ -318,7 +332,7 @@ final class RedisClusterTest {
      * Parses a {@code CLUSTER SLOTS} reply into the role of each node, keyed by port. Each range in the reply lists the
      * first slot, the last slot, the master and the replicas.
      */
-    private static Map<Integer, String> roles(List<?> ranges) {
+    private static Map<Integer, String> parseRolesByPort(List<?> ranges) {
         Map<Integer, String> roles = new TreeMap<>();
         for (Object range : ranges) {
             List<?> parts = (List<?>) range;
@@ -333,8 +347,8 @@ final class RedisClusterTest {
     }
 
     /** Returns the number of keys that the node lists for a client that has just fetched the cluster topology. */
-    private static int keys(TestCluster cluster, int nodeId) {
-        try (Jedis jedis = jedis(cluster.node(nodeId))) {
+    private static int countKeysAt(TestCluster cluster, int nodeId) {
+        try (Jedis jedis = connectJedis(cluster.node(nodeId))) {
             jedis.clusterShards();
             int keys = jedis.keys("*").size();
             assertThat(jedis.dbSize()).isEqualTo(keys);
@@ -342,23 +356,24 @@ final class RedisClusterTest {
         }
     }
 
-    private static String replication(TestCluster cluster, int nodeId) {
-        try (Jedis jedis = jedis(cluster.node(nodeId))) {
+    private static String replicationInfo(TestCluster cluster, int nodeId) {
+        try (Jedis jedis = connectJedis(cluster.node(nodeId))) {
             return jedis.info("replication");
         }
     }
 
-    private static void work(TestCluster cluster, List<Worker> workers) throws Exception {
+    private static void runWorkersThroughFailoverAndMigration(TestCluster cluster, List<Worker> workers)
+            throws Exception {
         AtomicBoolean stop = new AtomicBoolean();
         List<CompletableFuture<Integer>> running = new ArrayList<>();
-        workers.forEach(worker -> running.add(CompletableFuture.supplyAsync(() -> worker.work(stop))));
-        try (KvClient client = cluster.client(30_000)) {
+        workers.forEach(worker -> running.add(CompletableFuture.supplyAsync(() -> worker.runUntilStopped(stop))));
+        try (KvClient client = cluster.createClient(30_000)) {
             awaitProgress(workers);
             cluster.stop(cluster.awaitLeader(1));
             cluster.awaitLeader(1);
             awaitProgress(workers);
             client.await(client.reconfigureAsync(new Change.Move(0, "g2"), 0, false));
-            soon().until(() -> client.await(client.mapAsync()).moves() == 0);
+            eventually().until(() -> client.await(client.mapAsync()).moves() == 0);
             awaitProgress(workers);
         } finally {
             stop.set(true);
@@ -370,18 +385,19 @@ final class RedisClusterTest {
 
     private static void awaitProgress(List<Worker> workers) {
         for (Worker worker : workers) {
-            Map<String, String> before = Map.copyOf(worker.done());
-            soon().until(() -> worker.done().size() == 50
-                    && worker.done().entrySet().stream()
-                            .noneMatch(each -> each.getValue().equals(before.get(each.getKey()))));
+            Map<String, String> before = Map.copyOf(worker.acknowledged());
+            eventually()
+                    .until(() -> worker.acknowledged().size() == 50
+                            && worker.acknowledged().entrySet().stream()
+                                    .noneMatch(each -> each.getValue().equals(before.get(each.getKey()))));
         }
     }
 
-    private static ConditionFactory soon() {
+    private static ConditionFactory eventually() {
         return Awaitility.await().atMost(Duration.ofSeconds(60));
     }
 
-    private static Jedis jedis(Topology.Node node) {
+    private static Jedis connectJedis(Topology.Node node) {
         return new Jedis(node.host(), node.port(), 20_000);
     }
 
@@ -397,9 +413,9 @@ final class RedisClusterTest {
      * Asserts that a key of each group gets a MOVED redirect from a node that is a follower of g1 and has no replica of
      * g2.
      */
-    private static void assertSaysWhere(TestCluster cluster) {
+    private static void assertMovedRedirects(TestCluster cluster) {
         int leader = cluster.awaitLeader(1);
-        try (Jedis jedis = jedis(cluster.node(leader % 3 + 1))) {
+        try (Jedis jedis = connectJedis(cluster.node(leader % 3 + 1))) {
             String[] keys = {"{3}", "{0}"};
             int[] owners = {leader, 4};
             for (int i = 0; i < keys.length; i++) {

@@ -62,7 +62,7 @@ final class RedisTest {
         cluster.close();
     }
 
-    private static Jedis jedis(RedisProtocol protocol) {
+    private static Jedis connectJedis(RedisProtocol protocol) {
         Topology.Node node = cluster.node(1);
         return new Jedis(
                 node.host(),
@@ -78,12 +78,12 @@ final class RedisTest {
      * Retries an assertion about key counts. The counts are collected from all nodes, and a node that takes a second to
      * respond is treated as down.
      */
-    private static void awaitAnswers(ThrowingRunnable asserted) {
-        await().atMost(Duration.ofSeconds(30)).ignoreExceptions().untilAsserted(asserted);
+    private static void assertEventually(ThrowingRunnable assertion) {
+        await().atMost(Duration.ofSeconds(30)).ignoreExceptions().untilAsserted(assertion);
     }
 
     /** Sends raw bytes to n1 and returns everything received until the node closes the connection. */
-    private static String raw(String commands) throws IOException {
+    private static String sendRaw(String commands) throws IOException {
         try (RawClient client = new RawClient(cluster.node(1))) {
             client.sendBytes(commands.getBytes(ISO_8859_1));
             return client.readToEnd();
@@ -92,43 +92,47 @@ final class RedisTest {
 
     @ParameterizedTest
     @EnumSource(RedisProtocol.class)
-    void jedisDoesToKeysWhatItDoesWithRedis(RedisProtocol protocol) {
-        String p = protocol + ":";
-        try (Jedis jedis = jedis(protocol)) {
+    void stringCommandsBehaveAsInRedis(RedisProtocol protocol) {
+        String prefix = protocol + ":";
+        try (Jedis jedis = connectJedis(protocol)) {
             assertThat(jedis.ping()).isEqualTo("PONG");
             assertThat(jedis.clientGetname()).isEqualTo("test");
-            assertThat(jedis.get(p + "a")).isNull();
-            assertThat(jedis.set(p + "a", "1")).isEqualTo("OK");
-            assertThat(jedis.append(p + "a", "234")).isEqualTo(4);
-            assertThat(jedis.strlen(p + "a")).isEqualTo(4);
-            assertThat(jedis.set(p + "a", "x", SetParams.setParams().nx())).isNull();
-            assertThat(jedis.set(p + "b", "x", SetParams.setParams().xx())).isNull();
-            assertThat(jedis.set(p + "a", "x", SetParams.setParams().xx().keepTtl()))
+            assertThat(jedis.get(prefix + "a")).isNull();
+            assertThat(jedis.set(prefix + "a", "1")).isEqualTo("OK");
+            assertThat(jedis.append(prefix + "a", "234")).isEqualTo(4);
+            assertThat(jedis.strlen(prefix + "a")).isEqualTo(4);
+            assertThat(jedis.set(prefix + "a", "x", SetParams.setParams().nx())).isNull();
+            assertThat(jedis.set(prefix + "b", "x", SetParams.setParams().xx())).isNull();
+            assertThat(jedis.set(prefix + "a", "x", SetParams.setParams().xx().keepTtl()))
                     .isEqualTo("OK");
-            assertThat(jedis.setGet(p + "a", "y")).isEqualTo("x");
-            assertThat(jedis.setGet(p + "b", "z", SetParams.setParams().nx())).isNull();
-            assertThat(jedis.setGet(p + "b", "no", SetParams.setParams().nx())).isEqualTo("z");
-            assertThat(jedis.sendCommand(Command.SETNX, p + "b", "no")).isEqualTo(0L);
-            assertThat(jedis.mset(p + "c", "3", p + "d", "4")).isEqualTo("OK");
-            assertThat(jedis.mget(p + "a", p + "none", p + "d")).containsExactly("y", null, "4");
-            assertThat(jedis.exists(p + "a", p + "none", p + "a")).isEqualTo(2);
-            assertThat(jedis.incr(p + "c")).isEqualTo(4);
-            assertThat(jedis.decrBy(p + "c", 10)).isEqualTo(-6);
-            assertThat(jedis.getDel(p + "c")).isEqualTo("-6");
-            assertThat(jedis.type(p + "c")).isEqualTo("none");
-            assertThat(jedis.incrByFloat(p + "d", 0.5)).isEqualTo(4.5);
-            assertThat(jedis.setrange(p + "d", 4, "x")).isEqualTo(5);
-            assertThat(jedis.getrange(p + "d", -2, -1)).isEqualTo("\0x");
-            assertThat(jedis.setbit(p + "d", 1, true)).isFalse();
-            assertThat(jedis.getbit(p + "d", 1)).isTrue();
-            assertThat(jedis.touch(p + "a", p + "none")).isEqualTo(1);
-            assertThat(jedis.del(p + "a", p + "b", p + "c", p + "d")).isEqualTo(3);
+            assertThat(jedis.setGet(prefix + "a", "y")).isEqualTo("x");
+            assertThat(jedis.setGet(prefix + "b", "z", SetParams.setParams().nx()))
+                    .isNull();
+            assertThat(jedis.setGet(prefix + "b", "no", SetParams.setParams().nx()))
+                    .isEqualTo("z");
+            assertThat(jedis.sendCommand(Command.SETNX, prefix + "b", "no")).isEqualTo(0L);
+            assertThat(jedis.mset(prefix + "c", "3", prefix + "d", "4")).isEqualTo("OK");
+            assertThat(jedis.mget(prefix + "a", prefix + "none", prefix + "d")).containsExactly("y", null, "4");
+            assertThat(jedis.exists(prefix + "a", prefix + "none", prefix + "a"))
+                    .isEqualTo(2);
+            assertThat(jedis.incr(prefix + "c")).isEqualTo(4);
+            assertThat(jedis.decrBy(prefix + "c", 10)).isEqualTo(-6);
+            assertThat(jedis.getDel(prefix + "c")).isEqualTo("-6");
+            assertThat(jedis.type(prefix + "c")).isEqualTo("none");
+            assertThat(jedis.incrByFloat(prefix + "d", 0.5)).isEqualTo(4.5);
+            assertThat(jedis.setrange(prefix + "d", 4, "x")).isEqualTo(5);
+            assertThat(jedis.getrange(prefix + "d", -2, -1)).isEqualTo("\0x");
+            assertThat(jedis.setbit(prefix + "d", 1, true)).isFalse();
+            assertThat(jedis.getbit(prefix + "d", 1)).isTrue();
+            assertThat(jedis.touch(prefix + "a", prefix + "none")).isEqualTo(1);
+            assertThat(jedis.del(prefix + "a", prefix + "b", prefix + "c", prefix + "d"))
+                    .isEqualTo(3);
         }
     }
 
     @Test
-    void whatCantBeKeptIsRefused() {
-        try (Jedis jedis = jedis(RedisProtocol.RESP2)) {
+    void invalidAndUnsupportedCommandsAreRejected() {
+        try (Jedis jedis = connectJedis(RedisProtocol.RESP2)) {
             jedis.set("text", "x");
             assertThatThrownBy(() -> jedis.incr("text")).hasMessage("ERR value is not an integer or out of range");
             jedis.set("agent", "007");
@@ -165,33 +169,33 @@ final class RedisTest {
 
     @Test
     void scanFindsEveryKeyOnce() {
-        try (Jedis jedis = jedis(RedisProtocol.RESP3)) {
+        try (Jedis jedis = connectJedis(RedisProtocol.RESP3)) {
             Set<String> expected = new TreeSet<>();
             for (int i = 0; i < 300; i++) {
                 expected.add("scan:" + i);
                 jedis.set("scan:" + i, "x".repeat(i));
             }
-            for (ScanParams how : List.of(
+            for (ScanParams params : List.of(
                     new ScanParams().match("scan:*"),
                     new ScanParams().match("*can:*").count(1000))) {
                 List<String> found = new ArrayList<>();
                 String cursor = "0";
                 do {
-                    ScanResult<String> page = jedis.scan(cursor, how);
+                    ScanResult<String> page = jedis.scan(cursor, params);
                     found.addAll(page.getResult());
                     cursor = page.getCursor();
                 } while (!cursor.equals("0"));
                 assertThat(found).hasSize(300);
                 assertThat(new TreeSet<>(found)).isEqualTo(expected);
             }
-            awaitAnswers(() -> assertThat(jedis.dbSize()).isGreaterThanOrEqualTo(300));
+            assertEventually(() -> assertThat(jedis.dbSize()).isGreaterThanOrEqualTo(300));
             assertThatThrownBy(() -> jedis.scan("12345")).hasMessageContaining("start again with 0");
         }
     }
 
     @Test
-    void A1_scanEndsWhenItHasFoundMuch() {
-        try (Jedis jedis = jedis(RedisProtocol.RESP2)) {
+    void A1_scanLimitsSizeOfEachReply() {
+        try (Jedis jedis = connectJedis(RedisProtocol.RESP2)) {
             int count = 1200;
             Pipeline pipeline = jedis.pipelined();
             for (int i = 0; i < count; i++) {
@@ -208,7 +212,7 @@ final class RedisTest {
     }
 
     @Test
-    void lettuceSharesOneConnection() {
+    void lettuceThreadsCanShareOneConnection() {
         RedisClient client = RedisClient.create(RedisURI.builder()
                 .withHost(cluster.node(1).host())
                 .withPort(cluster.node(1).port())
@@ -234,24 +238,24 @@ final class RedisTest {
      * cluster mode is enabled.
      */
     @Test
-    void aClientOfRedisClusterSeesEveryKeyOnce() {
+    void redisClusterClientSeesEveryKeyOnce() {
         RedisClusterClient client = RedisClusterClient.create(RedisURI.builder()
                 .withHost(cluster.node(1).host())
                 .withPort(cluster.node(1).port())
                 .withTimeout(Duration.ofSeconds(20))
                 .build());
-        try (Jedis jedis = jedis(RedisProtocol.RESP2)) {
+        try (Jedis jedis = connectJedis(RedisProtocol.RESP2)) {
             RedisAdvancedClusterCommands<String, String> redis =
                     client.connect().sync();
             for (int i = 0; i < 50; i++) {
                 redis.set("once:" + i, "v");
             }
             assertThat(redis.keys("once:*")).hasSize(50).doesNotHaveDuplicates();
-            awaitAnswers(
+            assertEventually(
                     () -> assertThat(redis.dbsize()).isEqualTo(jedis.dbSize()).isGreaterThanOrEqualTo(50));
             for (Topology.Node each : cluster.topology.nodes()) {
                 try (Jedis other = new Jedis(each.host(), each.port(), 60_000)) {
-                    awaitAnswers(() -> assertThat(other.info())
+                    assertEventually(() -> assertThat(other.info())
                             .contains("cluster_enabled:1\r\n", "role:master\r\n", "db0:keys=" + redis.dbsize() + ","));
                 }
             }
@@ -261,23 +265,23 @@ final class RedisTest {
     }
 
     @Test
-    void pipelineLooksAsIfCommandsWereDoneOneByOne() throws IOException {
+    void pipelineBehavesLikeSequentialExecution() throws IOException {
         StringBuilder commands = new StringBuilder();
-        StringBuilder answers = new StringBuilder();
+        StringBuilder replies = new StringBuilder();
         for (int i = 1; i <= 100; i++) {
             commands.append(
                     "set p%d %d\r\nappend pipe x\r\nget pipe\r\nget p%d\r\nnonsense\r\n".formatted(i % 7, i, i % 7));
-            answers.append("+OK\r\n:%d\r\n$%d\r\n%s\r\n".formatted(i, i, "x".repeat(i)))
+            replies.append("+OK\r\n:%d\r\n$%d\r\n%s\r\n".formatted(i, i, "x".repeat(i)))
                     .append("$%d\r\n%d\r\n".formatted(Integer.toString(i).length(), i))
                     .append("-ERR unknown command 'nonsense', with args beginning with: \r\n");
         }
-        assertThat(raw(commands + "quit\r\n")).isEqualTo(answers + "+OK\r\n");
+        assertThat(sendRaw(commands + "quit\r\n")).isEqualTo(replies + "+OK\r\n");
     }
 
     /** Each command in a pipeline sees the effects of the commands before it, including FLUSHALL. */
     @Test
-    void allKeysAreDeletedAtOnce() {
-        try (Jedis jedis = jedis(RedisProtocol.RESP3);
+    void pipelinedFlushAllDeletesOnlyEarlierWrites() {
+        try (Jedis jedis = connectJedis(RedisProtocol.RESP3);
                 Pipeline pipeline = jedis.pipelined()) {
             IntStream.range(0, 300).forEach(i -> pipeline.set("flushed:" + i, "x"));
             Response<Object> done = pipeline.sendCommand(Command.FLUSHALL, "SYNC");
@@ -294,8 +298,8 @@ final class RedisTest {
     }
 
     @Test
-    void keysAreListedUnlessTheyAreTooMany() throws IOException {
-        try (Jedis jedis = jedis(RedisProtocol.RESP2)) {
+    void keysCommandListsMatchingKeys() throws IOException {
+        try (Jedis jedis = connectJedis(RedisProtocol.RESP2)) {
             for (int i = 0; i < 30; i++) {
                 jedis.set("listed" + i, "x");
             }
@@ -307,54 +311,54 @@ final class RedisTest {
         }
         // A command that is pipelined after KEYS waits until KEYS has completed.
         String commands = "set late x\r\nkeys lat?\r\ndel late\r\n";
-        assertThat(raw(commands.repeat(50) + "quit\r\n"))
+        assertThat(sendRaw(commands.repeat(50) + "quit\r\n"))
                 .isEqualTo("+OK\r\n*1\r\n$4\r\nlate\r\n:1\r\n".repeat(50) + "+OK\r\n");
     }
 
     /** Interactive users often press Enter first to see whether the server responds. */
     @Test
-    void emptyLinesMeanNothing() throws IOException {
-        assertThat(raw("\r\n\nping\r\n\r\nping a b\r\nmsetnx a 1 b\r\nquit\r\n"))
+    void emptyLinesAreIgnored() throws IOException {
+        assertThat(sendRaw("\r\n\nping\r\n\r\nping a b\r\nmsetnx a 1 b\r\nquit\r\n"))
                 .isEqualTo("+PONG\r\n-ERR wrong number of arguments for 'ping' command\r\n"
                         + "-ERR wrong number of arguments for 'msetnx' command\r\n+OK\r\n");
     }
 
     @Test
-    void whatIsLeftOutOfAListDoesNotBreakTheConnection() throws IOException {
-        assertThat(raw("command list filterby module x\r\nquit\r\n")).isEqualTo("*0\r\n+OK\r\n");
+    void filteredCommandListReturnsWellFormedEmptyArray() throws IOException {
+        assertThat(sendRaw("command list filterby module x\r\nquit\r\n")).isEqualTo("*0\r\n+OK\r\n");
     }
 
     @Test
-    void whatIsNoCommandEndsTheConnectionAfterTheAnswersBefore() throws IOException {
-        assertThat(raw("ping\r\n*1\r\nping\r\nget a\r\n"))
+    void protocolErrorClosesConnectionAfterEarlierReplies() throws IOException {
+        assertThat(sendRaw("ping\r\n*1\r\nping\r\nget a\r\n"))
                 .isEqualTo("+PONG\r\n-ERR Protocol error: expected '$', got 'p'\r\n");
-        assertThat(raw("*1\r\n$4\r\nhello\r\n")).isEqualTo("-ERR Protocol error: expected the end of a string\r\n");
+        assertThat(sendRaw("*1\r\n$4\r\nhello\r\n")).isEqualTo("-ERR Protocol error: expected the end of a string\r\n");
     }
 
     /**
      * Stores a value of the given size under a key whose leader is n2, so that n1 has to fetch it remotely, and returns
      * the key.
      */
-    private static byte[] far(Jedis jedis, int bytes) {
+    private static byte[] putRemoteValue(Jedis jedis, int bytes) {
         byte[] key = "{0}far".getBytes(UTF_8);
         jedis.set(key, new byte[bytes]);
         return key;
     }
 
     @Test
-    void whoClosesItsHalfGetsAllAnswers() throws IOException {
+    void halfClosedConnectionGetsAllReplies() throws IOException {
         try (RawClient client = new RawClient(cluster.node(1))) {
-            assertThat(client.sendAllAndRead("SET half 1\r\nINCR half\r\nGET half\r\n"))
+            assertThat(client.sendAndReadToEnd("SET half 1\r\nINCR half\r\nGET half\r\n"))
                     .isEqualTo("+OK\r\n:2\r\n$1\r\n2\r\n");
         }
         String large = "x".repeat(3 << 20);
-        try (Jedis jedis = jedis(RedisProtocol.RESP2);
+        try (Jedis jedis = connectJedis(RedisProtocol.RESP2);
                 RawClient client = new RawClient(cluster.node(1))) {
             jedis.set("large", large);
-            assertThat(client.sendAllAndRead("GET large\r\n")).isEqualTo("$3145728\r\n" + large + "\r\n");
+            assertThat(client.sendAndReadToEnd("GET large\r\n")).isEqualTo("$3145728\r\n" + large + "\r\n");
         }
         try (RawClient client = new RawClient(cluster.node(1))) {
-            assertThat(client.sendAllAndRead("*2\r\n$3\r\nGET\r\n$4\r\nha")).isEmpty();
+            assertThat(client.sendAndReadToEnd("*2\r\n$3\r\nGET\r\n$4\r\nha")).isEmpty();
         }
     }
 
@@ -362,14 +366,14 @@ final class RedisTest {
      * Covers the commands that client libraries send automatically when they connect, regardless of the application.
      */
     @Test
-    void clientsOfAllKindsGetThroughTheirStart() throws Exception {
+    void connectionSetupCommandsOfClientLibrariesSucceed() throws Exception {
         for (String line : List.of("SET /a 1", "GET /a", "KEYS *")) {
             // These inline commands look like the start of an HTTP request.
             try (RawClient client = new RawClient(cluster.node(1))) {
-                assertThat(client.sendAllAndRead(line + "\r\n")).as(line).doesNotContain("HTTP");
+                assertThat(client.sendAndReadToEnd(line + "\r\n")).as(line).doesNotContain("HTTP");
             }
         }
-        try (Jedis jedis = jedis(RedisProtocol.RESP3)) {
+        try (Jedis jedis = connectJedis(RedisProtocol.RESP3)) {
             assertThat(jedis.auth("default", "secret")).isEqualTo("OK");
             assertThat(jedis.sendCommand(Command.CLIENT, "TRACKING", "ON", "OPTIN"))
                     .isEqualTo("OK".getBytes(UTF_8));
@@ -381,18 +385,18 @@ final class RedisTest {
     }
 
     @Test
-    void countersThatManyIncrementAtOnceCountAll() {
+    void concurrentIncrementsAreNotLost() {
         List<CompletableFuture<Void>> counting = IntStream.range(0, 10)
                 .mapToObj(i -> CompletableFuture.runAsync(
                         () -> {
-                            try (Jedis jedis = jedis(RedisProtocol.RESP3)) {
-                                IntStream.range(0, 30).forEach(each -> increment(jedis, "counter"));
+                            try (Jedis jedis = connectJedis(RedisProtocol.RESP3)) {
+                                IntStream.range(0, 30).forEach(each -> incrementWithRetry(jedis, "counter"));
                             }
                         },
                         task -> new Thread(task, "counting").start()))
                 .toList();
         counting.forEach(CompletableFuture::join);
-        try (Jedis jedis = jedis(RedisProtocol.RESP2)) {
+        try (Jedis jedis = connectJedis(RedisProtocol.RESP2)) {
             assertThat(jedis.get("counter")).isEqualTo("300");
         }
     }
@@ -401,7 +405,7 @@ final class RedisTest {
      * Increments a counter, retrying after errors that mean the command was not applied. Such errors occur if the disk
      * is slow and other clients are ahead in the queue.
      */
-    private static void increment(Jedis jedis, String key) {
+    private static void incrementWithRetry(Jedis jedis, String key) {
         while (true) {
             try {
                 jedis.incr(key);
@@ -415,20 +419,21 @@ final class RedisTest {
     }
 
     @Test
-    void A1_answersOfOtherNodesCountAsOwnOnes() throws Exception {
+    void A1_proxiedRepliesCountAgainstMemoryBudget() throws Exception {
         List<RawClient> greedy = new ArrayList<>();
-        try (Jedis jedis = jedis(RedisProtocol.RESP2)) {
-            String key = new String(far(jedis, Limits.MAX_VALUE_BYTES), UTF_8);
+        try (Jedis jedis = connectJedis(RedisProtocol.RESP2)) {
+            String key = new String(putRemoteValue(jedis, Limits.MAX_VALUE_BYTES), UTF_8);
             for (int i = 0; i < 30; i++) {
                 greedy.add(new RawClient(cluster.node(1)));
                 greedy.get(i).sendBytes(("get " + key + "\r\n").repeat(3).getBytes(UTF_8));
             }
             await().atMost(Duration.ofSeconds(20))
                     .pollInterval(Duration.ofMillis(1))
-                    .until(() -> cluster.queuedAnswerBytes(1) > Server.ALL_ANSWER_BYTES / 2);
+                    .until(() -> cluster.queuedResponseBytes(1) > Server.MAX_TOTAL_RESPONSE_BYTES / 2);
             await().during(Duration.ofSeconds(1))
                     .pollInterval(Duration.ofMillis(5))
-                    .until(() -> cluster.queuedAnswerBytes(1) < Server.ALL_ANSWER_BYTES + 2 * Limits.MAX_VALUE_BYTES);
+                    .until(() -> cluster.queuedResponseBytes(1)
+                            < Server.MAX_TOTAL_RESPONSE_BYTES + 2 * Limits.MAX_VALUE_BYTES);
         } finally {
             for (RawClient each : greedy) {
                 each.close();
@@ -437,17 +442,17 @@ final class RedisTest {
     }
 
     @Test
-    void A1_oneCommandOnManyKeysNeitherFillsNorStallsTheNode() throws Exception {
-        try (Jedis jedis = jedis(RedisProtocol.RESP2);
-                Jedis beside = jedis(RedisProtocol.RESP2)) {
-            byte[][] large =
-                    Collections.nCopies(3, far(jedis, Limits.MAX_VALUE_BYTES)).toArray(byte[][]::new);
+    void A1_multiKeyCommandNeitherExhaustsMemoryNorBlocksNode() throws Exception {
+        try (Jedis jedis = connectJedis(RedisProtocol.RESP2);
+                Jedis other = connectJedis(RedisProtocol.RESP2)) {
+            byte[][] large = Collections.nCopies(3, putRemoteValue(jedis, Limits.MAX_VALUE_BYTES))
+                    .toArray(byte[][]::new);
             assertThatThrownBy(() -> jedis.mget(large)).hasMessageContaining("ask for fewer keys at a time");
             String[] many = IntStream.range(0, 66_000).mapToObj(i -> "{3}" + i).toArray(String[]::new);
             CompletableFuture<Long> counted = CompletableFuture.supplyAsync(() -> jedis.exists(many));
             int pings = 0;
             while (!counted.isDone()) {
-                beside.ping();
+                other.ping();
                 pings++;
             }
             assertThat(counted.get()).isZero();
@@ -456,8 +461,8 @@ final class RedisTest {
     }
 
     @Test
-    void A1_largeValuesOfAPipelineAllArrive() throws IOException {
-        try (Jedis jedis = jedis(RedisProtocol.RESP2)) {
+    void A1_allLargeValuesInPipelineAreDelivered() throws IOException {
+        try (Jedis jedis = connectJedis(RedisProtocol.RESP2)) {
             jedis.set("large".getBytes(UTF_8), new byte[Limits.MAX_VALUE_BYTES]);
             Pipeline pipeline = jedis.pipelined();
             for (int i = 0; i < 20; i++) {

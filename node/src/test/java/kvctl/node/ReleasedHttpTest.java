@@ -30,22 +30,22 @@ import org.junit.jupiter.api.io.TempDir;
  * and kvctl-specific headers.
  */
 final class ReleasedHttpTest {
-    private static final String FILE = "released-http.txt";
+    private static final String GOLDEN_FILE = "released-http.txt";
 
     /** The heading under which the golden file lists all routes. */
-    private static final String ROUTES = "routes";
+    private static final String ROUTES_HEADING = "routes";
 
     /** The routes that have no JSON fields to check, each mapped to the reason. */
-    private static final Map<String, String> WITHOUT_JSON = Map.of(
+    private static final Map<String, String> ROUTES_WITHOUT_JSON = Map.of(
             "/", "an HTML page",
             "/healthz", "one line of text",
             "/readyz", "one line of text",
             "/metrics", "the Prometheus format, which ReleasedMetricsTest pins");
 
-    private static final Pattern PATH = Pattern.compile("(?<= )/[a-z0-9/]+");
+    private static final Pattern PATH_PATTERN = Pattern.compile("(?<= )/[a-z0-9/]+");
 
     /** Matches the end of a replica's non-empty list of peers, which only a leader has. It does not depend on field names. */
-    private static final Pattern LEADER_PEERS = Pattern.compile("(true|false)}]");
+    private static final Pattern LEADER_PEERS_PATTERN = Pattern.compile("(true|false)}]");
 
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
@@ -65,11 +65,11 @@ final class ReleasedHttpTest {
     private int requestCount;
 
     @Test
-    void everyReleasedRouteHasPinnedFieldsOrAReason() throws IOException {
-        Map<String, Set<String>> released = new ReleasedNames(FILE).released();
+    void everyReleasedRouteHasRecordedFieldsOrIsExempt() throws IOException {
+        Map<String, Set<String>> released = new ReleasedNames(GOLDEN_FILE).released();
 
-        Set<String> unpinned = new HashSet<>(released.get(ROUTES));
-        unpinned.removeAll(WITHOUT_JSON.keySet());
+        Set<String> unpinned = new HashSet<>(released.get(ROUTES_HEADING));
+        unpinned.removeAll(ROUTES_WITHOUT_JSON.keySet());
         released.forEach((heading, fields) -> {
             if (!fields.isEmpty() && heading.matches(".* -> (200|event .*)")) {
                 unpinned.removeIf(route -> heading.contains(" " + route));
@@ -80,7 +80,7 @@ final class ReleasedHttpTest {
 
     @Test
     void releasedRoutesKeepTheirFields(@TempDir Path directory) throws Exception {
-        names = new ReleasedNames(FILE);
+        names = new ReleasedNames(GOLDEN_FILE);
         String settings = "{ heap: 32MiB, heartbeat: 50ms, election: 500ms, faults: true }";
         try (TestCluster started = new TestCluster(directory, 2, "{ g1: [n1, n2], g2: [n2] }", settings)) {
             cluster = started.startAll();
@@ -89,7 +89,7 @@ final class ReleasedHttpTest {
             recordErrors();
             recordOtherRoutes();
             recordWatchEvents();
-            recordEndedWatch();
+            recordTerminatedWatch();
         }
         names.verify();
     }
@@ -139,8 +139,9 @@ final class ReleasedHttpTest {
         // The error response for an unknown path lists all routes.
         String routeList = record("GET /missing", "", 404);
         names.add(
-                ROUTES,
-                PATH.matcher(routeList)
+                ROUTES_HEADING,
+                PATH_PATTERN
+                        .matcher(routeList)
                         .results()
                         .map(MatchResult::group)
                         .filter(path -> !path.equals("/missing"))
@@ -148,25 +149,25 @@ final class ReleasedHttpTest {
     }
 
     private void recordOtherRoutes() throws Exception {
-        for (String route : WITHOUT_JSON.keySet()) {
+        for (String route : ROUTES_WITHOUT_JSON.keySet()) {
             send("GET " + route, "", 200, BodyHandlers.discarding());
-            names.add(ROUTES, List.of(route));
+            names.add(ROUTES_HEADING, List.of(route));
         }
         record("GET /v1/config", "", 200);
         await().atMost(TIMEOUT).pollInSameThread().until(() -> {
             String status = get(cluster.awaitLeader(1), "/v1/status", BodyHandlers.ofString());
             names.addJsonFields("GET /v1/status -> 200", status);
-            return LEADER_PEERS.matcher(status).find();
+            return LEADER_PEERS_PATTERN.matcher(status).find();
         });
-        try (Breaker breaker = new Breaker(cluster)) {
-            breaker.inject("f1", "delay n1>n2 1ms", "delay n2>n1 1ms");
+        try (TestFaultInjector injector = new TestFaultInjector(cluster)) {
+            injector.inject("f1", "delay n1>n2 1ms", "delay n2>n1 1ms");
             await().atMost(TIMEOUT).pollInSameThread().until(() -> {
                 try (Stream<String> lines = get(cluster.awaitLeader(1), "/v1/events", BodyHandlers.ofLines())) {
                     String data = recordEvents("GET /v1/events", lines.iterator(), "map", "faults", "entries", "sight");
-                    return LEADER_PEERS.matcher(data).find();
+                    return LEADER_PEERS_PATTERN.matcher(data).find();
                 }
             });
-            breaker.heal("f1");
+            injector.heal("f1");
         }
     }
 
@@ -187,7 +188,7 @@ final class ReleasedHttpTest {
      * Records the event that terminates a watch that has missed a change. The two events of the transaction exceed the
      * 4 MiB event buffer of a node with a 32 MiB heap.
      */
-    private void recordEndedWatch() {
+    private void recordTerminatedWatch() {
         String value = "x".repeat(2_200_000);
         send("PUT /v1/kv/%7Bbig%7D1", value, 200, BodyHandlers.discarding());
         send("PUT /v1/kv/%7Bbig%7D2", value, 200, BodyHandlers.discarding());
@@ -262,7 +263,7 @@ final class ReleasedHttpTest {
     }
 
     private <T> T get(int nodeId, String path, BodyHandler<T> handler) throws IOException, InterruptedException {
-        return PatientHttp.answer(client, request(nodeId, path).build(), handler)
+        return RetryingHttp.sendWithRetry(client, request(nodeId, path).build(), handler)
                 .body();
     }
 

@@ -24,11 +24,11 @@ class SnapshotCatchUpTest {
     Path directory;
 
     @Test
-    void S6_aNodeThatMissedTheDroppedLogCatchesUpByASnapshotAndThenCounts() throws Exception {
+    void S6_laggingNodeCatchesUpFromSnapshotAndCountsTowardQuorum() throws Exception {
         String settings = "{ heartbeat: 50ms, election: 300ms, snapshot: { entries: 1000, bytes: 1MiB } }";
         try (TestCluster cluster = new TestCluster(directory, 3, "{ g1: [n1, n2, n3] }", settings)) {
             cluster.startAll();
-            try (KvClient client = cluster.client(60_000)) {
+            try (KvClient client = cluster.createClient(60_000)) {
                 client.put("early", "1");
                 cluster.stop(3);
                 List<CompletableFuture<Result>> puts = new ArrayList<>();
@@ -54,7 +54,7 @@ class SnapshotCatchUpTest {
                 assertThat(client.get("k699")).isEqualTo("last");
                 client.put("late", "2");
             }
-            assertThat(cluster.fatal).isEmpty();
+            assertThat(cluster.fatalErrors).isEmpty();
         }
     }
 }

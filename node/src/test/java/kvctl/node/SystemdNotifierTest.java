@@ -11,33 +11,33 @@ import org.junit.jupiter.api.Test;
  * notifications to a systemd socket.
  */
 class SystemdNotifierTest {
-    private static final String MORE = "EXTEND_TIMEOUT_USEC=90000000 reads";
+    private static final String EXTEND_TIMEOUT = "EXTEND_TIMEOUT_USEC=90000000 reads";
 
-    private final List<String> told = new ArrayList<>();
-    private long work;
-    private final SystemdNotifier supervisor =
-            new SystemdNotifier((word, status) -> told.add(word + " " + status), () -> work);
+    private final List<String> notifications = new ArrayList<>();
+    private long progress;
+    private final SystemdNotifier notifier =
+            new SystemdNotifier((argument, status) -> notifications.add(argument + " " + status), () -> progress);
 
-    private void lookAfterWork() {
-        work++;
-        supervisor.look("reads");
+    private void makeProgressAndCheck() {
+        progress++;
+        notifier.extendTimeoutIfProgressing("reads");
     }
 
     @Test
-    void aStartGetsMoreTimeOnlyWhileItMakesProgress() {
-        lookAfterWork();
-        supervisor.look("hangs");
-        lookAfterWork();
-        supervisor.ready("listens");
-        lookAfterWork();
-        assertThat(told).containsExactly(MORE, MORE, "--ready listens");
+    void startupTimeoutIsExtendedOnlyWhileMakingProgress() {
+        makeProgressAndCheck();
+        notifier.extendTimeoutIfProgressing("hangs");
+        makeProgressAndCheck();
+        notifier.notifyReady("listens");
+        makeProgressAndCheck();
+        assertThat(notifications).containsExactly(EXTEND_TIMEOUT, EXTEND_TIMEOUT, "--ready listens");
     }
 
     @Test
-    void aStartThatIsBusyForeverRunsOutOfTime() {
-        for (int i = 0; i < 2 * SystemdNotifier.MAX_LOOKS; i++) {
-            lookAfterWork();
+    void numberOfStartupTimeoutExtensionsIsLimited() {
+        for (int i = 0; i < 2 * SystemdNotifier.MAX_PROGRESS_CHECKS; i++) {
+            makeProgressAndCheck();
         }
-        assertThat(told).hasSize(SystemdNotifier.MAX_LOOKS);
+        assertThat(notifications).hasSize(SystemdNotifier.MAX_PROGRESS_CHECKS);
     }
 }

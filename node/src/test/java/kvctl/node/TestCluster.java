@@ -32,22 +32,22 @@ final class TestCluster implements AutoCloseable {
      * Node settings with a long election timeout, so that leaders survive pauses of several seconds on a busy machine.
      * They are for tests that rely on the leader staying the same.
      */
-    static final String CALM = "{ heartbeat: 50ms, election: 4s }";
+    static final String STABLE_LEADER_SETTINGS = "{ heartbeat: 50ms, election: 4s }";
 
     /**
      * The timeout for a graceful shutdown. It is generous enough for a busy machine, because a node that fails to stop
      * still holds its port and files.
      */
-    static final long STOP_MS = 60_000;
+    static final long STOP_TIMEOUT_MS = 60_000;
 
-    private static final long PATIENCE_MS = 30_000;
+    private static final long DEFAULT_STALL_TIMEOUT_MS = 30_000;
 
     final Topology topology;
-    final ConcurrentLinkedQueue<Throwable> fatal = new ConcurrentLinkedQueue<>();
+    final ConcurrentLinkedQueue<Throwable> fatalErrors = new ConcurrentLinkedQueue<>();
     private final Path directory;
     private final TreeMap<Integer, Node> running = new TreeMap<>();
-    private long patienceMs = PATIENCE_MS;
-    private IntFunction<Topology> views;
+    private long stallTimeoutMs = DEFAULT_STALL_TIMEOUT_MS;
+    private IntFunction<Topology> topologyByNode;
     private Credentials credentials = Credentials.NONE;
 
     /**
@@ -59,7 +59,7 @@ final class TestCluster implements AutoCloseable {
     TestCluster(Path directory, int nodes, String groups, String settings) throws IOException {
         this.directory = directory;
         StringBuilder yaml = new StringBuilder("cluster: test\nshards: 8\nnodes:\n");
-        List<Integer> ports = freePorts(nodes);
+        List<Integer> ports = findFreePorts(nodes);
         for (int i = 0; i < nodes; i++) {
             yaml.append("  n%d: { port: %d }%n".formatted(i + 1, ports.get(i)));
         }
@@ -70,39 +70,39 @@ final class TestCluster implements AutoCloseable {
                 .append(settings)
                 .append(settings.contains("answer_within") ? "\n" : "\nanswer_within: 5s\n");
         topology = Topology.parse("test.yaml", yaml.toString());
-        views = nodeId -> topology;
+        topologyByNode = nodeId -> topology;
     }
 
     /** Creates a cluster of three nodes and two groups, with a replica of each group on every node. */
-    static TestCluster ofThree(Path directory) throws IOException {
-        return ofThree(directory, "{ heartbeat: 50ms, election: 300ms }");
+    static TestCluster ofThreeNodes(Path directory) throws IOException {
+        return ofThreeNodes(directory, "{ heartbeat: 50ms, election: 300ms }");
     }
 
-    static TestCluster ofThree(Path directory, String settings) throws IOException {
+    static TestCluster ofThreeNodes(Path directory, String settings) throws IOException {
         return new TestCluster(directory, 3, "{ g1: [n1, n2, n3], g2: [n1, n2, n3] }", settings);
     }
 
     /** Creates a cluster with fault injection enabled and a single group, g1, that has a replica on every node. */
-    static TestCluster obeyingFaults(Path directory, int nodes) throws IOException {
-        return obeyingFaults(directory, nodes, "500ms");
+    static TestCluster withFaultsEnabled(Path directory, int nodes) throws IOException {
+        return withFaultsEnabled(directory, nodes, "500ms");
     }
 
-    static TestCluster obeyingFaults(Path directory, int nodes, String election) throws IOException {
+    static TestCluster withFaultsEnabled(Path directory, int nodes, String electionTimeout) throws IOException {
         String members =
                 IntStream.rangeClosed(1, nodes).mapToObj(id -> "n" + id).collect(Collectors.joining(", "));
         return new TestCluster(
                 directory,
                 nodes,
                 "{ g1: [" + members + "] }",
-                "{ heartbeat: 50ms, election: " + election + ", faults: true }");
+                "{ heartbeat: 50ms, election: " + electionTimeout + ", faults: true }");
     }
 
     /**
      * Routes all connections between the nodes through the given proxy. This applies to nodes that are started
      * afterwards.
      */
-    TestCluster wired(Wires wires) {
-        views = nodeId -> wires.seenBy(nodeId, topology);
+    TestCluster withProxy(PeerTrafficProxy proxy) {
+        topologyByNode = nodeId -> proxy.topologyFor(nodeId, topology);
         return this;
     }
 
@@ -111,11 +111,11 @@ final class TestCluster implements AutoCloseable {
      * reconnecting to a stopped node could be assigned the node's port and connect to itself. Test JVMs that run in
      * parallel use separate ranges.
      */
-    static List<Integer> freePorts(int count) throws IOException {
-        int range = 10_000 + (Integer.getInteger("kvctl.fork", 1) - 1) % 5 * 4_400;
+    static List<Integer> findFreePorts(int count) throws IOException {
+        int firstPort = 10_000 + (Integer.getInteger("kvctl.fork", 1) - 1) % 5 * 4_400;
         List<Integer> ports = new ArrayList<>();
         while (ports.size() < count) {
-            int port = ThreadLocalRandom.current().nextInt(range, range + 4_400);
+            int port = ThreadLocalRandom.current().nextInt(firstPort, firstPort + 4_400);
             try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getByName("127.0.0.1"))) {
                 if (!ports.contains(socket.getLocalPort())) {
                     ports.add(port);
@@ -128,7 +128,7 @@ final class TestCluster implements AutoCloseable {
     }
 
     /** Sets the credentials that clients created from now on use. */
-    TestCluster with(Credentials newCredentials) {
+    TestCluster withCredentials(Credentials newCredentials) {
         credentials = newCredentials;
         return this;
     }
@@ -137,8 +137,8 @@ final class TestCluster implements AutoCloseable {
      * Sets how long the nodes wait for a client that stalls in the middle of a request. The default is longer than any
      * pause that a busy machine causes.
      */
-    TestCluster patient(long patienceMs) {
-        this.patienceMs = patienceMs;
+    TestCluster withStallTimeout(long stallTimeoutMs) {
+        this.stallTimeoutMs = stallTimeoutMs;
         return this;
     }
 
@@ -149,8 +149,9 @@ final class TestCluster implements AutoCloseable {
 
     void start(int nodeId) {
         Topology.Node node = topology.node(nodeId);
-        Topology seen = views.apply(nodeId);
-        running.put(nodeId, Node.start(seen, node.name(), dataDirectory(nodeId), fatal::add, patienceMs));
+        Topology nodeTopology = topologyByNode.apply(nodeId);
+        running.put(
+                nodeId, Node.start(nodeTopology, node.name(), dataDirectory(nodeId), fatalErrors::add, stallTimeoutMs));
     }
 
     Path dataDirectory(int nodeId) {
@@ -158,14 +159,14 @@ final class TestCluster implements AutoCloseable {
     }
 
     boolean stop(int nodeId) {
-        return stop(nodeId, STOP_MS);
+        return stop(nodeId, STOP_TIMEOUT_MS);
     }
 
-    boolean stop(int nodeId, long mostMs) {
-        return running.remove(nodeId).stop(mostMs);
+    boolean stop(int nodeId, long timeoutMs) {
+        return running.remove(nodeId).stop(timeoutMs);
     }
 
-    Set<Integer> running() {
+    Set<Integer> runningNodeIds() {
         return Set.copyOf(running.keySet());
     }
 
@@ -173,17 +174,17 @@ final class TestCluster implements AutoCloseable {
         return topology.node(nodeId);
     }
 
-    long queuedAnswerBytes(int nodeId) {
-        return running.get(nodeId).queuedAnswerBytes();
+    long queuedResponseBytes(int nodeId) {
+        return running.get(nodeId).queuedResponseBytes();
     }
 
     /** Returns the number of connections to the node that have not authenticated yet. */
-    int strangers(int nodeId) {
-        return running.get(nodeId).strangers();
+    int unauthenticatedConnectionCount(int nodeId) {
+        return running.get(nodeId).unauthenticatedConnectionCount();
     }
 
     /** Creates a client that is configured with the addresses of all nodes. */
-    KvClient client(long timeoutMs) {
+    KvClient createClient(long timeoutMs) {
         List<String> endpoints =
                 topology.nodes().stream().map(Topology.Node::address).toList();
         return KvClient.builder()
@@ -195,7 +196,7 @@ final class TestCluster implements AutoCloseable {
     }
 
     NodeStatus status(int nodeId) throws IOException, ProtocolException {
-        try (RawClient client = RawClient.to(node(nodeId), credentials)) {
+        try (RawClient client = RawClient.connect(node(nodeId), credentials)) {
             return ((Response.StatusReply) client.call(new Request.GetStatus())).status();
         }
     }

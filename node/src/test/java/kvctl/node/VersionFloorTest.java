@@ -17,24 +17,24 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class VersionFloorTest {
     private static long floorAt(String time, long knownVersion) {
-        return VersionFloor.next(knownVersion, Instant.parse(time).toEpochMilli());
+        return VersionFloor.computeForRestore(knownVersion, Instant.parse(time).toEpochMilli());
     }
 
     @Test
-    void theFloorGrowsByAMillionPerSecondWhateverTheBackupHolds() {
+    void floorGrowsByOneMillionPerSecondRegardlessOfBackup() {
         long first = floorAt("2027-01-01T00:00:00Z", 50);
         assertThat(floorAt("2027-01-01T00:00:01Z", 50)).isEqualTo(first + 1_000_000);
         assertThat(floorAt("2027-01-01T00:00:01Z", first + 10)).isEqualTo(first + 1_000_000);
     }
 
     @Test
-    void aClockThatIsBehindStillGivesAFloorAboveTheKnownVersions() {
+    void floorExceedsKnownVersionsEvenIfClockIsBehind() {
         long known = floorAt("2027-01-01T00:00:00Z", 0);
         assertThat(floorAt("1970-01-01T00:00:00Z", known)).isGreaterThan(known);
     }
 
     @Test
-    void floorsStayExactInJavaScript() {
+    void floorIsExactlyRepresentableAsJavaScriptNumber() {
         assertThat(floorAt("2160-01-01T00:00:00Z", 0)).isLessThan(1L << 52);
         assertThatThrownBy(() -> floorAt("2400-01-01T00:00:00Z", 0))
                 .isInstanceOf(UserException.class)
@@ -42,7 +42,7 @@ class VersionFloorTest {
     }
 
     @Test
-    void aMissingFileMeansNoFloorAndACorruptOneIsAnError(@TempDir Path data) throws IOException {
+    void missingFileMeansNoFloorAndCorruptFileIsAnError(@TempDir Path data) throws IOException {
         assertThat(VersionFloor.read(data)).isZero();
         Files.writeString(VersionFloor.file(data), "12x\n");
         assertThatThrownBy(() -> VersionFloor.read(data)).hasMessageContaining("version-floor is corrupt");

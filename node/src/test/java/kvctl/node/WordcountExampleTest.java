@@ -20,7 +20,7 @@ class WordcountExampleTest {
     private static final Path EXAMPLES = Path.of("..", "examples");
 
     @Test
-    void scriptExpectsTheTextsWords() throws IOException {
+    void scriptMatchesWordCountsOfInputText() throws IOException {
         String text = Files.readString(EXAMPLES.resolve("wordcount.txt"));
         Map<String, Integer> words = new TreeMap<>();
         for (String word : text.toLowerCase(Locale.ROOT).replace("'", "").split("[^a-z0-9]+")) {

@@ -20,7 +20,7 @@ import java.util.Optional;
 import java.util.Properties;
 import java.util.stream.Stream;
 import kvctl.client.Credentials;
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.text.AtomicFile;
 import kvctl.text.ExitCode;
 import kvctl.text.TextDecoder;
@@ -375,11 +375,11 @@ public record ClusterDir(Path root) {
 
     public boolean hasToken() {
         mendToken();
-        return Files.exists(tokensDir().resolve(Access.ADMIN_FILE));
+        return Files.exists(tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE));
     }
 
     private void mendToken() {
-        Path file = tokensDir().resolve(Access.ADMIN_FILE);
+        Path file = tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE);
         try {
             if (!Files.exists(file) && !(exists() && running())) {
                 // The user deleted the token to get a new one, and no running node uses the old one.
@@ -395,7 +395,7 @@ public record ClusterDir(Path root) {
     /** Generates the admin token unless one exists. Nodes that are already running do not accept the new token. */
     public void makeToken() throws IOException {
         if (!hasToken()) {
-            makeToken(tokensDir().resolve(Access.ADMIN_FILE));
+            makeToken(tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE));
             mendToken();
         }
     }
@@ -447,8 +447,9 @@ public record ClusterDir(Path root) {
      * otherwise the data token. Returns an empty string if the user can read neither.
      */
     public static String token(Path folder, boolean admin) {
-        for (String name :
-                admin ? new String[] {Access.ADMIN_FILE, Access.DATA_FILE} : new String[] {Access.DATA_FILE}) {
+        for (String name : admin
+                ? new String[] {AccessPolicy.ADMIN_TOKEN_FILE, AccessPolicy.DATA_TOKEN_FILE}
+                : new String[] {AccessPolicy.DATA_TOKEN_FILE}) {
             Path file = folder.resolve(name);
             try {
                 if (file.toFile().exists()) {

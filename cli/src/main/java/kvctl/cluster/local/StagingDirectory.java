@@ -186,11 +186,11 @@ public final class StagingDirectory implements AutoCloseable {
     /** Throws if copying the given number of bytes would leave less free disk space than running nodes need. */
     private void checkRoom(long bytes) throws IOException {
         long left = Files.getFileStore(folder.root()).getUsableSpace();
-        if (left - bytes < DiskWatermarks.LITTLE_DISK_BYTES) {
+        if (left - bytes < DiskWatermarks.DISK_LOW_WATERMARK_BYTES) {
             throw new UserException(
                     ExitCode.CONFIG,
                     "There is not enough space on the disk: " + SizeText.format(left) + " are free at " + cluster.root()
-                            + ", and running nodes need " + SizeText.format(DiskWatermarks.LITTLE_DISK_BYTES)
+                            + ", and running nodes need " + SizeText.format(DiskWatermarks.DISK_LOW_WATERMARK_BYTES)
                             + " of that.",
                     "kvctl checkpoint list shows the size of each checkpoint");
         }

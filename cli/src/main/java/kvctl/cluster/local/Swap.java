@@ -61,8 +61,8 @@ public final class Swap implements AutoCloseable {
         for (Topology.Node node : topology.present()) {
             previous = Math.max(previous, Math.max(versionFloor(cluster, node), versionFloor(next, node)));
         }
-        byte[] floor =
-                (VersionFloor.next(previous, System.currentTimeMillis()) + "\n").getBytes(StandardCharsets.UTF_8);
+        byte[] floor = (VersionFloor.computeForRestore(previous, System.currentTimeMillis()) + "\n")
+                .getBytes(StandardCharsets.UTF_8);
         for (Topology.Node node : topology.present()) {
             ClusterDir.writeAtomically(VersionFloor.file(next.dataDir(node.name())), floor);
         }

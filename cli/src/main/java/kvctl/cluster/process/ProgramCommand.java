@@ -143,7 +143,7 @@ public record ProgramCommand(String line, String folder) {
     }
 
     private static String shown(String text) {
-        return LoggedMessage.shown(text.strip(), WORDS_CHARS);
+        return LoggedMessage.toPrintable(text.strip(), WORDS_CHARS);
     }
 
     /**

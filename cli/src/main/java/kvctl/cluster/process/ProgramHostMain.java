@@ -16,7 +16,7 @@ import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
 import kvctl.node.NodeMain;
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.external.ProgramHost;
 import kvctl.node.external.tcp.ProgramPorts;
 import kvctl.node.external.tcp.TcpProgramDriver;
@@ -49,7 +49,7 @@ public final class ProgramHostMain {
         this.ports = topology.program().hasPort() ? new ProgramPorts(topology, folder) : null;
         this.stage = new ProgramHost(
                 topology,
-                Access.read(dir.tokensDir()),
+                AccessPolicy.read(dir.tokensDir()),
                 folder,
                 ports == null ? null : made -> new TcpProgramDriver(made, ports));
     }
@@ -61,7 +61,7 @@ public final class ProgramHostMain {
      */
     public static void main(String[] args) throws IOException {
         Locale.setDefault(Locale.ROOT); // Other programs parse the output, so it must not depend on the locale.
-        NodeMain.prepareForPrograms();
+        NodeMain.initProgramHostProcess();
         ProgramHostMain main = new ProgramHostMain(new ClusterDir(Path.of(args[0])));
         Runtime.getRuntime().addShutdownHook(new Thread(main::end, "stage-exit"));
         Poll.until(Time.FOREVER_MS, STEP_MS, main::step);
@@ -78,7 +78,7 @@ public final class ProgramHostMain {
             Path wish = ProgramHostDir.of(dir).startFile(node.name());
             ProgramRun before = runs.get(node.name());
             if (wish.toFile().exists() && (before == null || before.isOver())) {
-                Map<String, String> words = ports == null ? Map.of() : ports.wordsForStart(node.name());
+                Map<String, String> words = ports == null ? Map.of() : ports.resolvePlaceholders(node.name());
                 runs.put(node.name(), ProgramRun.start(dir, topology, node, words, stage));
                 Files.deleteIfExists(wish);
             }

@@ -51,7 +51,7 @@ final class ProgramRun {
 
     /** The line that separates this run's log output from that of the previous run. */
     private final String mark =
-            "--- started again at " + ProgramDiagnostic.timeOfDay(System.currentTimeMillis()) + " ---";
+            "--- started again at " + ProgramDiagnostic.formatTimeOfDay(System.currentTimeMillis()) + " ---";
 
     private volatile boolean hasLogged;
     private volatile boolean isOver;
@@ -109,11 +109,11 @@ final class ProgramRun {
     private void lookAfter(long startMs) {
         try {
             ProgramNode actor =
-                    stage.enter(node, new ProgramNode.ProcessInfo(process, this::isPaused, this::dataBytes));
-            String problem = actor.open(startMs);
+                    stage.registerProcess(node, new ProgramNode.ProcessInfo(process, this::isPaused, this::dataBytes));
+            String problem = actor.bindWhenReady(startMs);
             boolean hasBegun = problem == null && process.isAlive();
             while (problem == null && !process.waitFor(LOOK_MS, TimeUnit.MILLISECONDS)) {
-                problem = actor.objection();
+                problem = actor.findTerminationReason();
             }
             if (problem != null) {
                 guard.getOutputStream().close();
@@ -121,7 +121,7 @@ final class ProgramRun {
             }
             int code = process.waitFor();
             boolean isWanted = !recorded().alive();
-            actor.leave();
+            actor.unregister();
             logger.join(CHILDREN_MS);
             guard.getOutputStream().close();
             guard.waitFor();
@@ -166,7 +166,7 @@ final class ProgramRun {
     }
 
     private void tell(String why) throws IOException {
-        stage.ended(node, why.replace(ProgramCommand.HINT, " Try: "));
+        stage.reportUnexpectedExit(node, why.replace(ProgramCommand.HINT, " Try: "));
         Files.writeString(NodeLauncher.outFile(dir, node), why + "\n", StandardOpenOption.APPEND);
     }
 

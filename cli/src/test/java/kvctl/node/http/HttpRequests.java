@@ -49,23 +49,23 @@ public final class HttpRequests {
 
     private static void read(HttpRequest request, byte[] body) {
         try {
-            KeyRequest ask = KeyRequest.of(request);
-            CsrfGuard.check(request, false, host -> false, ask != null && ask.changes());
+            KeyRequest ask = KeyRequest.parse(request);
+            CsrfGuard.check(request, false, host -> false, ask != null && ask.isWrite());
             if (ask != null) {
-                KeyRequest whole = ask.with(body, true);
+                KeyRequest whole = ask.withBody(body, true);
                 byte[] value = whole.value() == null ? new byte[0] : whole.value();
                 again(whole.key(), value, "/set?value=" + encoded(value) + "&key=" + encoded(whole.key()));
                 again(whole.key(), value, "/v1/kv/" + encoded(whole.key()));
             }
         } catch (HttpException refusal) {
-            refusal.answer(true);
-            refusal.answer(false);
+            refusal.toReply(true);
+            refusal.toReply(false);
         }
     }
 
     private static void again(byte[] key, byte[] value, String uri) throws HttpException {
         HttpRequest request = new DefaultHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.GET, uri);
-        KeyRequest same = KeyRequest.of(request);
+        KeyRequest same = KeyRequest.parse(request);
         boolean sameValue = same.value() == null || Arrays.equals(value, same.value());
         if (!sameValue || !Arrays.equals(key, same.key())) {
             throw new AssertionError(uri + " was understood as " + new String(same.key(), ISO_8859_1));

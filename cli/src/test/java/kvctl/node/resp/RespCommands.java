@@ -28,9 +28,9 @@ public final class RespCommands {
         same(commands, commands(input, 1));
         ByteBuf arrays = Unpooled.buffer();
         for (byte[][] words : commands) {
-            RedisCommand verb = RedisCommand.of(words[0]);
-            if (verb != null && verb.fits(words.length)) {
-                verb.keys(words);
+            RedisCommand verb = RedisCommand.fromName(words[0]);
+            if (verb != null && verb.acceptsArgCount(words.length)) {
+                verb.extractKeys(words);
             }
             new Glob(words[0]).matches(words[words.length - 1]);
             write(arrays, words);
@@ -64,17 +64,17 @@ public final class RespCommands {
         while (true) {
             byte[][] words = reader.read(in);
             if (words != null) {
-                if (reader.problem() == null) {
+                if (reader.skipReason() == null) {
                     commands.add(words);
                 }
                 allowed = 0;
-            } else if (reader.missing() == 0) {
+            } else if (reader.neededBytes() == 0) {
                 return;
-            } else if (allowed + reader.missing() <= MOST_BYTES) {
-                allowed += reader.missing();
-                reader.allow(reader.missing());
+            } else if (allowed + reader.neededBytes() <= MOST_BYTES) {
+                allowed += reader.neededBytes();
+                reader.grantBytes(reader.neededBytes());
             } else {
-                reader.giveUp("no room");
+                reader.skipCommand("no room");
             }
         }
     }

@@ -18,8 +18,9 @@ public final class BindSafetyCheck {
      *
      * @return null if the port is safe; otherwise one line that says what is missing and how to fix it
      */
-    public static String problem(Topology topology, Topology.Node node) {
-        return problem(topology, node, named(topology.service().tokens()));
+    public static String findSecurityProblem(Topology topology, Topology.Node node) {
+        return findSecurityProblem(
+                topology, node, readPolicyOrOpen(topology.service().tokens()));
     }
 
     /**
@@ -29,7 +30,7 @@ public final class BindSafetyCheck {
      * @param access the access policy that the node will use
      * @return null if the port is safe; otherwise one line that says what is missing and how to fix it
      */
-    public static String problem(Topology topology, Topology.Node node, Access access) {
+    public static String findSecurityProblem(Topology topology, Topology.Node node, AccessPolicy access) {
         try {
             if (InetAddress.getByName(node.host()).isLoopbackAddress()) {
                 return null;
@@ -37,7 +38,7 @@ public final class BindSafetyCheck {
         } catch (UnknownHostException e) {
             return "The host name '" + node.host() + "' of " + node.name() + " is unknown.";
         }
-        if (!topology.service().tls().isEmpty() && access.hasBoth()) {
+        if (!topology.service().tls().isEmpty() && access.hasAdminAndDataTokens()) {
             return null;
         }
         return "%s would be open to other machines on %s, without TLS and two tokens. %s; --insecure allows it."
@@ -55,28 +56,28 @@ public final class BindSafetyCheck {
      * @return null if all nodes are on this machine or can reach this node; otherwise one line that says how to fix the
      *     problem
      */
-    public static String unreachable(Topology topology, Topology.Node node) {
-        InetAddress own = address(node);
-        if (own == null || !own.isLoopbackAddress()) {
+    public static String findReachabilityProblem(Topology topology, Topology.Node node) {
+        InetAddress ownAddress = resolveOrNull(node);
+        if (ownAddress == null || !ownAddress.isLoopbackAddress()) {
             return null;
         }
         // Stop at the first name that is remote or does not resolve, so that a slow DNS lookup can delay only a failed
         // start, not a successful one.
         return topology.present().stream()
-                .filter(other -> !isHere(address(other)))
+                .filter(other -> !isLocalAddress(resolveOrNull(other)))
                 .findFirst()
                 .map(other -> "The host name '%s' of %s means %s on this machine, so %s can't reach the node: %s."
                         .formatted(
                                 node.host(),
                                 node.name(),
-                                own.getHostAddress(),
+                                ownAddress.getHostAddress(),
                                 other.name(),
                                 "give the name this machine's address in /etc/hosts, or write the address into the "
                                         + "topology"))
                 .orElse(null);
     }
 
-    private static InetAddress address(Topology.Node node) {
+    private static InetAddress resolveOrNull(Topology.Node node) {
         try {
             return InetAddress.getByName(node.host());
         } catch (UnknownHostException e) {
@@ -84,7 +85,7 @@ public final class BindSafetyCheck {
         }
     }
 
-    private static boolean isHere(InetAddress address) {
+    private static boolean isLocalAddress(InetAddress address) {
         try {
             return address != null
                     && (address.isLoopbackAddress()
@@ -95,11 +96,11 @@ public final class BindSafetyCheck {
         }
     }
 
-    private static Access named(String folder) {
+    private static AccessPolicy readPolicyOrOpen(String tokenDirectory) {
         try {
-            return folder.isEmpty() ? Access.OPEN : Access.read(Path.of(folder));
+            return tokenDirectory.isEmpty() ? AccessPolicy.OPEN : AccessPolicy.read(Path.of(tokenDirectory));
         } catch (IOException e) {
-            return Access.OPEN;
+            return AccessPolicy.OPEN;
         }
     }
 }

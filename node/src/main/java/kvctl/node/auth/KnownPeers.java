@@ -31,9 +31,9 @@ public final class KnownPeers {
     /** The new incarnations of the nodes that lost their disk and were readmitted, by node id. */
     private volatile Map<Integer, Long> replaced = Map.of();
 
-    private volatile boolean outside;
+    private volatile boolean notAdmitted;
 
-    private boolean isNew;
+    private boolean acceptsNewIncarnations;
 
     /** Creates an instance that keeps the incarnations only in memory. */
     public KnownPeers() {
@@ -54,26 +54,26 @@ public final class KnownPeers {
         if (!Files.exists(file)) {
             return known;
         }
-        String found;
+        String content;
         try {
-            found = Files.readString(file, StandardCharsets.ISO_8859_1);
+            content = Files.readString(file, StandardCharsets.ISO_8859_1);
         } catch (IOException e) {
             throw new IOException(file + " can't be read: " + e.getMessage(), e);
         }
-        found.substring(0, found.lastIndexOf('\n') + 1).lines().forEach(known::read);
-        if (!found.equals(text(known.incarnations))) {
-            known.write(known.incarnations);
+        content.substring(0, content.lastIndexOf('\n') + 1).lines().forEach(known::read);
+        if (!content.equals(formatFile(known.incarnations))) {
+            known.writeFile(known.incarnations);
         }
         return known;
     }
 
     private void read(String line) {
-        String[] words = line.split(" ");
+        String[] tokens = line.split(" ");
         try {
-            int nodeId = Integer.parseInt(words[0]);
-            long incarnation = Long.parseLong(words[1]);
-            boolean isOfAnOlderVersion = words.length == 2;
-            if (isOfAnOlderVersion || line.equals(line(nodeId, incarnation))) {
+            int nodeId = Integer.parseInt(tokens[0]);
+            long incarnation = Long.parseLong(tokens[1]);
+            boolean isLegacyFormat = tokens.length == 2;
+            if (isLegacyFormat || line.equals(formatLine(nodeId, incarnation))) {
                 incarnations.put(nodeId, incarnation);
             }
         } catch (NumberFormatException | ArrayIndexOutOfBoundsException e) {
@@ -81,17 +81,17 @@ public final class KnownPeers {
         }
     }
 
-    private static String line(int nodeId, long incarnation) {
+    private static String formatLine(int nodeId, long incarnation) {
         String numbers = nodeId + " " + incarnation;
         CRC32C crc = new CRC32C();
         crc.update(numbers.getBytes(StandardCharsets.US_ASCII));
         return numbers + " x" + Long.toHexString(crc.getValue());
     }
 
-    private static String text(Map<Integer, Long> all) {
+    private static String formatFile(Map<Integer, Long> all) {
         StringBuilder text = new StringBuilder();
-        all.forEach(
-                (nodeId, incarnation) -> text.append(line(nodeId, incarnation)).append('\n'));
+        all.forEach((nodeId, incarnation) ->
+                text.append(formatLine(nodeId, incarnation)).append('\n'));
         return text.toString();
     }
 
@@ -105,48 +105,48 @@ public final class KnownPeers {
      * @param hasNoState whether this node has no part in the cluster yet, so that nothing depends on the incarnations
      *     that it remembers
      */
-    public synchronized void know(
-            Map<Integer, String> newNames, Map<Integer, Long> newReplaced, boolean isOutside, boolean hasNothing) {
+    public synchronized void updateMembership(
+            Map<Integer, String> newNames, Map<Integer, Long> newReplaced, boolean isNotAdmitted, boolean hasNoState) {
         names = newNames;
         replaced = newReplaced;
-        outside = isOutside;
-        isNew = hasNothing;
+        notAdmitted = isNotAdmitted;
+        acceptsNewIncarnations = hasNoState;
         if (!incarnations.entrySet().containsAll(replaced.entrySet())) {
             TreeMap<Integer, Long> next = new TreeMap<>(incarnations);
             next.putAll(replaced);
-            keep(next);
+            storeIncarnations(next);
         }
     }
 
     /** Marks this node as not admitted, because another node knows it by an earlier incarnation whose disk is lost. */
-    public void isLost() {
-        outside = true;
+    public void markNotAdmitted() {
+        notAdmitted = true;
     }
 
-    boolean isOutside() {
-        return outside;
+    boolean isNotAdmitted() {
+        return notAdmitted;
     }
 
     /**
      * Returns whether the peer was readmitted with this incarnation, which means that the cluster was bootstrapped
      * before its current disk existed.
      */
-    boolean hasReplaced(int nodeId, long incarnation) {
+    boolean wasReadmitted(int nodeId, long incarnation) {
         Long known = replaced.get(nodeId);
         return known != null && known == incarnation;
     }
 
     /** Returns the name of a node, or null if this node does not know of a node with that id. */
-    String name(int nodeId, Topology topology) {
+    String nodeName(int nodeId, Topology topology) {
         if (names != null) {
             return names.get(nodeId);
         }
-        boolean isThere = nodeId >= 1 && nodeId <= topology.nodes().size();
-        return isThere ? topology.node(nodeId).name() : null;
+        boolean isInTopology = nodeId >= 1 && nodeId <= topology.nodes().size();
+        return isInTopology ? topology.node(nodeId).name() : null;
     }
 
     /** Returns whether the peer is known under a different incarnation than the given one. */
-    public synchronized boolean knowsOther(int nodeId, long incarnation) {
+    public synchronized boolean hasOtherIncarnation(int nodeId, long incarnation) {
         Long known = incarnations.get(nodeId);
         return known != null && known != incarnation;
     }
@@ -155,27 +155,27 @@ public final class KnownPeers {
      * Returns whether the peer is new or still has its known incarnation, and durably records the incarnation of a new
      * peer. While this node has no part in the cluster, it also accepts and records a changed incarnation.
      */
-    public synchronized boolean accepts(int nodeId, long incarnation) {
+    public synchronized boolean verifyOrRecordIncarnation(int nodeId, long incarnation) {
         Long known = incarnations.get(nodeId);
-        if (known != null && (known == incarnation || !isNew)) {
+        if (known != null && (known == incarnation || !acceptsNewIncarnations)) {
             return known == incarnation;
         }
         TreeMap<Integer, Long> next = new TreeMap<>(incarnations);
         next.put(nodeId, incarnation);
-        keep(next);
+        storeIncarnations(next);
         return true;
     }
 
-    private void keep(TreeMap<Integer, Long> next) {
+    private void storeIncarnations(TreeMap<Integer, Long> next) {
         if (file != null) {
-            write(next);
+            writeFile(next);
         }
         incarnations.putAll(next);
     }
 
-    private void write(TreeMap<Integer, Long> all) {
+    private void writeFile(TreeMap<Integer, Long> all) {
         try {
-            AtomicFile.replaceDurably(file, text(all));
+            AtomicFile.replaceDurably(file, formatFile(all));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

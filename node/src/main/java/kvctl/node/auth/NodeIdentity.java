@@ -22,8 +22,8 @@ public record NodeIdentity(
         Topology topology,
         Topology.Node node,
         long incarnation,
-        KnownPeers known,
-        Access access,
+        KnownPeers knownPeers,
+        AccessPolicy access,
         Tls tls) {
     public int nodeId() {
         return node.id();
@@ -33,18 +33,18 @@ public record NodeIdentity(
      * Converts a node of the shard map to a topology node. Its settings are not known here, so this node's settings are
      * used.
      */
-    public Topology.Node node(ShardMap.Node there) {
-        return new Topology.Node(there.nodeId(), there.name(), there.host(), there.port(), node.settings());
+    public Topology.Node toTopologyNode(ShardMap.Node mapNode) {
+        return new Topology.Node(mapNode.nodeId(), mapNode.name(), mapNode.host(), mapNode.port(), node.settings());
     }
 
     /**
      * Creates the hello for an outbound connection to a peer. Without TLS, the token is omitted if the peer has a
      * loopback port that is not held by this user or root, because the token could leak to another user.
      */
-    public Hello hello(Topology.Node peer) {
+    public Hello createHello(Topology.Node peer) {
         Hello hello = Hello.ofPeer(clusterId, node.id(), node.name(), incarnation);
         boolean safe = tls != null || PortOwner.isTrustedEndpoint(peer.host(), peer.port());
-        return access.ofPeers().isEmpty() || !safe ? hello : hello.withToken(access.ofPeers());
+        return access.peerToken().isEmpty() || !safe ? hello : hello.withToken(access.peerToken());
     }
 
     /**
@@ -52,9 +52,9 @@ public record NodeIdentity(
      *
      * @param hasNodeCertificate whether the sender presented a node certificate, or TLS is disabled
      */
-    public HelloReply.Refused refusal(Hello hello, boolean ofNode) {
+    public HelloReply.Refused validateHello(Hello hello, boolean hasNodeCertificate) {
         if (hello.minVersion() > Hello.VERSION || hello.maxVersion() < Hello.OLDEST_VERSION) {
-            return refused(
+            return createRejection(
                     HelloReply.Code.WRONG_VERSION,
                     "%s speaks protocol versions %d to %d, not %d to %d"
                             .formatted(
@@ -64,42 +64,44 @@ public record NodeIdentity(
                                     hello.minVersion(),
                                     hello.maxVersion()));
         }
-        Access.Role role = access.roleOf(hello.token());
-        if (role == Access.Role.NOBODY) {
-            String what = hello.token().isEmpty() ? "%s requires a token" : "%s does not know this token";
-            return refused(HelloReply.Code.FORBIDDEN, what.formatted(node.name()));
+        AccessPolicy.Role role = access.roleOf(hello.token());
+        if (role == AccessPolicy.Role.NOBODY) {
+            String format = hello.token().isEmpty() ? "%s requires a token" : "%s does not know this token";
+            return createRejection(HelloReply.Code.FORBIDDEN, format.formatted(node.name()));
         }
-        boolean peer = hello.role() == Hello.Role.PEER;
-        if (!hello.clusterId().equals(clusterId) && (peer || !hello.clusterId().isEmpty())) {
-            return refused(
+        boolean isPeer = hello.role() == Hello.Role.PEER;
+        if (!hello.clusterId().equals(clusterId)
+                && (isPeer || !hello.clusterId().isEmpty())) {
+            return createRejection(
                     HelloReply.Code.WRONG_CLUSTER,
-                    "%s belongs to cluster '%s', not '%s'".formatted(node.name(), clusterId, shown(hello.clusterId())));
+                    "%s belongs to cluster '%s', not '%s'"
+                            .formatted(node.name(), clusterId, sanitizeName(hello.clusterId())));
         }
-        if (peer && (role != Access.Role.ADMIN || !ofNode)) {
-            String missing = ofNode ? "the administrator's token" : "a node's certificate";
-            return refused(
+        if (isPeer && (role != AccessPolicy.Role.ADMIN || !hasNodeCertificate)) {
+            String missing = hasNodeCertificate ? "the administrator's token" : "a node's certificate";
+            return createRejection(
                     HelloReply.Code.FORBIDDEN,
                     "%s accepts messages from nodes only with %s".formatted(node.name(), missing));
         }
-        if (peer && !knows(hello.nodeId(), hello.name())) {
+        if (isPeer && !isKnownPeer(hello.nodeId(), hello.name())) {
             // The peer may just not be known here yet, so avoid WRONG_IDENTITY, which would make it start over.
-            return refused(
+            return createRejection(
                     HelloReply.Code.WRONG_CLUSTER,
                     "cluster '%s' has no other node %d with the name '%s'"
-                            .formatted(clusterId, hello.nodeId(), shown(hello.name())));
+                            .formatted(clusterId, hello.nodeId(), sanitizeName(hello.name())));
         }
-        if (peer && !known.accepts(hello.nodeId(), hello.incarnation())) {
-            return refused(HelloReply.Code.WRONG_IDENTITY, forgot(hello.name()));
+        if (isPeer && !knownPeers.verifyOrRecordIncarnation(hello.nodeId(), hello.incarnation())) {
+            return createRejection(HelloReply.Code.WRONG_IDENTITY, wipedPeerMessage(hello.name()));
         }
         return null;
     }
 
     /** Sanitizes a name supplied by another process, so that it cannot be used to forge log lines. */
-    public static String shown(String name) {
+    public static String sanitizeName(String name) {
         return Topology.isName(name) ? name : "?";
     }
 
-    private String forgot(String peer) {
+    private String wipedPeerMessage(String peer) {
         return "%s no longer has the data directory that %s knows, so it may have forgotten votes and writes"
                 .formatted(peer, node.name());
     }
@@ -110,49 +112,54 @@ public record NodeIdentity(
      * @param map this node's current shard map, which is sent to readmitted peers and, once this node is admitted, to
      *     clients
      */
-    public HelloReply.Accepted welcome(Hello hello, ShardMap map) {
+    public HelloReply.Accepted createHelloReply(Hello hello, ShardMap map) {
         int version = Math.min(Hello.VERSION, hello.maxVersion());
-        boolean isTold = hello.role() == Hello.Role.PEER
-                ? known.hasReplaced(hello.nodeId(), hello.incarnation())
-                : !known.isOutside(); // A client that gets no shard map tries another node.
-        return new HelloReply.Accepted(version, clusterId, node.id(), node.name(), incarnation, isTold ? map : null);
+        boolean includesMap = hello.role() == Hello.Role.PEER
+                ? knownPeers.wasReadmitted(hello.nodeId(), hello.incarnation())
+                : !knownPeers.isNotAdmitted(); // A client that gets no shard map tries another node.
+        return new HelloReply.Accepted(
+                version, clusterId, node.id(), node.name(), incarnation, includesMap ? map : null);
     }
 
     /**
      * Validates the reply to this node's hello. Returns null if the expected peer accepted it, or else a one-line
      * description of the problem.
      */
-    public String objection(HelloReply reply, Topology.Node dialled) {
+    public String validateHelloReply(HelloReply reply, Topology.Node expected) {
         if (reply instanceof HelloReply.Refused refused) {
             return "refused: " + refused.message();
         }
         HelloReply.Accepted accepted = (HelloReply.Accepted) reply;
         if (accepted.clusterId().equals(clusterId)
-                && accepted.nodeId() == dialled.id()
-                && accepted.name().equals(dialled.name())
+                && accepted.nodeId() == expected.id()
+                && accepted.name().equals(expected.name())
                 && accepted.version() >= Hello.OLDEST_VERSION
                 && accepted.version() <= Hello.VERSION) {
-            return known.accepts(dialled.id(), accepted.incarnation()) ? null : forgot(dialled.name());
+            return knownPeers.verifyOrRecordIncarnation(expected.id(), accepted.incarnation())
+                    ? null
+                    : wipedPeerMessage(expected.name());
         }
         return "%s is the address of node %d '%s' of cluster '%s', with protocol version %d"
                 .formatted(
-                        dialled.address(),
+                        expected.address(),
                         accepted.nodeId(),
                         accepted.name(),
                         accepted.clusterId(),
                         accepted.version());
     }
 
-    private boolean knows(int nodeId, String name) {
-        return nodeId != node.id() && name.equals(known.name(nodeId, topology));
+    private boolean isKnownPeer(int nodeId, String name) {
+        return nodeId != node.id() && name.equals(knownPeers.nodeName(nodeId, topology));
     }
 
     /** Returns whether a rejected peer has lost its disk and is eligible to be readmitted with its new one. */
-    public boolean isLost(Hello hello, HelloReply.Refused refusal) {
-        return hello.late() && refusal.code() == HelloReply.Code.WRONG_IDENTITY && knows(hello.nodeId(), hello.name());
+    public boolean canRejoinAfterDiskLoss(Hello hello, HelloReply.Refused rejection) {
+        return hello.late()
+                && rejection.code() == HelloReply.Code.WRONG_IDENTITY
+                && isKnownPeer(hello.nodeId(), hello.name());
     }
 
-    private static HelloReply.Refused refused(HelloReply.Code code, String message) {
+    private static HelloReply.Refused createRejection(HelloReply.Code code, String message) {
         return new HelloReply.Refused(code, message);
     }
 }

@@ -9,50 +9,50 @@ import java.util.Map;
  * count. This class is thread-safe.
  */
 public final class RejectionLogLimiter {
-    static final long AGAIN_MS = 600_000;
+    static final long REPEAT_INTERVAL_MS = 600_000;
 
     /**
      * The limit on distinct reasons that are tracked, because unauthenticated clients control part of their text.
      * Further reasons share one counter.
      */
-    static final int REASONS_MAX = 64;
+    static final int MAX_REASONS = 64;
 
     /**
      * The minimum interval between two log lines, whatever their reasons. A peer whose rejection is suppressed is
      * logged when it retries.
      */
-    static final long APART_MS = 1000;
+    static final long MIN_LOG_INTERVAL_MS = 1000;
 
-    private static final String OTHERS = "";
+    private static final String OVERFLOW_KEY = "";
 
-    private static final class Seen {
-        private long loggedMs;
-        private long count;
+    private static final class ReasonStats {
+        private long lastLoggedMs;
+        private long suppressedCount;
     }
 
-    private final Map<String, Seen> reasons = new HashMap<>();
-    private long quietUntilMs = Long.MIN_VALUE;
+    private final Map<String, ReasonStats> reasons = new HashMap<>();
+    private long suppressUntilMs = Long.MIN_VALUE;
 
     /** Records a rejection and returns the line to log, or null if logging is suppressed. */
-    public synchronized String line(String reason, long nowMs) {
-        if (!reasons.containsKey(reason) && reasons.size() >= REASONS_MAX) {
-            reasons.values().removeIf(seen -> nowMs - seen.loggedMs >= 2 * AGAIN_MS);
+    public synchronized String recordRejection(String reason, long nowMs) {
+        if (!reasons.containsKey(reason) && reasons.size() >= MAX_REASONS) {
+            reasons.values().removeIf(stats -> nowMs - stats.lastLoggedMs >= 2 * REPEAT_INTERVAL_MS);
         }
-        String key = reasons.containsKey(reason) || reasons.size() < REASONS_MAX ? reason : OTHERS;
-        Seen seen = reasons.get(key);
-        if (nowMs < quietUntilMs || seen != null && nowMs - seen.loggedMs < AGAIN_MS) {
-            if (seen != null) {
-                seen.count++;
+        String key = reasons.containsKey(reason) || reasons.size() < MAX_REASONS ? reason : OVERFLOW_KEY;
+        ReasonStats stats = reasons.get(key);
+        if (nowMs < suppressUntilMs || stats != null && nowMs - stats.lastLoggedMs < REPEAT_INTERVAL_MS) {
+            if (stats != null) {
+                stats.suppressedCount++;
             }
             return null;
         }
-        quietUntilMs = nowMs + APART_MS;
-        Seen next = new Seen();
-        next.loggedMs = nowMs;
+        suppressUntilMs = nowMs + MIN_LOG_INTERVAL_MS;
+        ReasonStats next = new ReasonStats();
+        next.lastLoggedMs = nowMs;
         reasons.put(key, next);
-        return seen == null || seen.count == 0
+        return stats == null || stats.suppressedCount == 0
                 ? reason
-                : reason + " (" + (seen.count + 1) + " times in " + (nowMs - seen.loggedMs) / 60_000 + " minutes"
-                        + (key.equals(OTHERS) ? ", with other reasons)" : ")");
+                : reason + " (" + (stats.suppressedCount + 1) + " times in " + (nowMs - stats.lastLoggedMs) / 60_000
+                        + " minutes" + (key.equals(OVERFLOW_KEY) ? ", with other reasons)" : ")");
     }
 }

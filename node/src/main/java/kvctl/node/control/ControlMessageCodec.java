@@ -20,19 +20,19 @@ public final class ControlMessageCodec {
     private static final int ARRIVED = 5;
     private static final int PROBE = 6;
     private static final int ROOM_LEFT = 7;
-    private static final int MAP_AND_ROSTER = 8;
+    private static final int MAP_AND_MEMBERSHIP = 8;
     private static final int PLACED = 9;
     private static final int LOST = 10;
 
     private ControlMessageCodec() {}
 
-    public static void write(BytesWriter out, ControlMessage note) {
-        if (note instanceof ControlMessage.MapWanted wanted) {
+    public static void write(BytesWriter out, ControlMessage message) {
+        if (message instanceof ControlMessage.MapWanted mapRequest) {
             out.u8(MAP_WANTED);
-            out.varint(wanted.revision());
-        } else if (note instanceof ControlMessage.MapNews news) {
-            writeNews(out, news);
-        } else if (note instanceof ControlMessage.Pull pull) {
+            out.varint(mapRequest.revision());
+        } else if (message instanceof ControlMessage.MapNews update) {
+            writeMapUpdate(out, update);
+        } else if (message instanceof ControlMessage.Pull pull) {
             out.u8(PULL);
             out.varint(pull.shardId());
             out.varint(pull.number());
@@ -40,7 +40,7 @@ public final class ControlMessageCodec {
             out.varint(pull.toGroupId());
             out.varint(pull.askerId());
             out.bytes(pull.cursor());
-        } else if (note instanceof ControlMessage.Piece piece) {
+        } else if (message instanceof ControlMessage.Piece piece) {
             out.u8(PIECE);
             out.varint(piece.shardId());
             out.varint(piece.number());
@@ -51,29 +51,29 @@ public final class ControlMessageCodec {
             if (piece.chunk() != null) {
                 piece.chunk().write(out);
             }
-        } else if (note instanceof ControlMessage.Arrived arrived) {
+        } else if (message instanceof ControlMessage.Arrived arrived) {
             out.u8(ARRIVED);
             out.varint(arrived.shardId());
             out.varint(arrived.number());
             out.varint(arrived.tellerId());
-        } else if (note instanceof ControlMessage.Probe probe) {
+        } else if (message instanceof ControlMessage.Probe probe) {
             out.u8(PROBE);
             out.varint(probe.number());
-        } else if (note instanceof ControlMessage.Placed placed) {
+        } else if (message instanceof ControlMessage.Placed placed) {
             out.u8(PLACED);
             out.varint(placed.groupId());
             out.varint(placed.since());
             out.varint(placed.tellerId());
-        } else if (note instanceof ControlMessage.Lost lost) {
+        } else if (message instanceof ControlMessage.Lost lost) {
             out.u8(LOST);
             out.varint(lost.nodeId());
             out.u64(lost.incarnation());
             out.varint(lost.tellerId());
-        } else if (note instanceof ControlMessage.RoomLeft left) {
+        } else if (message instanceof ControlMessage.RoomLeft diskReport) {
             out.u8(ROOM_LEFT);
-            out.varint(left.level().ordinal());
+            out.varint(diskReport.level().ordinal());
         } else {
-            throw new IllegalArgumentException("no codec for " + note);
+            throw new IllegalArgumentException("no codec for " + message);
         }
     }
 
@@ -81,13 +81,13 @@ public final class ControlMessageCodec {
      * Writes a shard map update. While the desired membership is still the initial one, it uses the old message type,
      * which releases without membership changes can decode.
      */
-    private static void writeNews(BytesWriter out, ControlMessage.MapNews news) {
-        BytesWriter roster = new BytesWriter();
-        news.roster().write(roster);
-        out.u8(roster.size() == 0 ? MAP_NEWS : MAP_AND_ROSTER);
-        ShardMapCodec.write(out, news.map());
-        if (roster.size() > 0) {
-            out.bytes(roster.toBytes());
+    private static void writeMapUpdate(BytesWriter out, ControlMessage.MapNews update) {
+        BytesWriter membership = new BytesWriter();
+        update.roster().write(membership);
+        out.u8(membership.size() == 0 ? MAP_NEWS : MAP_AND_MEMBERSHIP);
+        ShardMapCodec.write(out, update.map());
+        if (membership.size() > 0) {
+            out.bytes(membership.toBytes());
         }
     }
 
@@ -100,21 +100,21 @@ public final class ControlMessageCodec {
         int kind = in.u8();
         return switch (kind) {
             case MAP_WANTED -> new ControlMessage.MapWanted(in.varint());
-            case MAP_NEWS -> new ControlMessage.MapNews(ShardMapCodec.read(in), DesiredMembership.FIRST);
-            case MAP_AND_ROSTER -> readNews(in);
+            case MAP_NEWS -> new ControlMessage.MapNews(ShardMapCodec.read(in), DesiredMembership.INITIAL);
+            case MAP_AND_MEMBERSHIP -> readMapUpdate(in);
             case PLACED -> new ControlMessage.Placed(readId(in), in.varint(), readId(in));
             case LOST -> new ControlMessage.Lost(readId(in), in.u64(), readId(in));
             case PULL ->
-                new ControlMessage.Pull(readShard(in), in.varint(), readId(in), readId(in), readId(in), in.bytes());
+                new ControlMessage.Pull(readShardId(in), in.varint(), readId(in), readId(in), readId(in), in.bytes());
             case PIECE ->
                 new ControlMessage.Piece(
-                        readShard(in),
+                        readShardId(in),
                         in.varint(),
                         readId(in),
                         readId(in),
                         in.bool(),
                         in.bool() ? ShardChunk.read(in) : null);
-            case ARRIVED -> new ControlMessage.Arrived(readShard(in), in.varint(), readId(in));
+            case ARRIVED -> new ControlMessage.Arrived(readShardId(in), in.varint(), readId(in));
             case PROBE -> new ControlMessage.Probe(in.varint());
             case ROOM_LEFT ->
                 new ControlMessage.RoomLeft(
@@ -123,16 +123,16 @@ public final class ControlMessageCodec {
         };
     }
 
-    private static ControlMessage.MapNews readNews(BytesReader in) throws ProtocolException {
-        ControlMessage.MapNews news =
+    private static ControlMessage.MapNews readMapUpdate(BytesReader in) throws ProtocolException {
+        ControlMessage.MapNews update =
                 new ControlMessage.MapNews(ShardMapCodec.read(in), DesiredMembership.read(new BytesReader(in.bytes())));
-        if (news.roster().equals(DesiredMembership.FIRST)) {
+        if (update.roster().equals(DesiredMembership.INITIAL)) {
             throw new ProtocolException("an empty roster");
         }
-        return news;
+        return update;
     }
 
-    private static int readShard(BytesReader in) throws ProtocolException {
+    private static int readShardId(BytesReader in) throws ProtocolException {
         return in.varint(Limits.MAX_SHARDS - 1);
     }
 

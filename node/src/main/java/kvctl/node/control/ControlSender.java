@@ -5,7 +5,7 @@ package kvctl.node.control;
  * needs a response retries.
  */
 public interface ControlSender {
-    void send(int toNodeId, ControlMessage note);
+    void send(int toNodeId, ControlMessage message);
 
     /**
      * Returns the name of a node that does not support this protocol version and so cannot decode its log entries, or
@@ -14,7 +14,7 @@ public interface ControlSender {
      * @param connectedOnly if false, a disconnected node that ran an older version when it was last seen also counts,
      *     because it would stop at such an entry when it returns
      */
-    default String older(int version, boolean isThere) {
+    default String findOutdatedNode(int version, boolean connectedOnly) {
         return null;
     }
 
@@ -27,7 +27,7 @@ public interface ControlSender {
     }
 
     /** Returns whether the given node is connected with a disk incarnation other than {@code incarnation}. */
-    default boolean reachesOther(int nodeId, long incarnation) {
+    default boolean isConnectedWithOtherDisk(int nodeId, long incarnation) {
         return false;
     }
 }

@@ -29,39 +29,39 @@ import kvctl.raft.Message;
  */
 public final class DiskWatermarks {
     /** The low watermark for disks. Below this many free bytes, a node accepts only writes that free space. */
-    public static final long LITTLE_DISK_BYTES = 64 << 20;
+    public static final long DISK_LOW_WATERMARK_BYTES = 64 << 20;
 
     /**
      * The low watermark is divided by this to get the threshold for {@link Level#NONE}. That reserve is enough for a
      * few event-loop iterations of all nodes on one machine.
      */
-    private static final int LAST_PART = 8;
+    private static final int CRITICAL_WATERMARK_DIVISOR = 8;
 
     /**
      * The low watermark is divided by this to get the number of bytes, including storage overhead, that a node still
      * accepts from other leaders at {@link Level#NONE}.
      */
-    static final int LAST_TAKEN_PART = 32;
+    static final int CRITICAL_BUDGET_DIVISOR = 32;
 
-    private static final long ENTRIES_BYTES = 4 << 10;
+    private static final long APPEND_OVERHEAD_BYTES = 4 << 10;
 
     /**
      * The time for which free space must stay above a watermark before the level improves. This hysteresis prevents
      * flapping.
      */
-    static final long BETTER_MS = 500;
+    static final long RECOVERY_DELAY_MS = 500;
 
     /**
      * The time for which a partly received snapshot is retained while disk space is low. Space may be freed soon, and
      * the received chunks would then not be wasted.
      */
-    static final long GIVE_UP_MS = 10_000;
+    static final long PARTIAL_SNAPSHOT_TIMEOUT_MS = 10_000;
 
     /** The minimum interval between attempts to send log entries to a node that has no free space. */
-    private static final long TRY_MS = 200;
+    private static final long APPEND_RETRY_INTERVAL_MS = 200;
 
-    static final long TELL_MS = 1000;
-    static final long HEARD_MS = 5 * TELL_MS;
+    static final long REPORT_INTERVAL_MS = 1000;
+    static final long REPORT_TTL_MS = 5 * REPORT_INTERVAL_MS;
 
     /** The free-space level of a node, from best to worst. */
     public enum Level {
@@ -70,26 +70,26 @@ public final class DiskWatermarks {
         NONE
     }
 
-    private record Heard(Level level, long untilMs) {}
+    private record PeerReport(Level level, long expiresAtMs) {}
 
     private final int nodeId;
-    private final long littleBytes;
+    private final long lowWatermarkBytes;
     private final boolean inMemory;
-    private final ControlSender notes;
-    private final Map<Integer, Heard> others = new TreeMap<>();
+    private final ControlSender sender;
+    private final Map<Integer, PeerReport> peerReports = new TreeMap<>();
     private long freeBytes = Long.MAX_VALUE;
-    private Level own = Level.ENOUGH;
-    private Level told = Level.ENOUGH;
-    private long tellAtMs;
+    private Level localLevel = Level.ENOUGH;
+    private Level reportedLevel = Level.ENOUGH;
+    private long nextReportMs;
     private long nowMs;
-    private long betterSinceMs;
-    private long enoughMs;
-    private long takenBytes;
-    private final Map<Integer, Long> triedAtMs = new TreeMap<>();
+    private long improvedSinceMs;
+    private long lastEnoughSpaceMs;
+    private long acceptedBytes;
+    private final Map<Integer, Long> lastAppendAttemptMs = new TreeMap<>();
 
     /** Creates a tracker for a node that stores its data on disk, with the default low watermark. */
-    public DiskWatermarks(int nodeId, ControlSender notes) {
-        this(nodeId, LITTLE_DISK_BYTES, false, notes);
+    public DiskWatermarks(int nodeId, ControlSender sender) {
+        this(nodeId, DISK_LOW_WATERMARK_BYTES, false, sender);
     }
 
     /**
@@ -97,65 +97,65 @@ public final class DiskWatermarks {
      *
      * @param lowWatermarkBytes the number of free bytes below which the node rejects writes that grow its data
      */
-    public DiskWatermarks(int nodeId, long littleBytes, boolean inMemory, ControlSender notes) {
+    public DiskWatermarks(int nodeId, long lowWatermarkBytes, boolean inMemory, ControlSender sender) {
         this.nodeId = nodeId;
-        this.littleBytes = littleBytes;
+        this.lowWatermarkBytes = lowWatermarkBytes;
         this.inMemory = inMemory;
-        this.notes = notes;
+        this.sender = sender;
     }
 
     /**
      * Updates the local level from the current free space. Called in every event-loop iteration. Reports the level to
      * the other nodes when it changes, and periodically while space is low.
      */
-    public void look(long free, ShardMap map, long now) {
+    public void updateLocalLevel(long free, ShardMap map, long now) {
         nowMs = now;
         freeBytes = free;
-        Level level = level(free);
-        if (own == Level.ENOUGH) {
-            enoughMs = now;
+        Level level = levelForFreeBytes(free);
+        if (localLevel == Level.ENOUGH) {
+            lastEnoughSpaceMs = now;
         }
-        if (level.compareTo(own) >= 0) {
-            betterSinceMs = now;
+        if (level.compareTo(localLevel) >= 0) {
+            improvedSinceMs = now;
         }
-        if (level.compareTo(own) > 0 || now - betterSinceMs >= BETTER_MS) {
-            own = level;
-            betterSinceMs = now;
-            takenBytes = 0;
+        if (level.compareTo(localLevel) > 0 || now - improvedSinceMs >= RECOVERY_DELAY_MS) {
+            localLevel = level;
+            improvedSinceMs = now;
+            acceptedBytes = 0;
         }
-        if (own == told && (own == Level.ENOUGH || now < tellAtMs)) {
+        if (localLevel == reportedLevel && (localLevel == Level.ENOUGH || now < nextReportMs)) {
             return;
         }
-        told = own;
-        tellAtMs = now + TELL_MS;
+        reportedLevel = localLevel;
+        nextReportMs = now + REPORT_INTERVAL_MS;
         for (ShardMap.Node node : map.nodes()) {
             if (node.nodeId() != nodeId) {
-                notes.send(node.nodeId(), new ControlMessage.RoomLeft(own));
+                sender.send(node.nodeId(), new ControlMessage.RoomLeft(localLevel));
             }
         }
     }
 
-    private Level level(long free) {
-        if (free >= littleBytes) {
+    private Level levelForFreeBytes(long free) {
+        if (free >= lowWatermarkBytes) {
             return Level.ENOUGH;
         }
-        return inMemory || free >= littleBytes / LAST_PART ? Level.LITTLE : Level.NONE;
+        return inMemory || free >= lowWatermarkBytes / CRITICAL_WATERMARK_DIVISOR ? Level.LITTLE : Level.NONE;
     }
 
     /**
      * Records the free-space level that another node reported. A node without a recent report is assumed to have enough
      * space.
      */
-    public void hear(int from, ControlMessage.RoomLeft left) {
-        others.put(from, new Heard(left.level(), nowMs + HEARD_MS));
+    public void recordPeerLevel(int from, ControlMessage.RoomLeft report) {
+        peerReports.put(from, new PeerReport(report.level(), nowMs + REPORT_TTL_MS));
     }
 
-    public Level of(int otherId) {
+    public Level levelOf(int otherId) {
         if (otherId == nodeId) {
-            return own;
+            return localLevel;
         }
-        Heard heard = others.get(otherId);
-        return heard == null || heard.untilMs() < nowMs ? Level.ENOUGH : heard.level();
+        PeerReport report = peerReports.get(otherId);
+        return report == null || report.expiresAtMs() < nowMs ? Level.ENOUGH : report.level();
     }
 
     /** Returns the number of free bytes on the local disk. */
@@ -164,8 +164,8 @@ public final class DiskWatermarks {
     }
 
     /** Returns the number of free bytes below which the node rejects writes that grow its data. */
-    public long littleBytes() {
-        return littleBytes;
+    public long lowWatermarkBytes() {
+        return lowWatermarkBytes;
     }
 
     /**
@@ -175,21 +175,21 @@ public final class DiskWatermarks {
      * @param isSmall true if the write adds little data or eventually frees space
      * @param isAlive tests whether a member is responsive; it is called only if some member is low on space
      */
-    public String fullNode(ShardMap map, int groupId, boolean small, IntPredicate alive) {
-        Level most = small ? Level.LITTLE : Level.ENOUGH;
+    public String findFullNode(ShardMap map, int groupId, boolean isSmall, IntPredicate isAlive) {
+        Level worstAllowed = isSmall ? Level.LITTLE : Level.ENOUGH;
         ShardMap.Group group = map.group(groupId);
         List<Integer> members = group.nodeIds();
-        int full = of(nodeId).compareTo(most) > 0 ? nodeId : 0;
-        for (int i = 0; i < members.size() && full == 0; i++) {
-            full = of(members.get(i)).compareTo(most) > 0 ? members.get(i) : 0;
+        int fullNodeId = levelOf(nodeId).compareTo(worstAllowed) > 0 ? nodeId : 0;
+        for (int i = 0; i < members.size() && fullNodeId == 0; i++) {
+            fullNodeId = levelOf(members.get(i)).compareTo(worstAllowed) > 0 ? members.get(i) : 0;
         }
-        if (full == 0) {
+        if (fullNodeId == 0) {
             return null;
         }
-        long able = members.stream()
-                .filter(id -> of(id).compareTo(most) <= 0 && alive.test(id))
+        long writableCount = members.stream()
+                .filter(id -> levelOf(id).compareTo(worstAllowed) <= 0 && isAlive.test(id))
                 .count();
-        return full != nodeId && able >= group.majority() ? null : map.nodeName(full);
+        return fullNodeId != nodeId && writableCount >= group.majority() ? null : map.nodeName(fullNodeId);
     }
 
     /**
@@ -197,35 +197,36 @@ public final class DiskWatermarks {
      * as lost. A limited amount is accepted even at {@link Level#NONE}, so that a new leader can commit its first entry
      * and the few entries before it.
      */
-    public boolean takes(Message message) {
-        if (message instanceof Message.AppendEntries append && own == Level.NONE && !isTiny(append)) {
-            takenBytes += ENTRIES_BYTES
+    public boolean canAccept(Message message) {
+        if (message instanceof Message.AppendEntries append && localLevel == Level.NONE && !hasOnlyNoOps(append)) {
+            acceptedBytes += APPEND_OVERHEAD_BYTES
                     + append.entries().stream().mapToLong(Entry::sizeBytes).sum();
-            return takenBytes <= littleBytes / LAST_TAKEN_PART;
+            return acceptedBytes <= lowWatermarkBytes / CRITICAL_BUDGET_DIVISOR;
         }
-        return own == Level.ENOUGH || inMemory || !(message instanceof Message.InstallSnapshot);
+        return localLevel == Level.ENOUGH || inMemory || !(message instanceof Message.InstallSnapshot);
     }
 
     /**
      * Returns whether disk space has been low for so long that partly received snapshots should be deleted to free
      * space.
      */
-    public boolean givesUpSnapshots() {
-        return own != Level.ENOUGH && !inMemory && nowMs - enoughMs >= GIVE_UP_MS;
+    public boolean shouldDropPartialSnapshots() {
+        return localLevel != Level.ENOUGH && !inMemory && nowMs - lastEnoughSpaceMs >= PARTIAL_SNAPSHOT_TIMEOUT_MS;
     }
 
     /**
      * Returns whether to send a Raft message, given the recipient's reported free space. Log entries are still sent
      * occasionally to a full node, because it accepts a limited amount.
      */
-    public boolean sends(int to, Message message) {
-        Level level = of(to);
-        if (level == Level.NONE && message instanceof Message.AppendEntries append && !isTiny(append)) {
-            boolean again = nowMs >= triedAtMs.getOrDefault(to, Long.MIN_VALUE / 2) + TRY_MS;
-            if (again) {
-                triedAtMs.put(to, nowMs);
+    public boolean shouldSend(int to, Message message) {
+        Level level = levelOf(to);
+        if (level == Level.NONE && message instanceof Message.AppendEntries append && !hasOnlyNoOps(append)) {
+            boolean isRetryDue =
+                    nowMs >= lastAppendAttemptMs.getOrDefault(to, Long.MIN_VALUE / 2) + APPEND_RETRY_INTERVAL_MS;
+            if (isRetryDue) {
+                lastAppendAttemptMs.put(to, nowMs);
             }
-            return again;
+            return isRetryDue;
         }
         return level == Level.ENOUGH || inMemory || !(message instanceof Message.InstallSnapshot);
     }
@@ -234,7 +235,7 @@ public final class DiskWatermarks {
      * Returns whether the message is a heartbeat or contains only no-op entries, such as the first entry of a new
      * leader.
      */
-    private static boolean isTiny(Message.AppendEntries append) {
+    private static boolean hasOnlyNoOps(Message.AppendEntries append) {
         return append.entries().stream().allMatch(entry -> entry.kind() == Entry.Kind.NOOP);
     }
 }

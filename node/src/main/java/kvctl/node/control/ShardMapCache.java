@@ -24,68 +24,68 @@ public final class ShardMapCache {
     /**
      * The interval between polls for a newer shard map. The shorter interval below applies while shards are migrating.
      */
-    static final long POLL_MS = 2000;
+    static final long POLL_INTERVAL_MS = 2000;
 
-    static final long POLL_MOVING_MS = 250;
+    static final long MIGRATION_POLL_INTERVAL_MS = 250;
 
     /**
      * The node metadata key of the stored shard map. Every node that has a replica with a nonzero replica id has stored
      * a map (HAZARDS M6).
      */
-    public static final String FACT = "map";
+    public static final String METADATA_KEY = "map";
 
     /**
      * One in this many polls goes to an arbitrary node, because all controller nodes that this node knows may have been
      * removed.
      */
-    private static final int ANYBODY = 8;
+    private static final int ANY_NODE_POLL_PERIOD = 8;
 
     private final int nodeId;
-    private final NodeMetadata facts;
-    private final ControlSender notes;
-    private final List<ShardMap.Node> nodes;
+    private final NodeMetadata metadata;
+    private final ControlSender sender;
+    private final List<ShardMap.Node> topologyNodes;
     private ShardMap map;
-    private DesiredMembership roster;
-    private long askAtMs;
-    private int asked;
+    private DesiredMembership desiredMembership;
+    private long nextPollMs;
+    private int pollCount;
 
     /**
      * Creates the cache and loads the stored shard map, if there is one.
      *
      * @param initialMap the topology's shard map, which is used until a newer one has been stored
      */
-    public ShardMapCache(int nodeId, ShardMap first, NodeMetadata facts, ControlSender notes, long nowMs) {
+    public ShardMapCache(int nodeId, ShardMap initialMap, NodeMetadata metadata, ControlSender sender, long nowMs) {
         this.nodeId = nodeId;
-        this.facts = facts;
-        this.notes = notes;
-        this.nodes = first.nodes();
-        this.askAtMs = nowMs;
-        this.asked = nodeId;
-        byte[] kept = facts.get(FACT);
-        if (kept == null) {
-            map = first;
-            roster = DesiredMembership.FIRST;
+        this.metadata = metadata;
+        this.sender = sender;
+        this.topologyNodes = initialMap.nodes();
+        this.nextPollMs = nowMs;
+        this.pollCount = nodeId;
+        byte[] stored = metadata.get(METADATA_KEY);
+        if (stored == null) {
+            map = initialMap;
+            desiredMembership = DesiredMembership.INITIAL;
         } else {
-            read(kept);
+            loadStoredMap(stored);
         }
     }
 
-    private void read(byte[] kept) {
+    private void loadStoredMap(byte[] stored) {
         try {
-            BytesReader in = new BytesReader(kept);
-            map = placed(ShardMapCodec.read(in));
-            roster = DesiredMembership.read(in);
+            BytesReader in = new BytesReader(stored);
+            map = withTopologyAddresses(ShardMapCodec.read(in));
+            desiredMembership = DesiredMembership.read(in);
         } catch (ProtocolException e) {
             throw new IllegalStateException("the kept shard map has another form: " + e.getMessage(), e);
         }
     }
 
     /** Returns the map with the topology's address for each node that the topology lists. */
-    private ShardMap placed(ShardMap news) {
-        Map<Integer, ShardMap.Node> own = new HashMap<>();
-        nodes.forEach(node -> own.put(node.nodeId(), node));
-        return news.withNodes(news.nodes().stream()
-                .map(node -> own.getOrDefault(node.nodeId(), node))
+    private ShardMap withTopologyAddresses(ShardMap newMap) {
+        Map<Integer, ShardMap.Node> configured = new HashMap<>();
+        topologyNodes.forEach(node -> configured.put(node.nodeId(), node));
+        return newMap.withNodes(newMap.nodes().stream()
+                .map(node -> configured.getOrDefault(node.nodeId(), node))
                 .toList());
     }
 
@@ -95,8 +95,8 @@ public final class ShardMapCache {
     }
 
     /** Returns the desired membership of the map's groups. */
-    public DesiredMembership roster() {
-        return roster;
+    public DesiredMembership desiredMembership() {
+        return desiredMembership;
     }
 
     /**
@@ -104,16 +104,16 @@ public final class ShardMapCache {
      *
      * @return false if the cached map is already at least as new
      */
-    public boolean learn(ShardMap news, DesiredMembership newRoster) {
-        if (news.revision() <= map.revision()) {
+    public boolean updateIfNewer(ShardMap newMap, DesiredMembership newMembership) {
+        if (newMap.revision() <= map.revision()) {
             return false;
         }
         BytesWriter out = new BytesWriter();
-        ShardMapCodec.write(out, news);
-        newRoster.write(out);
-        facts.put(FACT, out.toBytes());
-        map = placed(news);
-        roster = newRoster;
+        ShardMapCodec.write(out, newMap);
+        newMembership.write(out);
+        metadata.put(METADATA_KEY, out.toBytes());
+        map = withTopologyAddresses(newMap);
+        desiredMembership = newMembership;
         return true;
     }
 
@@ -121,11 +121,14 @@ public final class ShardMapCache {
      * Sends the shard map to the other nodes, except those that get it from their own controller replica. The
      * controller's leader calls this when the map has changed.
      */
-    public void tell() {
-        List<Integer> informed = roster.of(map.group(ShardMap.CONTROLLER)).isDone() ? controllerNodeIds() : List.of();
+    public void broadcastMap() {
+        List<Integer> skipped =
+                desiredMembership.assignmentOf(map.group(ShardMap.CONTROLLER)).isComplete()
+                        ? controllerNodeIds()
+                        : List.of();
         for (ShardMap.Node node : map.nodes()) {
-            if (node.nodeId() != nodeId && !informed.contains(node.nodeId())) {
-                notes.send(node.nodeId(), new ControlMessage.MapNews(map, roster));
+            if (node.nodeId() != nodeId && !skipped.contains(node.nodeId())) {
+                sender.send(node.nodeId(), new ControlMessage.MapNews(map, desiredMembership));
             }
         }
     }
@@ -135,9 +138,9 @@ public final class ShardMapCache {
     }
 
     /** Responds to a peer's poll with the cached shard map if it is newer than the peer's. */
-    public void answer(int from, ControlMessage.MapWanted wanted) {
-        if (map.revision() > wanted.revision()) {
-            notes.send(from, new ControlMessage.MapNews(map, roster));
+    public void handleMapRequest(int from, ControlMessage.MapWanted request) {
+        if (map.revision() > request.revision()) {
+            sender.send(from, new ControlMessage.MapNews(map, desiredMembership));
         }
     }
 
@@ -146,24 +149,26 @@ public final class ShardMapCache {
         if (nowMs < nextDeadlineMs()) {
             return;
         }
-        askAtMs = nowMs + (map.moves() > 0 ? POLL_MOVING_MS : POLL_MS);
-        asked++;
-        boolean anybody = asked % ANYBODY == 0;
-        List<Integer> others = others(anybody);
-        if (!others.isEmpty()) {
-            int next = anybody ? asked / ANYBODY : asked - asked / ANYBODY; // Round-robin over the candidates.
-            notes.send(others.get(next % others.size()), new ControlMessage.MapWanted(map.revision()));
+        nextPollMs = nowMs + (map.moves() > 0 ? MIGRATION_POLL_INTERVAL_MS : POLL_INTERVAL_MS);
+        pollCount++;
+        boolean anyNode = pollCount % ANY_NODE_POLL_PERIOD == 0;
+        List<Integer> candidates = pollCandidates(anyNode);
+        if (!candidates.isEmpty()) {
+            int next = anyNode
+                    ? pollCount / ANY_NODE_POLL_PERIOD
+                    : pollCount - pollCount / ANY_NODE_POLL_PERIOD; // Round-robin over the candidates.
+            sender.send(candidates.get(next % candidates.size()), new ControlMessage.MapWanted(map.revision()));
         }
     }
 
-    private List<Integer> others(boolean anybody) {
+    private List<Integer> pollCandidates(boolean anyNode) {
         List<Integer> all =
-                anybody ? map.nodes().stream().map(ShardMap.Node::nodeId).toList() : controllerNodeIds();
+                anyNode ? map.nodes().stream().map(ShardMap.Node::nodeId).toList() : controllerNodeIds();
         return all.stream().filter(id -> id != nodeId).toList();
     }
 
     /** Returns the time at which {@link #tick} must be called next. */
     public long nextDeadlineMs() {
-        return map.nodes().size() == 1 ? Long.MAX_VALUE : askAtMs;
+        return map.nodes().size() == 1 ? Long.MAX_VALUE : nextPollMs;
     }
 }

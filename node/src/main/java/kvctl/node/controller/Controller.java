@@ -29,16 +29,16 @@ import kvctl.storage.GroupTables;
  */
 public final class Controller implements StateMachine {
     private final GroupTables tables;
-    private final ShardMap first;
-    private final Configuration firstConfiguration;
-    private final Configurations configurations;
+    private final ShardMap initialMap;
+    private final Configuration initialConfiguration;
+    private final ConfigurationStore configurations;
     private final GroupTables.Table stateTable;
     private long lastApplied;
     private long lastAppliedTerm;
     private ControllerState state;
 
-    /** The cached result of {@link #map}, or null if the state has changed since it was built. */
-    private ShardMap map;
+    /** The cached result of {@link #cachedMap}, or null if the state has changed since it was built. */
+    private ShardMap cachedMap;
 
     /**
      * The generation of the tables from which the in-memory state was loaded. Installing a snapshot starts a new
@@ -55,14 +55,14 @@ public final class Controller implements StateMachine {
      * @param initialGroups the groups of configuration 1, ordered by id
      * @throws IllegalArgumentException if {@code initialMap} does not have number 1 or has no controller group
      */
-    public Controller(GroupTables tables, ShardMap first, List<Configuration.Group> firstGroups) {
-        if (first.number() != 1 || first.group(ShardMap.CONTROLLER) == null) {
+    public Controller(GroupTables tables, ShardMap initialMap, List<Configuration.Group> initialGroups) {
+        if (initialMap.number() != 1 || initialMap.group(ShardMap.CONTROLLER) == null) {
             throw new IllegalArgumentException("the first map has number 1 and the controller's group");
         }
         this.tables = tables;
-        this.first = first;
-        firstConfiguration = new Configuration(1, first.shardGroups().clone(), List.copyOf(firstGroups));
-        configurations = new Configurations(tables);
+        this.initialMap = initialMap;
+        initialConfiguration = new Configuration(1, initialMap.shardGroups().clone(), List.copyOf(initialGroups));
+        configurations = new ConfigurationStore(tables);
         stateTable = tables.table("state");
         loadIfReplaced();
     }
@@ -74,47 +74,47 @@ public final class Controller implements StateMachine {
      * @throws IllegalArgumentException with a user-facing message if the command exceeds 64 KiB or the request is only
      *     a dry run
      */
-    public static byte[] reconfigure(Request.Reconfigure request) {
+    public static byte[] encodeReconfigure(Request.Reconfigure request) {
         if (request.planOnly()) {
             throw new IllegalArgumentException("A plan is read from the state; it is never proposed.");
         }
-        return ControllerCommand.encode(command(request));
+        return ControllerCommand.encode(toCommand(request));
     }
 
     /**
      * Encodes the idempotent command that records that a shard has reached its owner in configuration {@code number}.
      */
-    public static byte[] moved(int shardId, long number) {
-        return ControllerCommand.encode(new ControllerCommand.Moved(shardId, number));
+    public static byte[] encodeShardMoved(int shardId, long number) {
+        return ControllerCommand.encode(new ControllerCommand.ShardMoved(shardId, number));
     }
 
     /**
      * Encodes the idempotent command that records that a group has completed the membership change requested at log
      * index {@code requestIndex}.
      */
-    public static byte[] placed(int groupId, long since) {
-        return ControllerCommand.encode(new ControllerCommand.Placed(groupId, since));
+    public static byte[] encodeReplicasPlaced(int groupId, long requestIndex) {
+        return ControllerCommand.encode(new ControllerCommand.ReplicasPlaced(groupId, requestIndex));
     }
 
     /** Encodes the idempotent command that readmits a node that has lost its disk. */
-    public static byte[] readmit(int nodeId, long incarnation) {
+    public static byte[] encodeReadmit(int nodeId, long incarnation) {
         return ControllerCommand.encode(new ControllerCommand.Readmit(nodeId, incarnation));
     }
 
     /** Encodes the command that pauses, resumes or throttles shard migrations. */
-    public static byte[] steer(Request.SteerMoves request) {
-        return ControllerCommand.encode(new ControllerCommand.Steer(request.paused(), request.bytesPerS()));
+    public static byte[] encodeMigrationControl(Request.SteerMoves request) {
+        return ControllerCommand.encode(new ControllerCommand.MigrationControl(request.paused(), request.bytesPerS()));
     }
 
     /**
      * Returns whether the change affects nodes or replica placement. Older releases cannot decode the log entry for
      * such a change.
      */
-    public static boolean changesMembers(Change change) {
-        return ReplicaPlacement.isFor(change);
+    public static boolean isMembershipChange(Change change) {
+        return ReplicaPlacement.isMembershipChange(change);
     }
 
-    private static ControllerCommand.Reconfigure command(Request.Reconfigure request) {
+    private static ControllerCommand.Reconfigure toCommand(Request.Reconfigure request) {
         ControllerCommand.RequestId id = new ControllerCommand.RequestId(request.idMs(), request.idRandom());
         return new ControllerCommand.Reconfigure(id, request.expectedNumber(), request.change());
     }
@@ -125,11 +125,11 @@ public final class Controller implements StateMachine {
             return;
         }
         loadedGeneration = tables.generation();
-        map = null;
+        cachedMap = null;
         lastApplied = tables.lastApplied();
         lastAppliedTerm = tables.lastAppliedTerm();
         state = lastApplied == 0
-                ? ControllerState.first(firstConfiguration)
+                ? ControllerState.initial(initialConfiguration)
                 : ControllerState.read(stateTable, configurations);
     }
 
@@ -151,9 +151,9 @@ public final class Controller implements StateMachine {
         if (entries.isEmpty()) {
             return List.of();
         }
-        boolean isGenesis = lastApplied == 0;
-        if (isGenesis) {
-            configurations.put(new Configurations.Made(firstConfiguration, ""));
+        boolean isFirstApply = lastApplied == 0;
+        if (isFirstApply) {
+            configurations.put(new ConfigurationStore.StoredConfiguration(initialConfiguration, ""));
         }
         long revision = state.revision();
         List<Object> replies = new ArrayList<>(entries.size());
@@ -164,9 +164,9 @@ public final class Controller implements StateMachine {
             lastApplied = entry.index();
             lastAppliedTerm = entry.term();
         }
-        if (isGenesis || state.revision() != revision) {
+        if (isFirstApply || state.revision() != revision) {
             state.write(stateTable);
-            map = null;
+            cachedMap = null;
         }
         tables.setLastApplied(lastApplied, lastAppliedTerm);
         return replies;
@@ -174,112 +174,121 @@ public final class Controller implements StateMachine {
 
     private Response apply(long index, ControllerCommand command) {
         if (command instanceof ControllerCommand.Reconfigure reconfigure) {
-            Decision decision = decide(reconfigure, index);
-            if (decision.answer instanceof Response.Reconfigured made
-                    && made.after().number() > state.newest().number()) {
-                configurations.put(new Configurations.Made(made.after(), made.why()));
-                configurations.putRequest(reconfigure.id(), made.after().number());
-                state.begin(made.after(), index);
-                state.roster(decision.roster, index);
+            Decision decision = evaluate(reconfigure, index);
+            if (decision.response instanceof Response.Reconfigured reconfigured
+                    && reconfigured.after().number() > state.latest().number()) {
+                configurations.put(
+                        new ConfigurationStore.StoredConfiguration(reconfigured.after(), reconfigured.why()));
+                configurations.putRequest(reconfigure.id(), reconfigured.after().number());
+                state.startConfiguration(reconfigured.after(), index);
+                state.setDesiredMembership(decision.desiredMembership, index);
             }
-            return decision.answer;
+            return decision.response;
         }
-        if (command instanceof ControllerCommand.Steer steer) {
-            state.steer(steer, index);
-        } else if (command instanceof ControllerCommand.Moved moved
-                && state.isPending(moved.shardId(), moved.number())) {
-            state.moved(moved.shardId(), index);
-        } else if (command instanceof ControllerCommand.Placed placed) {
-            state.roster(state.roster().done(placed.groupId(), placed.since()), index);
+        if (command instanceof ControllerCommand.MigrationControl steer) {
+            state.updateMigrationSettings(steer, index);
+        } else if (command instanceof ControllerCommand.ShardMoved moved
+                && state.isMigrationPending(moved.shardId(), moved.number())) {
+            state.markShardMoved(moved.shardId(), index);
+        } else if (command instanceof ControllerCommand.ReplicasPlaced placed) {
+            state.setDesiredMembership(
+                    state.desiredMembership().withChangeCompleted(placed.groupId(), placed.requestIndex()), index);
         } else if (command instanceof ControllerCommand.Readmit readmit) {
-            readmit(readmit, index);
+            encodeReadmit(readmit, index);
         }
         return new Response.Ok();
     }
 
-    private void readmit(ControllerCommand.Readmit readmit, long index) {
-        DesiredMembership roster = state.roster();
-        Long known = roster.incarnations().get(readmit.nodeId());
-        if (known == null || known != readmit.incarnation()) {
-            List<ShardMap.Group> groups = state.map(first).groups();
-            state.roster(roster.readmitting(readmit.nodeId(), readmit.incarnation(), groups, index), index);
+    private void encodeReadmit(ControllerCommand.Readmit readmit, long index) {
+        DesiredMembership desiredMembership = state.desiredMembership();
+        Long knownIncarnation = desiredMembership.incarnations().get(readmit.nodeId());
+        if (knownIncarnation == null || knownIncarnation != readmit.incarnation()) {
+            List<ShardMap.Group> groups = state.toShardMap(initialMap).groups();
+            state.setDesiredMembership(
+                    desiredMembership.withNodeReadmitted(readmit.nodeId(), readmit.incarnation(), groups, index),
+                    index);
         }
     }
 
     /** The response to a reconfiguration request, and the desired membership that results if the request is applied. */
-    private record Decision(Response answer, DesiredMembership roster) {}
+    private record Decision(Response response, DesiredMembership desiredMembership) {}
 
     /** Evaluates a reconfiguration request against the current state without modifying that state. */
-    private Decision decide(ControllerCommand.Reconfigure request, long index) {
-        long made = configurations.madeBy(request.id());
-        if (made != 0) {
-            Configurations.Made earlier = configurations.get(made);
-            Configuration before = configurations.get(made - 1).configuration();
-            return answered(new Response.Reconfigured(before, earlier.configuration(), earlier.why()));
+    private Decision evaluate(ControllerCommand.Reconfigure request, long index) {
+        long existingNumber = configurations.findNumberByRequest(request.id());
+        if (existingNumber != 0) {
+            ConfigurationStore.StoredConfiguration earlier = configurations.get(existingNumber);
+            Configuration before = configurations.get(existingNumber - 1).configuration();
+            return responseOnlyDecision(
+                    new Response.Reconfigured(before, earlier.configuration(), earlier.explanation()));
         }
-        Configuration newest = state.newest();
-        long number = newest.number();
+        Configuration latest = state.latest();
+        long number = latest.number();
         if (request.expectedNumber() != 0 && request.expectedNumber() != number) {
-            return conflict("The newest configuration is " + number + ", not " + request.expectedNumber()
+            return conflictDecision("The newest configuration is " + number + ", not " + request.expectedNumber()
                     + "; look at it with kvctl query, then try again.");
         }
         Decision decision;
         try {
-            decision = ReplicaPlacement.isFor(request.change())
-                    ? placing(request.change(), index)
-                    : moving(request.change());
+            decision = ReplicaPlacement.isMembershipChange(request.change())
+                    ? evaluateMembershipChange(request.change(), index)
+                    : evaluateShardChange(request.change());
         } catch (InvalidChangeException e) {
-            return answered(refused(e.getMessage()));
+            return responseOnlyDecision(badRequest(e.getMessage()));
         }
-        int left = state.movesLeft();
-        if (left > 0) {
-            return conflict("Configuration " + number + " still has " + left + " of "
-                    + PlanExplanation.count(state.moves(), "move") + " to finish. Wait for "
-                    + (left == 1 ? "it" : "them") + " with kvctl wait migrated, then try again.");
+        int remaining = state.remainingMoves();
+        if (remaining > 0) {
+            return conflictDecision("Configuration " + number + " still has " + remaining + " of "
+                    + PlanExplanation.pluralize(state.totalMoves(), "move") + " to finish. Wait for "
+                    + (remaining == 1 ? "it" : "them") + " with kvctl wait migrated, then try again.");
         }
         return decision;
     }
 
-    private Decision moving(Change change) throws InvalidChangeException {
-        Configuration newest = state.newest();
-        ShardMap now = state.map(first);
-        Configuration after = new Sharding(newest, state.nextGroupId(), now).next(change);
-        return answered(new Response.Reconfigured(newest, after, PlanExplanation.line(newest, after, change)));
+    private Decision evaluateShardChange(Change change) throws InvalidChangeException {
+        Configuration latest = state.latest();
+        ShardMap currentMap = state.toShardMap(initialMap);
+        Configuration after = new ShardingPlanner(latest, state.nextGroupId(), currentMap).applyChange(change);
+        return responseOnlyDecision(
+                new Response.Reconfigured(latest, after, PlanExplanation.explain(latest, after, change)));
     }
 
     /**
      * Evaluates a change to nodes or replica placement. Such a change does not affect shard ownership, but it still
      * gets a new configuration number.
      */
-    private Decision placing(Change change, long index) throws InvalidChangeException {
-        Configuration newest = state.newest();
-        ReplicaPlacement placing = new ReplicaPlacement(state.map(first), first.nodes(), state.roster());
-        DesiredMembership next = placing.next(change, index);
-        Configuration after = next.equals(state.roster())
-                ? newest
-                : new Configuration(newest.number() + 1, newest.shardGroups(), placed(newest.groups(), next));
-        return new Decision(new Response.Reconfigured(newest, after, placing.line(next)), next);
+    private Decision evaluateMembershipChange(Change change, long index) throws InvalidChangeException {
+        Configuration latest = state.latest();
+        ReplicaPlacement placement =
+                new ReplicaPlacement(state.toShardMap(initialMap), initialMap.nodes(), state.desiredMembership());
+        DesiredMembership next = placement.applyChange(change, index);
+        Configuration after = next.equals(state.desiredMembership())
+                ? latest
+                : new Configuration(
+                        latest.number() + 1, latest.shardGroups(), encodeReplicasPlaced(latest.groups(), next));
+        return new Decision(new Response.Reconfigured(latest, after, placement.describeChange(next)), next);
     }
 
-    private static List<Configuration.Group> placed(List<Configuration.Group> groups, DesiredMembership roster) {
-        List<Configuration.Group> placed = new ArrayList<>();
+    private static List<Configuration.Group> encodeReplicasPlaced(
+            List<Configuration.Group> groups, DesiredMembership desiredMembership) {
+        List<Configuration.Group> updated = new ArrayList<>();
         for (Configuration.Group group : groups) {
-            Replicas replicas = roster.replicas().get(group.groupId());
+            ReplicaAssignment replicas = desiredMembership.assignments().get(group.groupId());
             List<Integer> nodeIds = replicas == null ? group.nodeIds() : replicas.nodeIds();
-            placed.add(new Configuration.Group(group.groupId(), group.name(), nodeIds, group.weight()));
+            updated.add(new Configuration.Group(group.groupId(), group.name(), nodeIds, group.weight()));
         }
-        return placed;
+        return updated;
     }
 
-    private Decision answered(Response answer) {
-        return new Decision(answer, state.roster());
+    private Decision responseOnlyDecision(Response response) {
+        return new Decision(response, state.desiredMembership());
     }
 
-    private Decision conflict(String message) {
-        return answered(new Response.Refused(Response.Code.CONFLICT, message, 0));
+    private Decision conflictDecision(String message) {
+        return responseOnlyDecision(new Response.Refused(Response.Code.CONFLICT, message, 0));
     }
 
-    private static Response refused(String message) {
+    private static Response badRequest(String message) {
         return new Response.Refused(Response.Code.BAD_REQUEST, message, 0);
     }
 
@@ -289,7 +298,7 @@ public final class Controller implements StateMachine {
      */
     public Response plan(Request.Reconfigure request) {
         loadIfReplaced();
-        return decide(command(request), lastApplied + 1).answer;
+        return evaluate(toCommand(request), lastApplied + 1).response;
     }
 
     /**
@@ -301,21 +310,22 @@ public final class Controller implements StateMachine {
      */
     public Response configuration(long number) {
         loadIfReplaced();
-        long newest = state.newest().number();
-        if (number == 0 || number == newest) {
+        long latest = state.latest().number();
+        if (number == 0 || number == latest) {
             return new Response.ConfigurationReply(
-                    state.newest(), state.movesLeft() + state.roster().changing());
+                    state.latest(),
+                    state.remainingMoves() + state.desiredMembership().changingGroupCount());
         }
-        if (number < 0 || number > newest) {
-            return refused("There is no configuration " + number + "; the newest is " + newest + ".");
+        if (number < 0 || number > latest) {
+            return badRequest("There is no configuration " + number + "; the newest is " + latest + ".");
         }
         return new Response.ConfigurationReply(configurations.get(number).configuration(), 0);
     }
 
     /** Returns the latest configuration, whether or not its migrations have finished. */
-    public Configuration newest() {
+    public Configuration latestConfiguration() {
         loadIfReplaced();
-        return state.newest();
+        return state.latest();
     }
 
     /**
@@ -325,22 +335,22 @@ public final class Controller implements StateMachine {
      */
     public ShardMap map() {
         loadIfReplaced();
-        if (map == null) {
-            map = state.map(first);
+        if (cachedMap == null) {
+            cachedMap = state.toShardMap(initialMap);
         }
-        return map;
+        return cachedMap;
     }
 
     /** Returns the desired membership that accompanies the shard map. */
-    public DesiredMembership roster() {
+    public DesiredMembership desiredMembership() {
         loadIfReplaced();
-        return state.roster();
+        return state.desiredMembership();
     }
 
     /** Returns whether {@code number} is the latest configuration and the shard has not finished migrating in it. */
-    public boolean isPending(int shardId, long number) {
+    public boolean isMigrationPending(int shardId, long number) {
         loadIfReplaced();
-        return state.isPending(shardId, number);
+        return state.isMigrationPending(shardId, number);
     }
 
     @Override

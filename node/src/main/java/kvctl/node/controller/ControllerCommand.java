@@ -16,7 +16,7 @@ sealed interface ControllerCommand {
     record Reconfigure(RequestId id, long expectedNumber, Change change) implements ControllerCommand {}
 
     /** Records that a shard has reached its owner in configuration {@code number}. */
-    record Moved(int shardId, long number) implements ControllerCommand {}
+    record ShardMoved(int shardId, long number) implements ControllerCommand {}
 
     /**
      * Pauses, resumes or throttles shard migrations.
@@ -24,10 +24,10 @@ sealed interface ControllerCommand {
      * @param paused whether migrations are paused, or null to leave that unchanged
      * @param bytesPerS the rate limit; 0 means unlimited, and a negative value leaves the limit unchanged
      */
-    record Steer(Boolean paused, long bytesPerS) implements ControllerCommand {}
+    record MigrationControl(Boolean paused, long bytesPerS) implements ControllerCommand {}
 
     /** Records that a group has completed the membership change requested at log index {@code requestIndex}. */
-    record Placed(int groupId, long since) implements ControllerCommand {}
+    record ReplicasPlaced(int groupId, long requestIndex) implements ControllerCommand {}
 
     /** Readmits a node that has lost its disk, with the incarnation of its new disk. */
     record Readmit(int nodeId, long incarnation) implements ControllerCommand {}
@@ -44,26 +44,26 @@ sealed interface ControllerCommand {
     static byte[] encode(ControllerCommand command) {
         BytesWriter out = new BytesWriter();
         if (command instanceof Reconfigure reconfigure) {
-            out.u8(Kind.RECONFIGURE);
+            out.u8(TypeCode.RECONFIGURE);
             out.u64(reconfigure.id().ms());
             out.u64(reconfigure.id().random());
             out.u64(reconfigure.expectedNumber());
             ConfigurationCodec.writeChange(out, reconfigure.change());
-        } else if (command instanceof Moved moved) {
-            out.u8(Kind.MOVED);
+        } else if (command instanceof ShardMoved moved) {
+            out.u8(TypeCode.SHARD_MOVED);
             out.varint(moved.shardId());
             out.varint(moved.number());
-        } else if (command instanceof Steer steer) {
-            out.u8(Kind.STEER);
-            out.bool(steer.paused() != null);
-            out.bool(Boolean.TRUE.equals(steer.paused()));
-            out.u64(steer.bytesPerS());
-        } else if (command instanceof Placed placed) {
-            out.u8(Kind.PLACED);
+        } else if (command instanceof MigrationControl control) {
+            out.u8(TypeCode.MIGRATION_CONTROL);
+            out.bool(control.paused() != null);
+            out.bool(Boolean.TRUE.equals(control.paused()));
+            out.u64(control.bytesPerS());
+        } else if (command instanceof ReplicasPlaced placed) {
+            out.u8(TypeCode.REPLICAS_PLACED);
             out.varint(placed.groupId());
-            out.varint(placed.since());
+            out.varint(placed.requestIndex());
         } else if (command instanceof Readmit readmit) {
-            out.u8(Kind.READMIT);
+            out.u8(TypeCode.READMIT);
             out.varint(readmit.nodeId());
             out.u64(readmit.incarnation());
         }
@@ -100,22 +100,22 @@ sealed interface ControllerCommand {
     private static ControllerCommand read(BytesReader in) throws ProtocolException {
         int kind = in.u8();
         switch (kind) {
-            case Kind.RECONFIGURE -> {
+            case TypeCode.RECONFIGURE -> {
                 RequestId id = new RequestId(in.u64(), in.u64());
                 return new Reconfigure(id, in.u64(), ConfigurationCodec.readChange(in));
             }
-            case Kind.MOVED -> {
-                return new Moved(in.varint(Limits.MAX_SHARDS - 1), in.varint());
+            case TypeCode.SHARD_MOVED -> {
+                return new ShardMoved(in.varint(Limits.MAX_SHARDS - 1), in.varint());
             }
-            case Kind.STEER -> {
+            case TypeCode.MIGRATION_CONTROL -> {
                 boolean changesPaused = in.bool();
                 boolean paused = in.bool();
-                return new Steer(changesPaused ? paused : null, in.u64());
+                return new MigrationControl(changesPaused ? paused : null, in.u64());
             }
-            case Kind.PLACED -> {
-                return new Placed(in.varint(Integer.MAX_VALUE), in.varint());
+            case TypeCode.REPLICAS_PLACED -> {
+                return new ReplicasPlaced(in.varint(Integer.MAX_VALUE), in.varint());
             }
-            case Kind.READMIT -> {
+            case TypeCode.READMIT -> {
                 return new Readmit(in.varint(Integer.MAX_VALUE), in.u64());
             }
             default -> throw new ProtocolException("unknown kind " + kind);
@@ -123,13 +123,13 @@ sealed interface ControllerCommand {
     }
 
     /** The type codes of commands. They are stored in logs on disk, so a code must never be reused. */
-    final class Kind {
+    final class TypeCode {
         static final int RECONFIGURE = 1;
-        static final int MOVED = 2;
-        static final int STEER = 3;
-        static final int PLACED = 4;
+        static final int SHARD_MOVED = 2;
+        static final int MIGRATION_CONTROL = 3;
+        static final int REPLICAS_PLACED = 4;
         static final int READMIT = 5;
 
-        private Kind() {}
+        private TypeCode() {}
     }
 }

@@ -9,13 +9,13 @@ final class ControllerRows {
     private ControllerRows() {}
 
     /** Returns a row writer with space reserved for the checksum, which {@link #finishRow} fills in. */
-    static BytesWriter begin() {
+    static BytesWriter newRow() {
         BytesWriter row = new BytesWriter();
         row.u32(0);
         return row;
     }
 
-    static byte[] sealed(byte[] key, BytesWriter row) {
+    static byte[] finishRow(byte[] key, BytesWriter row) {
         return new RowChecksum().writeChecksum(key, row.toBytes());
     }
 
@@ -24,12 +24,12 @@ final class ControllerRows {
      *
      * @throws IllegalStateException if the row is missing or corrupt, which stops the node
      */
-    static BytesReader open(byte[] key, byte[] row, String what) {
+    static BytesReader openRow(byte[] key, byte[] row, String description) {
         if (row == null) {
-            throw new IllegalStateException(what + " is missing in the controller's tables");
+            throw new IllegalStateException(description + " is missing in the controller's tables");
         }
         if (!new RowChecksum().isValid(key, row)) {
-            throw new IllegalStateException(what + " is damaged in the controller's tables");
+            throw new IllegalStateException(description + " is damaged in the controller's tables");
         }
         return new BytesReader(row, RowChecksum.BYTES, row.length);
     }

@@ -21,16 +21,16 @@ final class ControllerState {
     private static final byte[] KEY = ControllerRows.key(0);
 
     /** The configuration that precedes {@link #latest}, or null if the latest one is the first. */
-    private Configuration before;
+    private Configuration previous;
 
-    private Configuration newest;
+    private Configuration latest;
 
     /** The shards that have not migrated yet and still belong to their owner in {@link #previous}. */
-    private final BitSet pending = new BitSet();
+    private final BitSet pendingShards = new BitSet();
 
     private int nextGroupId;
-    private ShardMap.Steering steering;
-    private DesiredMembership roster = DesiredMembership.FIRST;
+    private ShardMap.Steering migrationSettings;
+    private DesiredMembership desiredMembership = DesiredMembership.INITIAL;
 
     /** The log index of the last entry that changed this state. */
     private long revision;
@@ -38,56 +38,56 @@ final class ControllerState {
     private ControllerState() {}
 
     /** Returns the state before any log entry has been applied. */
-    static ControllerState first(Configuration first) {
+    static ControllerState initial(Configuration configuration) {
         ControllerState state = new ControllerState();
-        state.newest = first;
-        state.steering = ShardMap.Steering.FREE;
+        state.latest = configuration;
+        state.migrationSettings = ShardMap.Steering.FREE;
         state.nextGroupId = 1;
-        first.groups().forEach(group -> state.nextGroupId = Math.max(state.nextGroupId, group.groupId() + 1));
+        configuration.groups().forEach(group -> state.nextGroupId = Math.max(state.nextGroupId, group.groupId() + 1));
         return state;
     }
 
-    static ControllerState read(GroupTables.Table table, Configurations configurations) {
-        String what = "the state";
-        BytesReader row = ControllerRows.open(KEY, table.get(KEY), what);
+    static ControllerState read(GroupTables.Table table, ConfigurationStore configurations) {
+        String description = "the state";
+        BytesReader row = ControllerRows.openRow(KEY, table.get(KEY), description);
         try {
             ControllerState state = new ControllerState();
             long number = row.varint();
-            state.newest = configurations.get(number).configuration();
-            state.before = number == 1 ? null : configurations.get(number - 1).configuration();
+            state.latest = configurations.get(number).configuration();
+            state.previous = number == 1 ? null : configurations.get(number - 1).configuration();
             state.nextGroupId = row.varint(Integer.MAX_VALUE);
             state.revision = row.varint();
-            state.steering = new ShardMap.Steering(row.bool(), row.varint());
-            for (int left = row.count(1); left > 0; left--) {
-                state.pending.set(row.varint(state.newest.shardGroups().length - 1));
+            state.migrationSettings = new ShardMap.Steering(row.bool(), row.varint());
+            for (int remaining = row.count(1); remaining > 0; remaining--) {
+                state.pendingShards.set(row.varint(state.latest.shardGroups().length - 1));
             }
-            state.roster = DesiredMembership.read(row);
+            state.desiredMembership = DesiredMembership.read(row);
             row.end();
             return state;
         } catch (ProtocolException e) {
-            throw new IllegalStateException(what + " has another form: " + e.getMessage(), e);
+            throw new IllegalStateException(description + " has another form: " + e.getMessage(), e);
         }
     }
 
     void write(GroupTables.Table table) {
-        BytesWriter row = ControllerRows.begin();
-        row.varint(newest.number());
+        BytesWriter row = ControllerRows.newRow();
+        row.varint(latest.number());
         row.varint(nextGroupId);
         row.varint(revision);
-        row.bool(steering.paused());
-        row.varint(steering.bytesPerS());
-        row.varint(pending.cardinality());
-        pending.stream().forEach(row::varint);
-        roster.write(row);
-        table.put(KEY, ControllerRows.sealed(KEY, row));
+        row.bool(migrationSettings.paused());
+        row.varint(migrationSettings.bytesPerS());
+        row.varint(pendingShards.cardinality());
+        pendingShards.stream().forEach(row::varint);
+        desiredMembership.write(row);
+        table.put(KEY, ControllerRows.finishRow(KEY, row));
     }
 
-    Configuration before() {
-        return before;
+    Configuration previous() {
+        return previous;
     }
 
-    Configuration newest() {
-        return newest;
+    Configuration latest() {
+        return latest;
     }
 
     int nextGroupId() {
@@ -98,67 +98,67 @@ final class ControllerState {
         return revision;
     }
 
-    DesiredMembership roster() {
-        return roster;
+    DesiredMembership desiredMembership() {
+        return desiredMembership;
     }
 
-    int movesLeft() {
-        return pending.cardinality();
+    int remainingMoves() {
+        return pendingShards.cardinality();
     }
 
     /** Returns the total number of shard moves in the latest configuration, including finished ones. */
-    int moves() {
-        return before == null ? 0 : before.movesTo(newest).size();
+    int totalMoves() {
+        return previous == null ? 0 : previous.movesTo(latest).size();
     }
 
-    boolean isPending(int shardId, long number) {
-        return number == newest.number() && shardId >= 0 && pending.get(shardId);
+    boolean isMigrationPending(int shardId, long number) {
+        return number == latest.number() && shardId >= 0 && pendingShards.get(shardId);
     }
 
     /**
      * Makes {@code next} the latest configuration and marks its shard moves as pending. The preceding configuration
      * must be complete.
      */
-    void begin(Configuration next, long index) {
-        before = newest;
-        newest = next;
-        before.movesTo(newest).forEach(move -> pending.set(move.shardId()));
+    void startConfiguration(Configuration next, long index) {
+        previous = latest;
+        latest = next;
+        previous.movesTo(latest).forEach(move -> pendingShards.set(move.shardId()));
         next.groups().forEach(group -> nextGroupId = Math.max(nextGroupId, group.groupId() + 1));
         revision = index;
-        forgetLeft();
+        pruneDepartedGroups();
     }
 
     /** Records that a pending shard has finished migrating. */
-    void moved(int shardId, long index) {
-        pending.clear(shardId);
+    void markShardMoved(int shardId, long index) {
+        pendingShards.clear(shardId);
         revision = index;
-        forgetLeft();
+        pruneDepartedGroups();
     }
 
     /** Removes the groups that have left from the desired membership, once no migration is pending. */
-    private void forgetLeft() {
-        if (pending.isEmpty()) {
+    private void pruneDepartedGroups() {
+        if (pendingShards.isEmpty()) {
             Set<Integer> groupIds = new TreeSet<>(Set.of(ShardMap.CONTROLLER));
-            newest.groups().forEach(group -> groupIds.add(group.groupId()));
-            roster = roster.only(groupIds);
+            latest.groups().forEach(group -> groupIds.add(group.groupId()));
+            desiredMembership = desiredMembership.retainGroups(groupIds);
         }
     }
 
     /** Sets the desired membership. The revision advances only if the value changes. */
-    void roster(DesiredMembership next, long index) {
-        if (!next.equals(roster)) {
-            roster = next;
+    void setDesiredMembership(DesiredMembership next, long index) {
+        if (!next.equals(desiredMembership)) {
+            desiredMembership = next;
             revision = index;
         }
     }
 
     /** Updates the pause flag and rate limit for migrations. The revision advances only if one of them changes. */
-    void steer(ControllerCommand.Steer steer, long index) {
-        ShardMap.Steering wanted = new ShardMap.Steering(
-                steer.paused() == null ? steering.paused() : steer.paused(),
-                steer.bytesPerS() < 0 ? steering.bytesPerS() : steer.bytesPerS());
-        if (!wanted.equals(steering)) {
-            steering = wanted;
+    void updateMigrationSettings(ControllerCommand.MigrationControl control, long index) {
+        ShardMap.Steering updated = new ShardMap.Steering(
+                control.paused() == null ? migrationSettings.paused() : control.paused(),
+                control.bytesPerS() < 0 ? migrationSettings.bytesPerS() : control.bytesPerS());
+        if (!updated.equals(migrationSettings)) {
+            migrationSettings = updated;
             revision = index;
         }
     }
@@ -168,34 +168,35 @@ final class ControllerState {
      *
      * @param initialMap supplies the cluster id, the initial nodes and the initial controller group
      */
-    ShardMap map(ShardMap first) {
-        int[] shardGroups = newest.shardGroups().clone();
+    ShardMap toShardMap(ShardMap initialMap) {
+        int[] shardGroups = latest.shardGroups().clone();
         int[] movingTo = new int[shardGroups.length];
-        pending.stream().forEach(shard -> {
+        pendingShards.stream().forEach(shard -> {
             movingTo[shard] = shardGroups[shard];
-            shardGroups[shard] = before.shardGroups()[shard];
+            shardGroups[shard] = previous.shardGroups()[shard];
         });
         SortedMap<Integer, ShardMap.Group> groups = new TreeMap<>();
-        ShardMap.Group controller = first.group(ShardMap.CONTROLLER);
-        List<Integer> controllerNodeIds = roster.of(controller).nodeIds();
+        ShardMap.Group controller = initialMap.group(ShardMap.CONTROLLER);
+        List<Integer> controllerNodeIds =
+                desiredMembership.assignmentOf(controller).nodeIds();
         groups.put(
                 ShardMap.CONTROLLER, new ShardMap.Group(ShardMap.CONTROLLER, controller.name(), controllerNodeIds, 0));
-        newest.groups().forEach(group -> groups.put(group.groupId(), group(group)));
-        if (!pending.isEmpty()) { // A leaving group keeps running until all shards have migrated (HAZARDS G11).
-            before.groups().forEach(group -> groups.put(group.groupId(), group(group)));
+        latest.groups().forEach(group -> groups.put(group.groupId(), toMapGroup(group)));
+        if (!pendingShards.isEmpty()) { // A leaving group keeps running until all shards have migrated (HAZARDS G11).
+            previous.groups().forEach(group -> groups.put(group.groupId(), toMapGroup(group)));
         }
         return new ShardMap(
                 revision,
-                newest.number(),
-                first.clusterId(),
+                latest.number(),
+                initialMap.clusterId(),
                 shardGroups,
                 movingTo,
                 List.copyOf(groups.values()),
-                roster.nodes(first.nodes()),
-                steering);
+                desiredMembership.currentNodes(initialMap.nodes()),
+                migrationSettings);
     }
 
-    private static ShardMap.Group group(Configuration.Group group) {
+    private static ShardMap.Group toMapGroup(Configuration.Group group) {
         return new ShardMap.Group(group.groupId(), group.name(), group.nodeIds(), 0);
     }
 }

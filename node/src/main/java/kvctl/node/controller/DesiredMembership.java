@@ -23,28 +23,29 @@ import kvctl.protocol.ShardMap;
  * @param incarnations the current disk incarnation of each node that lost its disk and was readmitted (HAZARDS D11)
  */
 public record DesiredMembership(
-        SortedMap<Integer, Replicas> replicas,
-        SortedMap<Integer, ShardMap.Node> added,
-        SortedSet<Integer> removed,
+        SortedMap<Integer, ReplicaAssignment> assignments,
+        SortedMap<Integer, ShardMap.Node> addedNodes,
+        SortedSet<Integer> removedNodeIds,
         SortedMap<Integer, Long> incarnations) {
     /** The membership of a new cluster, which has no changes from the topology. */
-    public static final DesiredMembership FIRST =
+    public static final DesiredMembership INITIAL =
             new DesiredMembership(new TreeMap<>(), new TreeMap<>(), new TreeSet<>(), new TreeMap<>());
 
     public DesiredMembership {
-        replicas = Collections.unmodifiableSortedMap(replicas);
-        added = Collections.unmodifiableSortedMap(added);
-        removed = Collections.unmodifiableSortedSet(removed);
+        assignments = Collections.unmodifiableSortedMap(assignments);
+        addedNodes = Collections.unmodifiableSortedMap(addedNodes);
+        removedNodeIds = Collections.unmodifiableSortedSet(removedNodeIds);
         incarnations = Collections.unmodifiableSortedMap(incarnations);
     }
 
     /** Returns the number of groups with a membership change in progress. */
-    int changing() {
-        return (int) replicas.values().stream().filter(each -> !each.isDone()).count();
+    int changingGroupCount() {
+        return (int)
+                assignments.values().stream().filter(each -> !each.isComplete()).count();
     }
 
-    public boolean isDone() {
-        return changing() == 0;
+    public boolean isComplete() {
+        return changingGroupCount() == 0;
     }
 
     /**
@@ -52,9 +53,9 @@ public record DesiredMembership(
      *
      * @param group a group of the latest shard map
      */
-    public Replicas of(ShardMap.Group group) {
-        Replicas changed = replicas.get(group.groupId());
-        return changed == null ? Replicas.of(group.nodeIds()) : changed;
+    public ReplicaAssignment assignmentOf(ShardMap.Group group) {
+        ReplicaAssignment changed = assignments.get(group.groupId());
+        return changed == null ? ReplicaAssignment.initial(group.nodeIds()) : changed;
     }
 
     /**
@@ -62,66 +63,70 @@ public record DesiredMembership(
      *
      * @param initialNodes the nodes with which the cluster was created
      */
-    List<ShardMap.Node> nodes(List<ShardMap.Node> first) {
-        List<ShardMap.Node> all = new ArrayList<>(first);
-        all.addAll(added.values());
-        all.removeIf(node -> removed.contains(node.nodeId()));
+    List<ShardMap.Node> currentNodes(List<ShardMap.Node> initialNodes) {
+        List<ShardMap.Node> all = new ArrayList<>(initialNodes);
+        all.addAll(addedNodes.values());
+        all.removeIf(node -> removedNodeIds.contains(node.nodeId()));
         return all;
     }
 
     /** Returns a copy in which a group of the latest shard map is assigned to the given nodes. */
-    DesiredMembership with(ShardMap.Group group, List<Integer> nodeIds, long index) {
-        return with(group.groupId(), of(group).on(nodeIds, index));
+    DesiredMembership withAssignment(ShardMap.Group group, List<Integer> nodeIds, long index) {
+        return withAssignment(group.groupId(), assignmentOf(group).reassignTo(nodeIds, index));
     }
 
-    private DesiredMembership with(int groupId, Replicas changed) {
-        SortedMap<Integer, Replicas> all = new TreeMap<>(replicas);
+    private DesiredMembership withAssignment(int groupId, ReplicaAssignment changed) {
+        SortedMap<Integer, ReplicaAssignment> all = new TreeMap<>(assignments);
         all.put(groupId, changed);
-        return new DesiredMembership(all, added, removed, incarnations);
+        return new DesiredMembership(all, addedNodes, removedNodeIds, incarnations);
     }
 
     /**
      * Returns a copy in which the group's membership change from log index {@code requestIndex} is marked complete.
      * Returns this instance if a later change has superseded that one.
      */
-    DesiredMembership done(int groupId, long since) {
-        Replicas asked = replicas.get(groupId);
-        return asked == null || asked.since() != since || asked.isDone() ? this : with(groupId, asked.done());
+    DesiredMembership withChangeCompleted(int groupId, long requestIndex) {
+        ReplicaAssignment assignment = assignments.get(groupId);
+        return assignment == null || assignment.requestIndex() != requestIndex || assignment.isComplete()
+                ? this
+                : withAssignment(groupId, assignment.asCompleted());
     }
 
     /** Returns a copy that retains the assignments of only the given groups. */
-    DesiredMembership only(Set<Integer> groupIds) {
-        SortedMap<Integer, Replicas> all = new TreeMap<>(replicas);
+    DesiredMembership retainGroups(Set<Integer> groupIds) {
+        SortedMap<Integer, ReplicaAssignment> all = new TreeMap<>(assignments);
         all.keySet().retainAll(groupIds);
-        return all.size() == replicas.size() ? this : new DesiredMembership(all, added, removed, incarnations);
+        return all.size() == assignments.size()
+                ? this
+                : new DesiredMembership(all, addedNodes, removedNodeIds, incarnations);
     }
 
-    DesiredMembership adding(ShardMap.Node node) {
-        SortedMap<Integer, ShardMap.Node> all = new TreeMap<>(added);
+    DesiredMembership withNodeAdded(ShardMap.Node node) {
+        SortedMap<Integer, ShardMap.Node> all = new TreeMap<>(addedNodes);
         all.put(node.nodeId(), node);
-        return new DesiredMembership(replicas, all, removed, incarnations);
+        return new DesiredMembership(assignments, all, removedNodeIds, incarnations);
     }
 
-    DesiredMembership removing(int nodeId) {
-        SortedSet<Integer> all = new TreeSet<>(removed);
+    DesiredMembership withNodeRemoved(int nodeId) {
+        SortedSet<Integer> all = new TreeSet<>(removedNodeIds);
         all.add(nodeId);
-        return new DesiredMembership(replicas, added, all, incarnations);
+        return new DesiredMembership(assignments, addedNodes, all, incarnations);
     }
 
     /**
      * Returns a copy that readmits a node with an empty disk. In each group of that node, a replica with a new id
      * replaces the lost one.
      */
-    DesiredMembership readmitting(int nodeId, long incarnation, List<ShardMap.Group> groups, long index) {
-        SortedMap<Integer, Replicas> all = new TreeMap<>(replicas);
+    DesiredMembership withNodeReadmitted(int nodeId, long incarnation, List<ShardMap.Group> groups, long index) {
+        SortedMap<Integer, ReplicaAssignment> all = new TreeMap<>(assignments);
         for (ShardMap.Group group : groups) {
-            if (of(group).on(nodeId) != null) {
-                all.put(group.groupId(), of(group).replacing(nodeId, index));
+            if (assignmentOf(group).memberOn(nodeId) != null) {
+                all.put(group.groupId(), assignmentOf(group).withReplicaReplaced(nodeId, index));
             }
         }
-        SortedMap<Integer, Long> known = new TreeMap<>(incarnations);
-        known.put(nodeId, incarnation);
-        return new DesiredMembership(all, added, removed, known);
+        SortedMap<Integer, Long> newIncarnations = new TreeMap<>(incarnations);
+        newIncarnations.put(nodeId, incarnation);
+        return new DesiredMembership(all, addedNodes, removedNodeIds, newIncarnations);
     }
 
     /**
@@ -129,23 +134,23 @@ public record DesiredMembership(
      * changes can still read the enclosing data.
      */
     public void write(BytesWriter out) {
-        if (equals(FIRST)) {
+        if (equals(INITIAL)) {
             return;
         }
-        out.varint(replicas.size());
-        replicas.forEach((groupId, each) -> {
+        out.varint(assignments.size());
+        assignments.forEach((groupId, each) -> {
             out.varint(groupId);
             each.write(out);
         });
-        out.varint(added.size());
-        for (ShardMap.Node node : added.values()) {
+        out.varint(addedNodes.size());
+        for (ShardMap.Node node : addedNodes.values()) {
             out.varint(node.nodeId());
             out.string(node.name());
             out.string(node.host());
             out.varint(node.port());
         }
-        out.varint(removed.size());
-        removed.forEach(out::varint);
+        out.varint(removedNodeIds.size());
+        removedNodeIds.forEach(out::varint);
         out.varint(incarnations.size());
         incarnations.forEach((nodeId, incarnation) -> {
             out.varint(nodeId);
@@ -156,31 +161,32 @@ public record DesiredMembership(
     /** Decodes a membership from all remaining bytes of the reader. */
     public static DesiredMembership read(BytesReader in) throws ProtocolException {
         if (in.remaining() == 0) {
-            return FIRST;
+            return INITIAL;
         }
-        SortedMap<Integer, Replicas> replicas = readAll(in, 7, (id, rest) -> Replicas.read(rest));
-        SortedMap<Integer, ShardMap.Node> added =
-                readAll(in, 4, (id, rest) -> new ShardMap.Node(id, rest.string(), rest.string(), rest.varint(65535)));
-        SortedMap<Integer, Boolean> removed = readAll(in, 1, (id, rest) -> true);
-        SortedMap<Integer, Long> incarnations = readAll(in, 9, (id, rest) -> rest.u64());
+        SortedMap<Integer, ReplicaAssignment> assignments =
+                readIdMap(in, 7, (id, rest) -> ReplicaAssignment.read(rest));
+        SortedMap<Integer, ShardMap.Node> addedNodes =
+                readIdMap(in, 4, (id, rest) -> new ShardMap.Node(id, rest.string(), rest.string(), rest.varint(65535)));
+        SortedMap<Integer, Boolean> removedNodeIds = readIdMap(in, 1, (id, rest) -> true);
+        SortedMap<Integer, Long> incarnations = readIdMap(in, 9, (id, rest) -> rest.u64());
         in.end();
-        return new DesiredMembership(replicas, added, new TreeSet<>(removed.keySet()), incarnations);
+        return new DesiredMembership(assignments, addedNodes, new TreeSet<>(removedNodeIds.keySet()), incarnations);
     }
 
     /** Decodes the value that follows an id in an encoded map. */
-    private interface Value<T> {
+    private interface ValueReader<T> {
         T read(int id, BytesReader rest) throws ProtocolException;
     }
 
-    private static <T> SortedMap<Integer, T> readAll(BytesReader in, int leastBytesEach, Value<T> value)
+    private static <T> SortedMap<Integer, T> readIdMap(BytesReader in, int minEntryBytes, ValueReader<T> valueReader)
             throws ProtocolException {
         SortedMap<Integer, T> all = new TreeMap<>();
-        for (int left = in.count(leastBytesEach); left > 0; left--) {
+        for (int remaining = in.count(minEntryBytes); remaining > 0; remaining--) {
             int id = in.varint(Integer.MAX_VALUE);
             if (!all.isEmpty() && id <= all.lastKey()) {
                 throw new ProtocolException("ids are not in their order");
             }
-            all.put(id, value.read(id, in));
+            all.put(id, valueReader.read(id, in));
         }
         return all;
     }

@@ -16,7 +16,7 @@ final class InvalidChangeException extends Exception {
      *
      * @throws InvalidChangeException with the given message if the condition is false
      */
-    static void unless(boolean condition, String message) throws InvalidChangeException {
+    static void throwUnless(boolean condition, String message) throws InvalidChangeException {
         if (!condition) {
             throw new InvalidChangeException(message);
         }
@@ -26,7 +26,7 @@ final class InvalidChangeException extends Exception {
      * Quotes a client-supplied name for use in a one-line message, truncating it to 64 code points and replacing
      * control characters.
      */
-    static String quoted(String name) {
+    static String quoteName(String name) {
         StringBuilder text = new StringBuilder("'");
         name.codePoints()
                 .limit(64)

@@ -11,7 +11,7 @@ import kvctl.protocol.ShardMap;
  * stores this text in its replicated state, so it must be identical in all releases.
  */
 final class PlanExplanation {
-    private static final int NAMES_LISTED = 3;
+    private static final int MAX_LISTED_NAMES = 3;
 
     private PlanExplanation() {}
 
@@ -19,7 +19,7 @@ final class PlanExplanation {
      * Returns the explanation for a change. It is empty if a join or leave moves no shards, whereas an explicit move
      * that changes nothing is reported as such.
      */
-    static String line(Configuration before, Configuration after, Change change) {
+    static String explain(Configuration before, Configuration after, Change change) {
         List<Configuration.Move> moves = before.movesTo(after);
         if (change instanceof Change.Move move) {
             return moves.isEmpty()
@@ -30,60 +30,61 @@ final class PlanExplanation {
             return "";
         }
         int size = moves.size();
-        String fewest = ": " + count(size, "move") + (size == 1 ? " is" : " are") + " the fewest.";
+        String suffix = ": " + pluralize(size, "move") + (size == 1 ? " is" : " are") + " the fewest.";
         if (moves.stream().allMatch(move -> move.fromGroupId() == ShardMap.NO_GROUP)) {
-            return count(size, "shard") + (size == 1 ? " has" : " have") + " no group yet" + fewest;
+            return pluralize(size, "shard") + (size == 1 ? " has" : " have") + " no group yet" + suffix;
         }
-        List<Configuration.Group> gone = missingIn(after, before.groups());
+        List<Configuration.Group> leaving = groupsMissingFrom(after, before.groups());
         if (moves.stream().allMatch(move -> after.group(move.fromGroupId()) == null)) {
-            return names(gone) + (gone.size() == 1 ? " leaves " : " leave ") + count(size, "shard")
-                    + " that must go to others" + fewest;
+            return formatGroupNames(leaving) + (leaving.size() == 1 ? " leaves " : " leave ") + pluralize(size, "shard")
+                    + " that must go to others" + suffix;
         }
-        List<Configuration.Group> fresh = missingIn(before, after.groups());
-        if (size == least(fresh, after)) {
-            return names(fresh) + " must get " + count(size, "shard") + " and can have " + (size == 1 ? "it" : "them")
-                    + " only from others" + fewest;
+        List<Configuration.Group> joining = groupsMissingFrom(before, after.groups());
+        if (size == minShardsOwnedBy(joining, after)) {
+            return formatGroupNames(joining) + " must get " + pluralize(size, "shard") + " and can have "
+                    + (size == 1 ? "it" : "them") + " only from others" + suffix;
         }
         int shards = before.shardGroups().length;
-        return "In a balanced configuration " + (shards - size) + " of " + count(shards, "shard")
-                + " can stay where they are, not more" + fewest;
+        return "In a balanced configuration " + (shards - size) + " of " + pluralize(shards, "shard")
+                + " can stay where they are, not more" + suffix;
     }
 
     /**
      * Returns the minimum number of shards that these groups own in any balanced configuration. That is the sum of
      * their rounded-down shares, or what the other groups cannot take if that is more.
      */
-    private static long least(List<Configuration.Group> groups, Configuration after) {
+    private static long minShardsOwnedBy(List<Configuration.Group> groups, Configuration after) {
         long shards = after.shardGroups().length;
-        long weights =
+        long totalWeight =
                 after.groups().stream().mapToLong(Configuration.Group::weight).sum();
         long roundedDown = 0;
         long othersRoundedUp = 0;
         for (Configuration.Group group : after.groups()) {
             long ideal = shards * group.weight();
             if (groups.contains(group)) {
-                roundedDown += ideal / weights;
+                roundedDown += ideal / totalWeight;
             } else {
-                othersRoundedUp += (ideal + weights - 1) / weights;
+                othersRoundedUp += (ideal + totalWeight - 1) / totalWeight;
             }
         }
         return Math.max(roundedDown, shards - othersRoundedUp);
     }
 
-    private static List<Configuration.Group> missingIn(Configuration configuration, List<Configuration.Group> groups) {
+    private static List<Configuration.Group> groupsMissingFrom(
+            Configuration configuration, List<Configuration.Group> groups) {
         return groups.stream()
                 .filter(group -> configuration.group(group.groupId()) == null)
                 .toList();
     }
 
-    private static String names(List<Configuration.Group> groups) {
-        if (groups.size() > NAMES_LISTED) {
+    private static String formatGroupNames(List<Configuration.Group> groups) {
+        if (groups.size() > MAX_LISTED_NAMES) {
             return groups.size() + " groups";
         }
         return groups.stream().map(Configuration.Group::name).collect(Collectors.joining(" and "));
     }
 
-    static String count(int number, String what) {
-        return number + " " + what + (number == 1 ? "" : "s");
+    static String pluralize(int number, String noun) {
+        return number + " " + noun + (number == 1 ? "" : "s");
     }
 }

@@ -15,15 +15,15 @@ import java.util.TreeMap;
  * fewer than three replicas grows to three where possible, because it would not survive the loss of a node.
  */
 final class ReplicaBalancer {
-    private static final int ENOUGH = 3;
+    private static final int MIN_REPLICAS = 3;
 
     private final SortedMap<Integer, List<Integer>> groups = new TreeMap<>();
     private final SortedMap<Integer, Integer> load = new TreeMap<>();
 
-    private ReplicaBalancer(SortedMap<Integer, List<Integer>> now, List<Integer> nodeIds) {
+    private ReplicaBalancer(SortedMap<Integer, List<Integer>> current, List<Integer> nodeIds) {
         nodeIds.forEach(nodeId -> load.put(nodeId, 0));
-        now.forEach((groupId, at) -> {
-            List<Integer> staying = new ArrayList<>(at);
+        current.forEach((groupId, hosts) -> {
+            List<Integer> staying = new ArrayList<>(hosts);
             staying.retainAll(load.keySet());
             staying.forEach(nodeId -> load.merge(nodeId, 1, Integer::sum));
             groups.put(groupId, staying);
@@ -37,24 +37,24 @@ final class ReplicaBalancer {
      * @param nodeIds the nodes that may host replicas; must not be empty
      * @return the sorted node ids of each group, by group id
      */
-    static SortedMap<Integer, List<Integer>> over(SortedMap<Integer, List<Integer>> now, List<Integer> nodeIds) {
-        ReplicaBalancer spread = new ReplicaBalancer(now, nodeIds);
-        now.forEach((groupId, at) ->
-                spread.fill(spread.groups.get(groupId), Math.min(nodeIds.size(), Math.max(ENOUGH, at.size()))));
-        while (spread.level()) {
+    static SortedMap<Integer, List<Integer>> balance(SortedMap<Integer, List<Integer>> current, List<Integer> nodeIds) {
+        ReplicaBalancer balancer = new ReplicaBalancer(current, nodeIds);
+        current.forEach((groupId, hosts) -> balancer.addReplicasUpTo(
+                balancer.groups.get(groupId), Math.min(nodeIds.size(), Math.max(MIN_REPLICAS, hosts.size()))));
+        while (balancer.rebalanceOneReplica()) {
             // Each iteration moves one replica to a less loaded node.
         }
-        spread.groups.values().forEach(Collections::sort);
-        return spread.groups;
+        balancer.groups.values().forEach(Collections::sort);
+        return balancer.groups;
     }
 
-    private void fill(List<Integer> at, int size) {
-        while (at.size() < size) {
+    private void addReplicasUpTo(List<Integer> hosts, int size) {
+        while (hosts.size() < size) {
             int next = load.keySet().stream()
-                    .filter(nodeId -> !at.contains(nodeId))
+                    .filter(nodeId -> !hosts.contains(nodeId))
                     .min(Comparator.comparing(load::get))
                     .orElseThrow();
-            at.add(next);
+            hosts.add(next);
             load.merge(next, 1, Integer::sum);
         }
     }
@@ -63,12 +63,12 @@ final class ReplicaBalancer {
      * Moves one replica to a node that has at least two replicas fewer than the source node. Returns false if no such
      * move is possible.
      */
-    private boolean level() {
+    private boolean rebalanceOneReplica() {
         List<Integer> byLoad = new ArrayList<>(load.keySet());
         byLoad.sort(Comparator.comparing(load::get));
         for (int to : byLoad) {
             for (int i = byLoad.size() - 1; load.get(byLoad.get(i)) - load.get(to) > 1; i--) {
-                if (move(byLoad.get(i), to)) {
+                if (tryMoveReplica(byLoad.get(i), to)) {
                     return true;
                 }
             }
@@ -76,10 +76,10 @@ final class ReplicaBalancer {
         return false;
     }
 
-    private boolean move(int from, int to) {
-        for (List<Integer> at : groups.values()) {
-            if (at.contains(from) && !at.contains(to)) {
-                at.set(at.indexOf(from), to);
+    private boolean tryMoveReplica(int from, int to) {
+        for (List<Integer> hosts : groups.values()) {
+            if (hosts.contains(from) && !hosts.contains(to)) {
+                hosts.set(hosts.indexOf(from), to);
                 load.merge(from, -1, Integer::sum);
                 load.merge(to, 1, Integer::sum);
                 return true;

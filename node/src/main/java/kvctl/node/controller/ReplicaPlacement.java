@@ -18,11 +18,11 @@ import kvctl.protocol.ShardMap;
  */
 final class ReplicaPlacement {
     /** Matches a host name or IP address. */
-    private static final Pattern HOST = Pattern.compile("[A-Za-z0-9:._-]{1,253}");
+    private static final Pattern HOST_PATTERN = Pattern.compile("[A-Za-z0-9:._-]{1,253}");
 
     private final ShardMap map;
-    private final List<ShardMap.Node> first;
-    private final DesiredMembership roster;
+    private final List<ShardMap.Node> initialNodes;
+    private final DesiredMembership membership;
 
     /**
      * Creates a planner for the current membership.
@@ -30,13 +30,13 @@ final class ReplicaPlacement {
      * @param map the latest shard map
      * @param initialNodes the nodes with which the cluster was created
      */
-    ReplicaPlacement(ShardMap map, List<ShardMap.Node> first, DesiredMembership roster) {
+    ReplicaPlacement(ShardMap map, List<ShardMap.Node> initialNodes, DesiredMembership membership) {
         this.map = map;
-        this.first = first;
-        this.roster = roster;
+        this.initialNodes = initialNodes;
+        this.membership = membership;
     }
 
-    static boolean isFor(Change change) {
+    static boolean isMembershipChange(Change change) {
         return change instanceof Change.Place
                 || change instanceof Change.Spread
                 || change instanceof Change.AddNode
@@ -50,111 +50,115 @@ final class ReplicaPlacement {
      * @return the new membership, or the current instance if the change has no effect
      * @throws InvalidChangeException if the change is invalid
      */
-    DesiredMembership next(Change change, long index) throws InvalidChangeException {
+    DesiredMembership applyChange(Change change, long index) throws InvalidChangeException {
         if (change instanceof Change.Place place) {
-            return place(place.groups(), index);
+            return placeReplicas(place.groups(), index);
         } else if (change instanceof Change.Spread spread) {
-            return spread(spread.without(), index);
+            return spreadReplicas(spread.without(), index);
         } else if (change instanceof Change.AddNode add) {
-            return add(add);
+            return addNode(add);
         }
-        return remove(node(((Change.RemoveNode) change).nodeId()));
+        return removeNode(requireNode(((Change.RemoveNode) change).nodeId()));
     }
 
     // --- Replica changes ---
 
-    private DesiredMembership place(List<Change.Placed> groups, long index) throws InvalidChangeException {
-        DesiredMembership next = roster;
+    private DesiredMembership placeReplicas(List<Change.Placed> groups, long index) throws InvalidChangeException {
+        DesiredMembership next = membership;
         for (Change.Placed placed : groups) {
             ShardMap.Group group = map.group(placed.group());
-            String name = InvalidChangeException.quoted(placed.group());
-            InvalidChangeException.unless(group != null, "There is no group " + name + ".");
+            String name = InvalidChangeException.quoteName(placed.group());
+            InvalidChangeException.throwUnless(group != null, "There is no group " + name + ".");
             int size = placed.nodeIds().size();
-            InvalidChangeException.unless(
-                    size >= 1 && size <= Sharding.NODES_PER_GROUP_MAX,
-                    "Group " + name + " must have 1 to " + Sharding.NODES_PER_GROUP_MAX + " nodes, not " + size + ".");
-            InvalidChangeException.unless(
+            InvalidChangeException.throwUnless(
+                    size >= 1 && size <= ShardingPlanner.MAX_NODES_PER_GROUP,
+                    "Group " + name + " must have 1 to " + ShardingPlanner.MAX_NODES_PER_GROUP + " nodes, not " + size
+                            + ".");
+            InvalidChangeException.throwUnless(
                     new HashSet<>(placed.nodeIds()).size() == size, "A node is listed twice for group " + name + ".");
             for (int nodeId : placed.nodeIds()) {
-                node(nodeId);
+                requireNode(nodeId);
             }
-            next = placed(next, group, placed.nodeIds(), index);
+            next = assignIfChanged(next, group, placed.nodeIds(), index);
         }
         return next;
     }
 
-    private static DesiredMembership placed(
-            DesiredMembership roster, ShardMap.Group group, List<Integer> nodeIds, long index) {
+    private static DesiredMembership assignIfChanged(
+            DesiredMembership membership, ShardMap.Group group, List<Integer> nodeIds, long index) {
         List<Integer> sorted = nodeIds.stream().sorted().toList();
-        List<Integer> now = roster.of(group).nodeIds().stream().sorted().toList();
-        return sorted.equals(now) ? roster : roster.with(group, sorted, index);
+        List<Integer> current =
+                membership.assignmentOf(group).nodeIds().stream().sorted().toList();
+        return sorted.equals(current) ? membership : membership.withAssignment(group, sorted, index);
     }
 
-    private DesiredMembership spread(List<Integer> without, long index) throws InvalidChangeException {
-        for (int nodeId : without) {
-            node(nodeId);
+    private DesiredMembership spreadReplicas(List<Integer> excluded, long index) throws InvalidChangeException {
+        for (int nodeId : excluded) {
+            requireNode(nodeId);
         }
         List<Integer> nodeIds = map.nodes().stream()
                 .map(ShardMap.Node::nodeId)
-                .filter(nodeId -> !without.contains(nodeId))
+                .filter(nodeId -> !excluded.contains(nodeId))
                 .toList();
-        InvalidChangeException.unless(!nodeIds.isEmpty(), "At least one node must remain.");
-        SortedMap<Integer, List<Integer>> now = new TreeMap<>();
-        map.groups().forEach(group -> now.put(group.groupId(), roster.of(group).nodeIds()));
-        SortedMap<Integer, List<Integer>> then = ReplicaBalancer.over(now, nodeIds);
-        DesiredMembership next = roster;
+        InvalidChangeException.throwUnless(!nodeIds.isEmpty(), "At least one node must remain.");
+        SortedMap<Integer, List<Integer>> current = new TreeMap<>();
+        map.groups()
+                .forEach(group -> current.put(
+                        group.groupId(), membership.assignmentOf(group).nodeIds()));
+        SortedMap<Integer, List<Integer>> balanced = ReplicaBalancer.balance(current, nodeIds);
+        DesiredMembership next = membership;
         for (ShardMap.Group group : map.groups()) {
-            next = placed(next, group, then.get(group.groupId()), index);
+            next = assignIfChanged(next, group, balanced.get(group.groupId()), index);
         }
         return next;
     }
 
     // --- Node changes ---
 
-    private ShardMap.Node node(int nodeId) throws InvalidChangeException {
+    private ShardMap.Node requireNode(int nodeId) throws InvalidChangeException {
         ShardMap.Node node = map.nodes().stream()
                 .filter(each -> each.nodeId() == nodeId)
                 .findFirst()
                 .orElse(null);
-        InvalidChangeException.unless(node != null, "There is no node " + nodeId + ".");
+        InvalidChangeException.throwUnless(node != null, "There is no node " + nodeId + ".");
         return node;
     }
 
-    private DesiredMembership add(Change.AddNode add) throws InvalidChangeException {
-        String name = InvalidChangeException.quoted(add.name());
-        InvalidChangeException.unless(
-                Sharding.NAME.matcher(add.name()).matches(),
-                name + " is not a valid node name: " + Sharding.NAME_RULE + ".");
-        InvalidChangeException.unless(
-                HOST.matcher(add.host()).matches(),
-                InvalidChangeException.quoted(add.host()) + " is not a valid host name or " + "address.");
-        InvalidChangeException.unless(
+    private DesiredMembership addNode(Change.AddNode add) throws InvalidChangeException {
+        String name = InvalidChangeException.quoteName(add.name());
+        InvalidChangeException.throwUnless(
+                ShardingPlanner.NAME_PATTERN.matcher(add.name()).matches(),
+                name + " is not a valid node name: " + ShardingPlanner.NAME_RULE + ".");
+        InvalidChangeException.throwUnless(
+                HOST_PATTERN.matcher(add.host()).matches(),
+                InvalidChangeException.quoteName(add.host()) + " is not a valid host name or " + "address.");
+        InvalidChangeException.throwUnless(
                 add.port() >= 1 && add.port() <= 65535, "The port must be 1 to 65535, not " + add.port() + ".");
         for (ShardMap.Node node : map.nodes()) {
-            InvalidChangeException.unless(
+            InvalidChangeException.throwUnless(
                     !node.name().equals(add.name()), "Node " + name + " already exists; choose another name.");
-            InvalidChangeException.unless(
+            InvalidChangeException.throwUnless(
                     !node.host().equals(add.host()) || node.port() != add.port(),
                     "Node '" + node.name() + "' already uses " + add.host() + ":" + add.port() + ".");
         }
         int nodeId = 1
-                + Stream.concat(first.stream(), roster.added().values().stream())
+                + Stream.concat(initialNodes.stream(), membership.addedNodes().values().stream())
                         .mapToInt(ShardMap.Node::nodeId)
                         .max()
                         .orElse(0);
-        return roster.adding(new ShardMap.Node(nodeId, add.name(), add.host(), add.port()));
+        return membership.withNodeAdded(new ShardMap.Node(nodeId, add.name(), add.host(), add.port()));
     }
 
-    private DesiredMembership remove(ShardMap.Node node) throws InvalidChangeException {
-        List<String> there = map.groups().stream()
-                .filter(group -> roster.of(group).on(node.nodeId()) != null)
+    private DesiredMembership removeNode(ShardMap.Node node) throws InvalidChangeException {
+        List<String> hostedGroups = map.groups().stream()
+                .filter(group -> membership.assignmentOf(group).memberOn(node.nodeId()) != null)
                 .map(ShardMap.Group::name)
                 .toList();
-        InvalidChangeException.unless(
-                there.isEmpty(),
-                "Node '" + node.name() + "' has replicas of " + String.join(" ", there)
+        InvalidChangeException.throwUnless(
+                hostedGroups.isEmpty(),
+                "Node '" + node.name() + "' has replicas of " + String.join(" ", hostedGroups)
                         + ", which must move to other nodes first.");
-        return roster.removing(node.nodeId());
+        return membership.withNodeRemoved(node.nodeId());
     }
 
     // --- Descriptions ---
@@ -163,32 +167,32 @@ final class ReplicaPlacement {
      * Returns a one-line, user-facing description of how {@code next} differs from the current membership. The
      * controller stores this text in its replicated state, so it must be identical in all releases.
      */
-    String line(DesiredMembership next) {
+    String describeChange(DesiredMembership next) {
         List<String> changes = new ArrayList<>();
         for (ShardMap.Group group : map.groups()) {
-            List<Integer> before = roster.of(group).nodeIds();
-            List<Integer> after = next.of(group).nodeIds();
-            String gone = names(before.stream().filter(id -> !after.contains(id)));
-            String come = names(after.stream().filter(id -> !before.contains(id)));
-            if (!gone.isEmpty() || !come.isEmpty()) {
+            List<Integer> before = membership.assignmentOf(group).nodeIds();
+            List<Integer> after = next.assignmentOf(group).nodeIds();
+            String removed = formatNodeNames(before.stream().filter(id -> !after.contains(id)));
+            String added = formatNodeNames(after.stream().filter(id -> !before.contains(id)));
+            if (!removed.isEmpty() || !added.isEmpty()) {
                 changes.add(group.name()
-                        + (gone.isEmpty()
-                                ? " gets a replica on " + come
-                                : come.isEmpty()
-                                        ? " loses its replica on " + gone
-                                        : " moves to " + come + " from " + gone));
+                        + (removed.isEmpty()
+                                ? " gets a replica on " + added
+                                : added.isEmpty()
+                                        ? " loses its replica on " + removed
+                                        : " moves to " + added + " from " + removed));
             }
         }
-        next.added().values().stream()
-                .filter(node -> !roster.added().containsKey(node.nodeId()))
+        next.addedNodes().values().stream()
+                .filter(node -> !membership.addedNodes().containsKey(node.nodeId()))
                 .forEach(node -> changes.add("'" + node.name() + "' is added as node " + node.nodeId()));
-        next.removed().stream()
-                .filter(nodeId -> !roster.removed().contains(nodeId))
+        next.removedNodeIds().stream()
+                .filter(nodeId -> !membership.removedNodeIds().contains(nodeId))
                 .forEach(nodeId -> changes.add(map.nodeName(nodeId) + " is removed"));
         return changes.isEmpty() ? "Already done; nothing changed." : String.join(", ", changes) + ".";
     }
 
-    private String names(Stream<Integer> nodeIds) {
+    private String formatNodeNames(Stream<Integer> nodeIds) {
         return nodeIds.sorted(Comparator.naturalOrder()).map(map::nodeName).collect(Collectors.joining(" "));
     }
 }

@@ -18,35 +18,36 @@ final class ExpiryScheduler {
      * The maximum number of expired rows that one round of ticks deletes in a group. Each round is followed by a pause
      * as long as the round took, within the limits below, so that expiry does not starve clients (HAZARDS T3).
      */
-    private static final int ROUND_ROWS = 64;
+    private static final int MAX_ROWS_PER_ROUND = 64;
 
-    private static final long LEAST_PAUSE_MS = 5;
+    private static final long MIN_PAUSE_MS = 5;
 
-    private static final long LONGEST_PAUSE_MS = 50;
+    private static final long MAX_PAUSE_MS = 50;
 
-    private final MultiRaft turn;
-    private final ReplicaManager groups;
-    private final IntPredicate hasRoom;
-    private final Map<Integer, Round> rounds = new HashMap<>();
-    private long nextMs = Long.MAX_VALUE;
+    private final MultiRaft raft;
+    private final ReplicaManager replicaManager;
+    private final IntPredicate hasDiskSpace;
+    private final Map<Integer, ExpiryRound> rounds = new HashMap<>();
+    private long nextCheckMs = Long.MAX_VALUE;
 
     /** True if a tick was proposed that only the next event-loop iteration will send. */
     private boolean hasProposed;
 
     /** Tracks a group's in-flight tick proposals and the earliest time for its next round of ticks. */
-    private final class Round implements CompletionCallback {
-        int underWay;
-        long beganMs;
-        long nextMs = Long.MIN_VALUE;
+    private final class ExpiryRound implements CompletionCallback {
+        int inFlight;
+        long startMs;
+        long earliestStartMs = Long.MIN_VALUE;
 
         @Override
         public void onSuccess(long index, Object reply) {
-            underWay--;
-            nextMs = groups.nowMs() + Math.max(LEAST_PAUSE_MS, Math.min(LONGEST_PAUSE_MS, groups.nowMs() - beganMs));
+            inFlight--;
+            earliestStartMs = replicaManager.nowMs()
+                    + Math.max(MIN_PAUSE_MS, Math.min(MAX_PAUSE_MS, replicaManager.nowMs() - startMs));
         }
 
         @Override
-        public void onFailure(Failure why) {
+        public void onFailure(Failure reason) {
             onSuccess(0, null);
         }
     }
@@ -57,49 +58,50 @@ final class ExpiryScheduler {
      * @param hasDiskSpace tests whether a group that this node leads has the disk space to commit a small entry
      *     (HAZARDS D12)
      */
-    ExpiryScheduler(MultiRaft turn, ReplicaManager groups, IntPredicate hasRoom) {
-        this.hasRoom = hasRoom;
-        this.turn = turn;
-        this.groups = groups;
+    ExpiryScheduler(MultiRaft raft, ReplicaManager replicaManager, IntPredicate hasDiskSpace) {
+        this.hasDiskSpace = hasDiskSpace;
+        this.raft = raft;
+        this.replicaManager = replicaManager;
     }
 
     /** Proposes the tick entries that are due. Called at the end of each event-loop iteration. */
-    void tick(long nowMs) {
-        nextMs = Long.MAX_VALUE;
-        for (Map.Entry<Integer, KvMachine> each : groups.machines().entrySet()) {
+    void proposeDueTicks(long nowMs) {
+        nextCheckMs = Long.MAX_VALUE;
+        for (Map.Entry<Integer, KvMachine> each : replicaManager.machines().entrySet()) {
             ShardClocks clocks = each.getValue().clocks();
-            long dueMs = clocks.nextDueMs();
-            if (dueMs != Long.MAX_VALUE && mayTick(each.getKey())) {
-                nextMs = Math.min(nextMs, tick(each.getKey(), clocks, dueMs, nowMs));
+            long dueMs = clocks.nextTickMs();
+            if (dueMs != Long.MAX_VALUE && canProposeTick(each.getKey())) {
+                nextCheckMs = Math.min(nextCheckMs, startRoundIfDue(each.getKey(), clocks, dueMs, nowMs));
             }
         }
-        nextMs = hasProposed ? nowMs : nextMs;
+        nextCheckMs = hasProposed ? nowMs : nextCheckMs;
         hasProposed = false;
     }
 
     /** Starts a round of ticks in the group if one is due, and returns the time at which to check the group again. */
-    private long tick(int groupId, ShardClocks clocks, long dueMs, long nowMs) {
-        Round round = round(groupId);
-        if (round.underWay > 0) {
+    private long startRoundIfDue(int groupId, ShardClocks clocks, long dueMs, long nowMs) {
+        ExpiryRound round = roundFor(groupId);
+        if (round.inFlight > 0) {
             return Long.MAX_VALUE;
         }
-        long atMs = Math.max(dueMs, round.nextMs);
+        long atMs = Math.max(dueMs, round.earliestStartMs);
         if (atMs > nowMs) {
             return atMs;
         }
-        List<Integer> due = clocks.due();
-        round.underWay = due.size();
-        round.beganMs = nowMs;
-        due.forEach(shardId -> propose(groupId, shardId, Math.max(1, ROUND_ROWS / due.size()), round));
+        List<Integer> dueShards = clocks.shardsDueForTick();
+        round.inFlight = dueShards.size();
+        round.startMs = nowMs;
+        dueShards.forEach(
+                shardId -> proposeTick(groupId, shardId, Math.max(1, MAX_ROWS_PER_ROUND / dueShards.size()), round));
         return Long.MAX_VALUE;
     }
 
-    private Round round(int groupId) {
-        return rounds.computeIfAbsent(groupId, unknown -> new Round());
+    private ExpiryRound roundFor(int groupId) {
+        return rounds.computeIfAbsent(groupId, id -> new ExpiryRound());
     }
 
     long nextDeadlineMs() {
-        return nextMs;
+        return nextCheckMs;
     }
 
     /**
@@ -108,10 +110,10 @@ final class ExpiryScheduler {
      *
      * @return false if no tick was proposed, in which case the callback is never invoked
      */
-    boolean endFirst(int groupId, int shardId, byte[] key, CompletionCallback waiter) {
+    boolean expireBeforeRead(int groupId, int shardId, byte[] key, CompletionCallback callback) {
         boolean isNeeded = isOverdue(groupId, shardId, key);
         if (isNeeded) {
-            propose(groupId, shardId, 1, waiter);
+            proposeTick(groupId, shardId, 1, callback);
         }
         return isNeeded;
     }
@@ -120,16 +122,16 @@ final class ExpiryScheduler {
      * Proposes a tick that expires the key if its TTL has elapsed. Call it before proposing a write that has no
      * timestamp of its own, so that the tick precedes the write in the log.
      */
-    void endFirst(int groupId, int shardId, byte[] key) {
+    void expireBeforeWrite(int groupId, int shardId, byte[] key) {
         if (isOverdue(groupId, shardId, key)) {
-            Round round = round(groupId);
-            round.beganMs = round.underWay++ == 0 ? groups.nowMs() : round.beganMs;
-            propose(groupId, shardId, 1, round);
+            ExpiryRound round = roundFor(groupId);
+            round.startMs = round.inFlight++ == 0 ? replicaManager.nowMs() : round.startMs;
+            proposeTick(groupId, shardId, 1, round);
         }
     }
 
     private boolean isOverdue(int groupId, int shardId, byte[] key) {
-        return clocks(groupId).isOverdue(shardId, key) && mayTick(groupId);
+        return clocks(groupId).isExpiryOverdue(shardId, key) && canProposeTick(groupId);
     }
 
     /**
@@ -138,26 +140,26 @@ final class ExpiryScheduler {
      *
      * @return false if no tick was proposed, in which case the callback is never invoked
      */
-    boolean begin(int groupId, int shardId, CompletionCallback waiter) {
-        boolean isNeeded = !clocks(groupId).isTimed(shardId)
-                && groups.machines().get(groupId).serves(shardId)
-                && mayTick(groupId);
+    boolean startShardClock(int groupId, int shardId, CompletionCallback callback) {
+        boolean isNeeded = !clocks(groupId).usesClock(shardId)
+                && replicaManager.machines().get(groupId).serves(shardId)
+                && canProposeTick(groupId);
         if (isNeeded) {
-            propose(groupId, shardId, 1, waiter);
+            proposeTick(groupId, shardId, 1, callback);
         }
         return isNeeded;
     }
 
-    private boolean mayTick(int groupId) {
-        return turn.isLeaderReady(groupId) && hasRoom.test(groupId);
+    private boolean canProposeTick(int groupId) {
+        return raft.isLeaderReady(groupId) && hasDiskSpace.test(groupId);
     }
 
     private ShardClocks clocks(int groupId) {
-        return groups.machines().get(groupId).clocks();
+        return replicaManager.machines().get(groupId).clocks();
     }
 
-    private void propose(int groupId, int shardId, int mostRows, CompletionCallback waiter) {
+    private void proposeTick(int groupId, int shardId, int maxRows, CompletionCallback callback) {
         hasProposed = true;
-        turn.propose(groupId, clocks(groupId).tick(shardId, mostRows), waiter);
+        raft.propose(groupId, clocks(groupId).encodeTick(shardId, maxRows), callback);
     }
 }

@@ -21,19 +21,19 @@ import kvctl.protocol.Response;
  * @param receivedNs the {@link System#nanoTime} at which the request arrived, or 0 if that was not recorded
  */
 public record PendingRequest(
-        ResponseSink door,
+        ResponseSink sink,
         long correlationId,
         Request request,
         Freshness freshness,
         Ack ack,
-        long wayId,
+        long traceId,
         long deadlineMs,
         int bytes,
-        long sinceNs) {
+        long receivedNs) {
     /** The destination of a response, such as a client connection or a test. It is called on the event loop thread. */
     public interface ResponseSink {
         /** Delivers the response. Called exactly once per request. */
-        void answer(PendingRequest pending, Response response);
+        void respond(PendingRequest pending, Response response);
 
         /**
          * Returns whether the backlog of unread responses has reached its limit, so that large responses must be
@@ -43,51 +43,52 @@ public record PendingRequest(
     }
 
     /** The rejection that replaces a large response while {@link ResponseSink#isFull} is true (HAZARDS A1). */
-    public static final Response DOOR_FULL =
+    public static final Response SLOW_CLIENT_REJECTION =
             new Response.Refused(Response.Code.BUSY, "The client reads answers more slowly than it sends requests.", 0);
 
     /**
      * Creates a pending request without an arrival time, extracting the consistency or tracing option from the
      * request's wrapper.
      */
-    public PendingRequest(ResponseSink door, long correlationId, Request asked, long deadlineMs, int bytes) {
-        this(door, correlationId, asked, deadlineMs, bytes, 0);
+    public PendingRequest(ResponseSink sink, long correlationId, Request wrapped, long deadlineMs, int bytes) {
+        this(sink, correlationId, wrapped, deadlineMs, bytes, 0);
     }
 
     /** Creates a pending request, extracting the consistency or tracing option from the request's wrapper. */
     public PendingRequest(
-            ResponseSink door, long correlationId, Request asked, long deadlineMs, int bytes, long sinceNs) {
+            ResponseSink sink, long correlationId, Request wrapped, long deadlineMs, int bytes, long receivedNs) {
         this(
-                door,
+                sink,
                 correlationId,
-                plain(asked),
-                asked instanceof Request.ReadAs readAs ? readAs.freshness() : null,
-                asked instanceof Request.AckBy ackBy ? ackBy.ack() : null,
-                asked instanceof Request.Explain explain ? explain.wayId() : 0,
+                unwrap(wrapped),
+                wrapped instanceof Request.ReadAs readAs ? readAs.freshness() : null,
+                wrapped instanceof Request.AckBy ackBy ? ackBy.ack() : null,
+                wrapped instanceof Request.Explain explain ? explain.wayId() : 0,
                 deadlineMs,
                 bytes,
-                sinceNs);
+                receivedNs);
     }
 
-    private static Request plain(Request asked) {
-        if (asked instanceof Request.Explain explain) {
+    private static Request unwrap(Request wrapped) {
+        if (wrapped instanceof Request.Explain explain) {
             return explain.request();
-        } else if (asked instanceof Request.ReadAs readAs) {
+        } else if (wrapped instanceof Request.ReadAs readAs) {
             return readAs.read();
         }
-        return asked instanceof Request.AckBy ackBy ? ackBy.write() : asked;
+        return wrapped instanceof Request.AckBy ackBy ? ackBy.write() : wrapped;
     }
 
     /** Returns a copy of this request whose response goes to a different sink. */
-    public PendingRequest through(ResponseSink other) {
-        return new PendingRequest(other, correlationId, request, freshness, ack, wayId, deadlineMs, bytes, sinceNs);
+    public PendingRequest withSink(ResponseSink newSink) {
+        return new PendingRequest(
+                newSink, correlationId, request, freshness, ack, traceId, deadlineMs, bytes, receivedNs);
     }
 
-    public boolean isDoorFull() {
-        return door.isFull();
+    public boolean isSinkFull() {
+        return sink.isFull();
     }
 
-    public void answer(Response response) {
-        door.answer(this, response);
+    public void respond(Response response) {
+        sink.respond(this, response);
     }
 }

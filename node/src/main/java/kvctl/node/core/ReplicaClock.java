@@ -12,19 +12,19 @@ import java.util.function.LongUnaryOperator;
  * uncounted time is reported to them separately (C7). Not thread-safe.
  */
 public final class ReplicaClock {
-    public static final long LONGEST_STEP_MS = 200;
+    public static final long MAX_STEP_MS = 200;
 
     /**
      * The drift between the wall clock and the monotonic clock that is ignored. Wall clocks are corrected in smaller
      * steps than this, and the wall clock is read slightly later than the monotonic one.
      */
-    static final long APART_MS = 10;
+    static final long DRIFT_TOLERANCE_MS = 10;
 
-    private final LongUnaryOperator bent;
+    private final LongUnaryOperator skew;
     private long lastRealMs;
     private long skippedMs;
-    private long wallAheadMs;
-    private long untoldMs;
+    private long wallOffsetMs;
+    private long unreportedMs;
 
     /**
      * Creates a replica clock that starts at the given monotonic time.
@@ -32,10 +32,10 @@ public final class ReplicaClock {
      * @param wallMs the wall-clock time at {@code realMs}
      * @param skew maps real time to the time that an injected clock fault makes the node see
      */
-    public ReplicaClock(long realMs, long wallMs, LongUnaryOperator bent) {
-        this.bent = bent;
-        lastRealMs = bent.applyAsLong(realMs);
-        wallAheadMs = wallMs - realMs;
+    public ReplicaClock(long realMs, long wallMs, LongUnaryOperator skew) {
+        this.skew = skew;
+        lastRealMs = skew.applyAsLong(realMs);
+        wallOffsetMs = wallMs - realMs;
     }
 
     /**
@@ -45,25 +45,25 @@ public final class ReplicaClock {
      * @param sleptMs how much of the time since the last call was intentional sleep
      */
     public long read(long realMs, long sleptMs) {
-        long shownMs = bent.applyAsLong(realMs);
-        long stepMs = shownMs - lastRealMs;
+        long skewedMs = skew.applyAsLong(realMs);
+        long stepMs = skewedMs - lastRealMs;
         // The clock never goes backwards, because that would delay all pending timers by the same amount.
-        long leftOutMs = stepMs < 0 ? stepMs : Math.max(0, stepMs - sleptMs - LONGEST_STEP_MS);
-        skippedMs += leftOutMs;
-        untoldMs += Math.abs(leftOutMs);
-        lastRealMs = shownMs;
-        return shownMs - skippedMs;
+        long uncountedMs = stepMs < 0 ? stepMs : Math.max(0, stepMs - sleptMs - MAX_STEP_MS);
+        skippedMs += uncountedMs;
+        unreportedMs += Math.abs(uncountedMs);
+        lastRealMs = skewedMs;
+        return skewedMs - skippedMs;
     }
 
     /**
      * Detects uncounted time by comparing the monotonic clock with the wall clock. The monotonic clock stops while the
      * machine is suspended, whereas the wall clock is corrected afterwards.
      */
-    public void compare(long realMs, long wallMs) {
-        long apartMs = wallMs - realMs - wallAheadMs;
-        if (Math.abs(apartMs) > APART_MS) {
-            wallAheadMs += apartMs;
-            untoldMs += Math.abs(apartMs);
+    public void checkWallClockDrift(long realMs, long wallMs) {
+        long driftMs = wallMs - realMs - wallOffsetMs;
+        if (Math.abs(driftMs) > DRIFT_TOLERANCE_MS) {
+            wallOffsetMs += driftMs;
+            unreportedMs += Math.abs(driftMs);
         }
     }
 
@@ -72,8 +72,8 @@ public final class ReplicaClock {
      * and resets that amount to zero.
      */
     public long takeSkippedMs() {
-        long taken = untoldMs;
-        untoldMs = 0;
-        return taken;
+        long result = unreportedMs;
+        unreportedMs = 0;
+        return result;
     }
 }

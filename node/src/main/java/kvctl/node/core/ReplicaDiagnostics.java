@@ -18,26 +18,26 @@ public final class ReplicaDiagnostics {
      * @param isAlive tests whether a follower has responded recently
      */
     public static NodeSight.Replica of(
-            MultiRaft turn,
+            MultiRaft raft,
             RaftStatus status,
             long nowMs,
             long reads,
             long writes,
             Predicate<RaftStatus.Peer> isAlive) {
-        boolean leads = status.role() == RaftStatus.Role.LEADER;
+        boolean isLeader = status.role() == RaftStatus.Role.LEADER;
         return new NodeSight.Replica(
                 status.groupId(),
-                role(status).word(),
+                reportedRole(status).word(),
                 status.currentTerm(),
                 status.votedFor(),
                 status.leaderId(),
-                leads ? 0 : Math.max(0, status.electionDeadlineMs() - nowMs),
-                leads ? 0 : status.electionTimeoutMs(),
+                isLeader ? 0 : Math.max(0, status.electionDeadlineMs() - nowMs),
+                isLeader ? 0 : status.electionTimeoutMs(),
                 status.commitIndex(),
                 status.lastApplied(),
                 status.firstLogIndex(),
                 status.lastLogIndex(),
-                turn.lastTermRuns(status.groupId(), Limits.MAX_REPORTED_TERM_RANGES).stream()
+                raft.lastTermRuns(status.groupId(), Limits.MAX_REPORTED_TERM_RANGES).stream()
                         .map(each -> new NodeSight.Stretch(each.firstIndex(), each.term()))
                         .toList(),
                 reads,
@@ -48,7 +48,7 @@ public final class ReplicaDiagnostics {
                         .toList());
     }
 
-    static Role role(RaftStatus status) {
+    static Role reportedRole(RaftStatus status) {
         if (status.recovering()) {
             return Role.FORGETFUL;
         } else if (status.divergentLeaderId() != 0) {

@@ -13,10 +13,10 @@ import kvctl.node.control.DiskWatermarks;
 import kvctl.node.control.ShardMapCache;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.DesiredMembership;
-import kvctl.node.controller.Replicas;
+import kvctl.node.controller.ReplicaAssignment;
 import kvctl.node.kv.KvMachine;
 import kvctl.node.kv.RecentEvents;
-import kvctl.node.migration.Migrator;
+import kvctl.node.migration.ShardMigrator;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Hello;
@@ -33,72 +33,72 @@ import kvctl.storage.Storage;
  * replica that is assigned to this node, and stops and deletes a replica that its group no longer needs (HAZARDS G11).
  * Group ids and replica ids are never reused, so a deleted replica is never needed again.
  */
-final class ReplicaManager implements Migrator.Hosted {
+final class ReplicaManager implements ShardMigrator.LocalGroups {
     /** While there are no watches, the buffer of recent events may use the heap size divided by this number. */
-    private static final int HEAP_PER_EVENTS = 32;
+    private static final int EVENT_BUFFER_HEAP_DIVISOR = 32;
 
     /** The node metadata key that records that the node started with an empty disk. */
-    private static final String LATE = "late";
+    private static final String EMPTY_DISK_KEY = "late";
 
     /**
      * The node metadata key that records that the cluster was bootstrapped with this disk. It takes precedence over
      * {@link #EMPTY_DISK_KEY}. Its value is the protocol version at bootstrap, or 1 if that was before version 6.
      */
-    private static final String FOUNDED = "founded";
+    private static final String BOOTSTRAPPED_KEY = "founded";
 
     private final Topology topology;
     private final Topology.Node self;
-    private final ShardMap first;
-    private final MultiRaft turn;
+    private final ShardMap initialMap;
+    private final MultiRaft raft;
     private final Storage storage;
-    private final DiskWatermarks room;
+    private final DiskWatermarks watermarks;
     private final SplittableGenerator random;
 
     /**
      * The election timeout jitter that all local replicas share, so that groups tend to elect the same node. Null if
      * the nodes run on separate machines, where it is better to spread the leaders.
      */
-    private final ElectionJitter lot;
+    private final ElectionJitter sharedJitter;
 
     private final TreeMap<Integer, KvMachine> machines = new TreeMap<>();
     private Controller controller;
-    private DesiredMembership roster = DesiredMembership.FIRST;
-    private boolean isFounder;
-    private int foundingVersion;
+    private DesiredMembership desiredMembership = DesiredMembership.INITIAL;
+    private boolean isBootstrapMember;
+    private int bootstrapVersion;
     private final RecentEvents events;
     private long nowMs;
 
     ReplicaManager(
             Topology topology,
             Topology.Node self,
-            MultiRaft turn,
+            MultiRaft raft,
             Storage storage,
-            DiskWatermarks room,
+            DiskWatermarks watermarks,
             SplittableGenerator random) {
         this.topology = topology;
         this.self = self;
-        this.first = topology.shardMap();
-        this.events = new RecentEvents(self.settings().heapBytes() / HEAP_PER_EVENTS);
-        this.turn = turn;
+        this.initialMap = topology.shardMap();
+        this.events = new RecentEvents(self.settings().heapBytes() / EVENT_BUFFER_HEAP_DIVISOR);
+        this.raft = raft;
         this.storage = storage;
-        this.room = room;
+        this.watermarks = watermarks;
         this.random = random;
-        this.lot = topology.isOnOneMachine() ? ElectionJitter.shared(random.split()) : null;
-        boolean isEmpty = storage.groupIds().isEmpty() && storage.metadata().get(ShardMapCache.FACT) == null;
+        this.sharedJitter = topology.isOnOneMachine() ? ElectionJitter.shared(random.split()) : null;
+        boolean isEmpty = storage.groupIds().isEmpty() && storage.metadata().get(ShardMapCache.METADATA_KEY) == null;
         if (isEmpty
-                && storage.metadata().get(FOUNDED) == null
-                && storage.metadata().get(LATE) == null) {
+                && storage.metadata().get(BOOTSTRAPPED_KEY) == null
+                && storage.metadata().get(EMPTY_DISK_KEY) == null) {
             // Record this before any peer can tell this node about the cluster.
-            storage.metadata().put(LATE, new byte[] {1});
+            storage.metadata().put(EMPTY_DISK_KEY, new byte[] {1});
         }
-        byte[] founded = storage.metadata().get(FOUNDED);
-        this.foundingVersion = founded == null ? 0 : founded[0];
-        this.isFounder = founded != null || storage.metadata().get(LATE) == null;
+        byte[] bootstrapRecord = storage.metadata().get(BOOTSTRAPPED_KEY);
+        this.bootstrapVersion = bootstrapRecord == null ? 0 : bootstrapRecord[0];
+        this.isBootstrapMember = bootstrapRecord != null || storage.metadata().get(EMPTY_DISK_KEY) == null;
     }
 
     /** Returns whether one node should lead all groups where possible. */
-    boolean shareLeader() {
-        return lot != null;
+    boolean prefersSingleLeader() {
+        return sharedJitter != null;
     }
 
     Topology.Node self() {
@@ -122,38 +122,38 @@ final class ReplicaManager implements Migrator.Hosted {
     }
 
     @Override
-    public DiskWatermarks room() {
-        return room;
+    public DiskWatermarks diskWatermarks() {
+        return watermarks;
     }
 
     /**
      * Returns the id of a node that hosts a replica of the group, for redirecting clients after the group has left this
      * node. Returns 0 if the group's membership has never changed.
      */
-    int memberElsewhere(int groupId) {
-        Replicas replicas = roster.replicas().get(groupId);
-        return replicas == null ? 0 : replicas.members().get(0).nodeId();
+    int findRemoteMember(int groupId) {
+        ReplicaAssignment assignment = desiredMembership.assignments().get(groupId);
+        return assignment == null ? 0 : assignment.members().get(0).nodeId();
     }
 
     /** Starts and stops local replicas to match the shard map and the desired membership. */
-    void follow(ShardMap map, DesiredMembership newRoster, long nowMs) {
-        roster = newRoster;
-        for (int groupId : turn.groupIds()) {
+    void reconcile(ShardMap map, DesiredMembership newMembership, long nowMs) {
+        desiredMembership = newMembership;
+        for (int groupId : raft.groupIds()) {
             ShardMap.Group group = map.group(groupId);
-            if (group == null || !roster.of(group).keeps(here(groupId))) {
-                stop(groupId);
+            if (group == null || !desiredMembership.assignmentOf(group).needsMember(localMember(groupId))) {
+                stopReplica(groupId);
             }
         }
         for (ShardMap.Group group : map.groups()) {
-            if (!turn.groupIds().contains(group.groupId()) && isKnown()) {
-                start(group, roster.of(group), map, nowMs);
+            if (!raft.groupIds().contains(group.groupId()) && isAdmitted()) {
+                startReplica(group, desiredMembership.assignmentOf(group), map, nowMs);
             }
         }
-        deleteLeftovers();
+        deleteOrphanedGroups();
     }
 
     /** Returns the identity of this node's replica in the group's Raft membership. */
-    private Member here(int groupId) {
+    private Member localMember(int groupId) {
         return new Member(self.id(), storage.replicaId(groupId));
     }
 
@@ -161,55 +161,55 @@ final class ReplicaManager implements Migrator.Hosted {
      * Deletes the stored data of groups whose deletion was interrupted by a crash. This is safe because the shard map
      * is persisted before a new group is started.
      */
-    private void deleteLeftovers() {
+    private void deleteOrphanedGroups() {
         for (int groupId : storage.groupIds()) {
-            if (!turn.groupIds().contains(groupId)) {
+            if (!raft.groupIds().contains(groupId)) {
                 storage.removeGroup(groupId);
             }
         }
     }
 
-    private void start(ShardMap.Group group, Replicas replicas, ShardMap map, long nowMs) {
-        Member wanted = replicas.on(self.id());
-        if (wanted == null) {
+    private void startReplica(ShardMap.Group group, ReplicaAssignment assignment, ShardMap map, long nowMs) {
+        Member assigned = assignment.memberOn(self.id());
+        if (assigned == null) {
             return;
         }
         int groupId = group.groupId();
-        if (!wanted.equals(here(groupId))) {
+        if (!assigned.equals(localMember(groupId))) {
             storage.removeGroup(groupId);
-            storage.joinGroup(groupId, wanted.replicaId());
+            storage.joinGroup(groupId, assigned.replicaId());
         }
-        int here = (int) map.groups().stream()
+        int localGroupCount = (int) map.groups().stream()
                 .filter(each -> each.nodeIds().contains(self.id()))
                 .count();
         StateMachine machine;
         if (groupId == ShardMap.CONTROLLER) {
-            controller = new Controller(storage.tables(groupId), first, firstGroups());
+            controller = new Controller(storage.tables(groupId), initialMap, initialGroups());
             machine = controller;
         } else {
-            KvMachine kv = new KvMachine(groupId, storage.tables(groupId), firstShards(groupId), events, this::nowMs);
+            KvMachine kv = new KvMachine(groupId, storage.tables(groupId), initialShards(groupId), events, this::nowMs);
             machines.put(groupId, kv);
             machine = kv;
         }
-        RandomGenerator dice = random.split();
-        turn.addGroup(
+        RandomGenerator groupRandom = random.split();
+        raft.addGroup(
                 groupId,
-                raftConfig(replicas.founders(), Math.max(1, here)),
+                raftConfig(assignment.initialNodeIds(), Math.max(1, localGroupCount)),
                 machine,
-                dice,
-                lot == null ? dice::nextInt : lot,
+                groupRandom,
+                sharedJitter == null ? groupRandom::nextInt : sharedJitter,
                 nowMs);
     }
 
-    private void stop(int groupId) {
-        turn.removeGroup(groupId);
+    private void stopReplica(int groupId) {
+        raft.removeGroup(groupId);
         machines.remove(groupId);
         controller = groupId == ShardMap.CONTROLLER ? null : controller;
         storage.removeGroup(groupId);
     }
 
     /** Sets the current time on the replica clock, which the state machines use to advance their shard clocks. */
-    void now(long replicaMs) {
+    void setNowMs(long replicaMs) {
         nowMs = replicaMs;
     }
 
@@ -223,12 +223,12 @@ final class ReplicaManager implements Migrator.Hosted {
      * Returns whether this node has been admitted to the cluster with its current disk. If not, the node takes no part
      * in the cluster and holds none of its data (HAZARDS D11, D19).
      */
-    boolean isKnown() {
-        Long known = roster.incarnations().get(self.id());
-        if (known != null) {
-            return known == storage.incarnation();
+    boolean isAdmitted() {
+        Long admittedIncarnation = desiredMembership.incarnations().get(self.id());
+        if (admittedIncarnation != null) {
+            return admittedIncarnation == storage.incarnation();
         }
-        return self.added() ? roster.added().containsKey(self.id()) : isFounder;
+        return self.added() ? desiredMembership.addedNodes().containsKey(self.id()) : isBootstrapMember;
     }
 
     /**
@@ -241,30 +241,30 @@ final class ReplicaManager implements Migrator.Hosted {
      * @param hasHandshaked tests whether this node and the node with the given id have accepted each other
      * @return true if this call bootstrapped the cluster
      */
-    boolean found(ShardMap map, IntPredicate hasMet) {
-        boolean hasMetAll =
-                neighbours(map).stream().noneMatch(node -> node.nodeId() != self.id() && !hasMet.test(node.nodeId()));
-        if (isFounder || self.added() || !hasMetAll) {
+    boolean tryBootstrap(ShardMap map, IntPredicate hasHandshaked) {
+        boolean hasHandshakedWithAll = peerNodes(map).stream()
+                .noneMatch(node -> node.nodeId() != self.id() && !hasHandshaked.test(node.nodeId()));
+        if (isBootstrapMember || self.added() || !hasHandshakedWithAll) {
             return false;
         }
-        storage.metadata().put(FOUNDED, new byte[] {Hello.VERSION});
-        isFounder = true;
-        foundingVersion = Hello.VERSION;
+        storage.metadata().put(BOOTSTRAPPED_KEY, new byte[] {Hello.VERSION});
+        isBootstrapMember = true;
+        bootstrapVersion = Hello.VERSION;
         return true;
     }
 
     /** Returns whether this node took part in creating the cluster, and ran at least this protocol version then. */
-    boolean wasFoundedWith(int version) {
-        return foundingVersion >= version;
+    boolean wasBootstrappedWith(int version) {
+        return bootstrapVersion >= version;
     }
 
     /**
      * Returns the nodes that this node connects to. Until it is admitted to the cluster, these include nodes that
      * appear only in the topology and not in the shard map.
      */
-    List<ShardMap.Node> neighbours(ShardMap map) {
+    List<ShardMap.Node> peerNodes(ShardMap map) {
         List<ShardMap.Node> all = new ArrayList<>(map.nodes());
-        if (!isKnown()) {
+        if (!isAdmitted()) {
             topology.present().stream()
                     .filter(node -> all.stream().noneMatch(each -> each.nodeId() == node.id()))
                     .map(node -> new ShardMap.Node(node.id(), node.name(), node.host(), node.port()))
@@ -273,17 +273,17 @@ final class ReplicaManager implements Migrator.Hosted {
         return all;
     }
 
-    private List<Configuration.Group> firstGroups() {
+    private List<Configuration.Group> initialGroups() {
         return topology.groups().stream()
                 .map(group -> new Configuration.Group(group.id(), group.name(), group.nodeIds(), 1))
                 .toList();
     }
 
     /** Returns the shards that the group owns in configuration 1. */
-    private SortedSet<Integer> firstShards(int groupId) {
+    private SortedSet<Integer> initialShards(int groupId) {
         SortedSet<Integer> shards = new TreeSet<>();
-        for (int shard = 0; shard < first.shardGroups().length; shard++) {
-            if (first.shardGroups()[shard] == groupId) {
+        for (int shard = 0; shard < initialMap.shardGroups().length; shard++) {
+            if (initialMap.shardGroups()[shard] == groupId) {
                 shards.add(shard);
             }
         }
@@ -294,22 +294,29 @@ final class ReplicaManager implements Migrator.Hosted {
      * Builds a replica's Raft configuration, with limits chosen so that all local groups together fit in the heap and
      * in the peers' send queues.
      */
-    private RaftConfig raftConfig(List<Integer> founders, int groups) {
+    private RaftConfig raftConfig(List<Integer> initialNodeIds, int groupCount) {
         Topology.Settings settings = self.settings();
-        RaftConfig.Limits some = RaftConfig.Limits.DEFAULT;
-        long share = settings.heapBytes() / (topology.isInMemory() ? 8 : 4) / groups;
+        RaftConfig.Limits defaults = RaftConfig.Limits.DEFAULT;
+        long heapPerGroup = settings.heapBytes() / (topology.isInMemory() ? 8 : 4) / groupCount;
         RaftConfig.Limits limits = new RaftConfig.Limits(
-                some.maxMessageBytes(),
-                some.maxInflightMessages(),
-                Math.max(64 << 10, Math.min(some.maxInflightBytes(), Core.Links.LOG_QUEUE_BYTES / groups)),
-                Math.max(8 << 20, Math.min(some.maxUncommittedBytes(), share)),
-                some.maxPendingReads(),
-                some.maxApplyBytes(),
+                defaults.maxMessageBytes(),
+                defaults.maxInflightMessages(),
+                Math.max(
+                        64 << 10,
+                        Math.min(defaults.maxInflightBytes(), NodeCore.PeerTransport.MAX_LOG_QUEUE_BYTES / groupCount)),
+                Math.max(8 << 20, Math.min(defaults.maxUncommittedBytes(), heapPerGroup)),
+                defaults.maxPendingReads(),
+                defaults.maxApplyBytes(),
                 (int) Math.min(Integer.MAX_VALUE, settings.snapshotEntries()),
-                Math.min(settings.snapshotBytes(), share),
-                (int) Math.min(some.retainedEntries(), settings.snapshotEntries() / 2),
-                some.chunkBytes());
+                Math.min(settings.snapshotBytes(), heapPerGroup),
+                (int) Math.min(defaults.retainedEntries(), settings.snapshotEntries() / 2),
+                defaults.chunkBytes());
         return new RaftConfig(
-                self.id(), founders, settings.heartbeatMs(), settings.electionMs(), settings.electionMaxMs(), limits);
+                self.id(),
+                initialNodeIds,
+                settings.heartbeatMs(),
+                settings.electionMs(),
+                settings.electionMaxMs(),
+                limits);
     }
 }

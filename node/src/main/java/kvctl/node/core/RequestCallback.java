@@ -10,19 +10,19 @@ import kvctl.raft.CompletionCallback;
  * @param relaxedLevel the weaker consistency level that the response provides and must state, or null if the response
  *     is linearizable
  */
-record RequestCallback(Router router, PendingRequest pending, int groupId, Freshness.Level relaxedTo)
+record RequestCallback(RequestRouter router, PendingRequest pending, int groupId, Freshness.Level relaxedLevel)
         implements CompletionCallback {
-    RequestCallback relaxedTo(Freshness.Level level) {
+    RequestCallback withRelaxedLevel(Freshness.Level level) {
         return new RequestCallback(router, pending, groupId, level);
     }
 
     @Override
     public void onSuccess(long index, Object reply) {
-        router.done(this, index, reply);
+        router.onCompleted(this, index, reply);
     }
 
     @Override
-    public void onFailure(Failure why) {
-        router.failed(this, why);
+    public void onFailure(Failure reason) {
+        router.onFailed(this, reason);
     }
 }

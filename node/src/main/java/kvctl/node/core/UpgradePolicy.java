@@ -10,29 +10,29 @@ import kvctl.protocol.Hello;
  * downgraded. Only the node's loop thread uses this class.
  */
 final class UpgradePolicy {
-    private final ReplicaManager groups;
-    private final NodeReport report;
+    private final ReplicaManager replicaManager;
+    private final NodeStatusReporter reporter;
 
-    UpgradePolicy(ReplicaManager groups, NodeReport report) {
-        this.groups = groups;
-        this.report = report;
+    UpgradePolicy(ReplicaManager replicaManager, NodeStatusReporter reporter) {
+        this.replicaManager = replicaManager;
+        this.reporter = reporter;
     }
 
     /**
      * Returns the command to propose: the given command, wrapped in an {@link UpgradeCommand} if its shard is due for
      * an upgrade.
      */
-    byte[] wrapIfDue(int groupId, int shardId, byte[] command, boolean isTransaction) {
-        boolean isDue = !groups.machines().get(groupId).isUpgraded(shardId) && mayUpgrade(isTransaction);
+    byte[] wrapIfUpgradeDue(int groupId, int shardId, byte[] command, boolean isTransaction) {
+        boolean isDue = !replicaManager.machines().get(groupId).isUpgraded(shardId) && mayUpgrade(isTransaction);
         return isDue ? UpgradeCommand.wrap(command) : command;
     }
 
     private boolean mayUpgrade(boolean isTransaction) {
-        if (groups.machines().values().stream().anyMatch(KvMachine::hasUpgradedShard)) {
+        if (replicaManager.machines().values().stream().anyMatch(KvMachine::hasUpgradedShard)) {
             // A node that has been down since this one started must not delay the remaining shards.
-            return report.older(Hello.SHARD_UPGRADE_VERSION, false) == null;
+            return reporter.findOutdatedNode(Hello.SHARD_UPGRADE_VERSION, false) == null;
         }
-        return (isTransaction || groups.wasFoundedWith(Hello.SHARD_UPGRADE_VERSION))
-                && report.allNodesSupport(Hello.SHARD_UPGRADE_VERSION);
+        return (isTransaction || replicaManager.wasBootstrappedWith(Hello.SHARD_UPGRADE_VERSION))
+                && reporter.allNodesSupport(Hello.SHARD_UPGRADE_VERSION);
     }
 }

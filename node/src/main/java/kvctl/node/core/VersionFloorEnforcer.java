@@ -13,16 +13,16 @@ import kvctl.raft.MultiRaft;
  * This also covers a group that has no majority until long after the restore. Only the node's loop thread uses this class.
  */
 final class VersionFloorEnforcer {
-    private final MultiRaft turn;
-    private final ReplicaManager groups;
+    private final MultiRaft raft;
+    private final ReplicaManager replicaManager;
     private final Set<Integer> groupsWithProposal = new HashSet<>();
 
     /** The version floor, or 0 if the node was never restored from a checkpoint. */
     private long floor;
 
-    VersionFloorEnforcer(MultiRaft turn, ReplicaManager groups) {
-        this.turn = turn;
-        this.groups = groups;
+    VersionFloorEnforcer(MultiRaft raft, ReplicaManager replicaManager) {
+        this.raft = raft;
+        this.replicaManager = replicaManager;
     }
 
     void setFloor(long newFloor) {
@@ -30,8 +30,8 @@ final class VersionFloorEnforcer {
     }
 
     /** Returns whether this node's replica serves the shard but has not applied the floor to it yet. */
-    boolean isPending(int groupId, int shardId) {
-        KvMachine machine = floor == 0 ? null : groups.machines().get(groupId);
+    boolean isFloorPending(int groupId, int shardId) {
+        KvMachine machine = floor == 0 ? null : replicaManager.machines().get(groupId);
         return machine != null && machine.needsVersionFloor(shardId, floor);
     }
 
@@ -40,22 +40,22 @@ final class VersionFloorEnforcer {
         if (floor == 0) {
             return;
         }
-        groups.machines().forEach((groupId, machine) -> {
-            if (turn.isLeaderReady(groupId) && machine.needsVersionFloor(floor) && groupsWithProposal.add(groupId)) {
+        replicaManager.machines().forEach((groupId, machine) -> {
+            if (raft.isLeaderReady(groupId) && machine.needsVersionFloor(floor) && groupsWithProposal.add(groupId)) {
                 propose(groupId);
             }
         });
     }
 
     private void propose(int groupId) {
-        turn.propose(groupId, new VersionFloorCommand(floor).encode(), new CompletionCallback() {
+        raft.propose(groupId, new VersionFloorCommand(floor).encode(), new CompletionCallback() {
             @Override
             public void onSuccess(long index, Object reply) {
                 groupsWithProposal.remove(groupId);
             }
 
             @Override
-            public void onFailure(Failure why) {
+            public void onFailure(Failure reason) {
                 groupsWithProposal.remove(groupId);
             }
         });

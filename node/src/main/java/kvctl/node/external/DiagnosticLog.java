@@ -10,19 +10,19 @@ import kvctl.text.AtomicFile;
 
 /** Writes the diagnostics file that {@link ProgramDiagnostic#read} reads. Confined to the program host's thread. */
 final class DiagnosticLog {
-    private static final int KEPT = 100;
+    private static final int MAX_DIAGNOSTICS = 100;
 
     /**
      * Interval in which repeated diagnostics are suppressed, because a buggy program tends to repeat its mistake in
      * every message.
      */
-    private static final long AGAIN_MS = 5_000;
+    private static final long REPEAT_SUPPRESSION_MS = 5_000;
 
     private final Path file;
-    private final List<ProgramDiagnostic> kept = new ArrayList<>();
+    private final List<ProgramDiagnostic> diagnostics = new ArrayList<>();
 
-    DiagnosticLog(Path folder) throws IOException {
-        file = folder.resolve(ProgramDiagnostic.FILE);
+    DiagnosticLog(Path directory) throws IOException {
+        file = directory.resolve(ProgramDiagnostic.FILE_NAME);
         Files.deleteIfExists(file);
     }
 
@@ -31,24 +31,26 @@ final class DiagnosticLog {
      *
      * @return false if the diagnostic was suppressed because the node recently had one of the same kind
      */
-    boolean add(ProgramDiagnostic remark) {
-        for (ProgramDiagnostic before : kept) {
-            if (before.kind() == remark.kind()
-                    && before.node().equals(remark.node())
-                    && remark.atMs() - before.atMs() < AGAIN_MS
-                    && remark.kind() != ProgramDiagnostic.Kind.END) {
+    boolean add(ProgramDiagnostic diagnostic) {
+        for (ProgramDiagnostic earlier : diagnostics) {
+            if (earlier.kind() == diagnostic.kind()
+                    && earlier.node().equals(diagnostic.node())
+                    && diagnostic.atMs() - earlier.atMs() < REPEAT_SUPPRESSION_MS
+                    && diagnostic.kind() != ProgramDiagnostic.Kind.END) {
                 return false;
             }
         }
-        kept.add(remark);
-        if (kept.size() > KEPT) {
-            kept.remove(kept.get(0).kind() == ProgramDiagnostic.Kind.RAFT ? 1 : 0);
+        diagnostics.add(diagnostic);
+        if (diagnostics.size() > MAX_DIAGNOSTICS) {
+            diagnostics.remove(diagnostics.get(0).kind() == ProgramDiagnostic.Kind.RAFT ? 1 : 0);
         }
         try {
             AtomicFile.replace(
-                    file, kept.stream().map(each -> each.line() + "\n").collect(Collectors.joining()));
+                    file,
+                    diagnostics.stream().map(each -> each.toTsvLine() + "\n").collect(Collectors.joining()));
         } catch (IOException e) {
-            System.err.println(remark.told() + " (" + e + ")"); // Fall back to the program host's own stderr.
+            System.err.println(
+                    diagnostic.formatWithTime() + " (" + e + ")"); // Fall back to the program host's own stderr.
         }
         return true;
     }

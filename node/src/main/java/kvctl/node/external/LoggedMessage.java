@@ -8,23 +8,23 @@ import kvctl.text.Bytes;
  * An entry in the message log: a message between external programs, or between a program and a client, together with
  * its delivery outcome. The strings come from the program, so they must be escaped before they are displayed.
  *
- * @param number the sequence number of the message within the cluster. A {@link Fate#HELD} message is logged again when
+ * @param number the sequence number of the message within the cluster. A {@link Outcome#HELD} message is logged again when
  *     it is delivered or lost, and a message that a fault duplicates is delivered several times
  * @param sentUs the send time in microseconds since the epoch
  * @param loggedUs the time of the outcome in microseconds since the epoch
  * @param from the sender: a node, a client ({@code c1}) or a service ({@code lin-kv})
- * @param body the JSON body, truncated after {@value #BODY_CHARS} characters
+ * @param body the JSON body, truncated after {@value #MAX_BODY_CHARS} characters
  */
 public record LoggedMessage(
-        long number, long sentUs, long loggedUs, String from, String to, String type, Fate fate, String body) {
-    static final int BODY_CHARS = 400;
+        long number, long sentUs, long loggedUs, String from, String to, String type, Outcome outcome, String body) {
+    static final int MAX_BODY_CHARS = 400;
 
-    private static final int WORD_CHARS = 40;
-    private static final int FIELDS = 8;
-    private static final Pattern CLIENT = Pattern.compile("c[0-9]{1,9}");
+    private static final int MAX_NAME_CHARS = 40;
+    private static final int FIELD_COUNT = 8;
+    private static final Pattern CLIENT_NAME_PATTERN = Pattern.compile("c[0-9]{1,9}");
 
     /** The outcome of sending a message. */
-    public enum Fate {
+    public enum Outcome {
         /** The message was delivered to the receiver's input. A paused receiver reads it after it resumes. */
         ARRIVED,
         /** The message is being delayed by a fault. */
@@ -36,44 +36,47 @@ public record LoggedMessage(
         /** The message was not delivered because the receiver is not running or does not exist. */
         UNHEARD;
 
-        private final String word = name().toLowerCase(Locale.ROOT);
+        private final String label = name().toLowerCase(Locale.ROOT);
 
-        public String word() {
-            return word;
+        public String label() {
+            return label;
         }
     }
 
     /** Returns true if the name is that of a Maelstrom client, such as {@code c1}. */
     public static boolean isClient(String name) {
-        return CLIENT.matcher(name).matches();
+        return CLIENT_NAME_PATTERN.matcher(name).matches();
     }
 
     /** Formats this message as a log line with tab-separated fields and a trailing newline. */
-    String line() {
-        return number + "\t" + sentUs + "\t" + loggedUs + "\t" + cut(from, WORD_CHARS) + "\t" + cut(to, WORD_CHARS)
-                + "\t" + cut(type, WORD_CHARS) + "\t" + fate.word + "\t" + cut(body, BODY_CHARS) + "\n";
+    String toLogLine() {
+        return number + "\t" + sentUs + "\t" + loggedUs + "\t" + truncate(from, MAX_NAME_CHARS) + "\t"
+                + truncate(to, MAX_NAME_CHARS) + "\t" + truncate(type, MAX_NAME_CHARS) + "\t" + outcome.label + "\t"
+                + truncate(body, MAX_BODY_CHARS) + "\n";
     }
 
     /**
      * Truncates text from a program to {@code maxChars} characters plus an ellipsis, and replaces tabs and line breaks
      * with spaces.
      */
-    static String cut(String text, int most) {
-        boolean splitsPair = text.length() > most && Character.isHighSurrogate(text.charAt(most - 1));
-        String begin = text.length() <= most ? text : text.substring(0, splitsPair ? most - 1 : most) + "...";
-        return begin.replace('\t', ' ').replace('\n', ' ').replace('\r', ' ');
+    static String truncate(String text, int maxChars) {
+        boolean splitsSurrogatePair = text.length() > maxChars && Character.isHighSurrogate(text.charAt(maxChars - 1));
+        String truncated = text.length() <= maxChars
+                ? text
+                : text.substring(0, splitsSurrogatePair ? maxChars - 1 : maxChars) + "...";
+        return truncated.replace('\t', ' ').replace('\n', ' ').replace('\r', ' ');
     }
 
     /** Truncates text from a program and escapes it so that it is safe to print. */
-    public static String shown(String text, int most) {
-        return Bytes.toPrintable(Bytes.of(cut(text, most)), false);
+    public static String toPrintable(String text, int maxChars) {
+        return Bytes.toPrintable(Bytes.of(truncate(text, maxChars)), false);
     }
 
     /** Parses a log line that has no trailing newline. Returns null if the line is corrupt. */
     public static LoggedMessage parse(String line) {
-        String[] fields = line.split("\t", FIELDS);
+        String[] fields = line.split("\t", FIELD_COUNT);
         try {
-            return fields.length < FIELDS
+            return fields.length < FIELD_COUNT
                     ? null
                     : new LoggedMessage(
                             Long.parseLong(fields[0]),
@@ -82,7 +85,7 @@ public record LoggedMessage(
                             fields[3],
                             fields[4],
                             fields[5],
-                            Fate.valueOf(fields[6].toUpperCase(Locale.ROOT)),
+                            Outcome.valueOf(fields[6].toUpperCase(Locale.ROOT)),
                             fields[7]);
         } catch (IllegalArgumentException e) {
             return null;

@@ -12,7 +12,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
-import kvctl.node.external.LoggedMessage.Fate;
+import kvctl.node.external.LoggedMessage.Outcome;
 import kvctl.node.external.ProgramDiagnostic.Kind;
 import kvctl.node.loop.RealClock;
 import kvctl.node.topology.Topology;
@@ -26,100 +26,105 @@ import kvctl.text.Durations;
  */
 final class MaelstromDriver implements ProgramDriver {
     /** The destination to which a program sends reports of its Raft state. */
-    private static final String STAGE = "kvctl";
+    private static final String STATE_REPORT_DEST = "kvctl";
 
-    private static final String FLUSH = "flush standard output after each message";
-    private static final int LINE_CHARS = 100;
+    private static final String FLUSH_HINT = "flush standard output after each message";
+    private static final int MAX_QUOTED_CHARS = 100;
 
     /**
      * How long to wait for output that a program may still write, such as buffered output after its input is closed.
      */
-    private static final long LAST_WORDS_MS = 1_000;
+    private static final long OUTPUT_GRACE_MS = 1_000;
 
     /** The time within which all nodes launched by one command are expected to have started. */
-    private static final long FIRST_STARTS_MS = 5_000;
+    private static final long STARTUP_WINDOW_MS = 5_000;
 
-    private final ProgramHost stage;
+    private final ProgramHost host;
     private final MessageLog log;
-    private final Clients clients = new Clients();
-    private final Services services = new Services();
-    private final Map<String, Integer> ids = new HashMap<>();
-    private final Map<ProgramNode, Piped> running = new ConcurrentHashMap<>();
+    private final MaelstromClients clients = new MaelstromClients();
+    private final MaelstromServices services = new MaelstromServices();
+    private final Map<String, Integer> nodeIdsByName = new HashMap<>();
+    private final Map<ProgramNode, ProcessState> running = new ConcurrentHashMap<>();
 
     /**
      * The pipes of nodes that have not been started yet. They buffer early messages, so that the first nodes to start
      * do not send to missing receivers.
      */
-    private final Map<String, Piped> awaited = new HashMap<>();
+    private final Map<String, ProcessState> notYetStarted = new HashMap<>();
 
     /** The pipes and protocol state of one program process. */
-    private static final class Piped {
-        private final Pipes pipes = new Pipes();
-        private final CompletableFuture<String> initialised = new CompletableFuture<>();
-        private Network network;
+    private static final class ProcessState {
+        private final ProcessPipes pipes = new ProcessPipes();
+        private final CompletableFuture<String> initResult = new CompletableFuture<>();
+        private OutboundLinks network;
         private long initId;
-        private long lines;
-        private boolean isWatched;
+        private long lineCount;
+        private boolean isOutputCheckScheduled;
         private volatile String lastLine;
 
         /**
          * The first error in a line that was intended as a message or, until there is one, the first error in any line.
          */
-        private volatile String mistake;
+        private volatile String firstError;
 
-        private boolean isMistakeInMessage;
+        private boolean isErrorInMessage;
     }
 
-    MaelstromDriver(ProgramHost stage, Path folder) throws IOException {
-        this.stage = stage;
-        this.log = new MessageLog(folder);
-        for (Topology.Node node : stage.topology().nodes()) {
-            ids.put(node.name(), node.id());
+    MaelstromDriver(ProgramHost host, Path directory) throws IOException {
+        this.host = host;
+        this.log = new MessageLog(directory);
+        for (Topology.Node node : host.topology().nodes()) {
+            nodeIdsByName.put(node.name(), node.id());
         }
-        clients.beginAt(log.lastNumber());
-        stage.topology().nodes().forEach(node -> awaited.put(node.name(), prepare(node.name())));
-        stage.loop().schedule(this::awaitNobody, FIRST_STARTS_MS, TimeUnit.MILLISECONDS);
+        clients.ignoreRepliesUpTo(log.lastSequenceNumber());
+        host.topology().nodes().forEach(node -> notYetStarted.put(node.name(), createProcessState(node.name())));
+        host.eventLoop().schedule(this::endStartupWindow, STARTUP_WINDOW_MS, TimeUnit.MILLISECONDS);
     }
 
-    private void awaitNobody() {
-        awaited.values().forEach(piped -> clients.giveUp(piped.initId));
-        awaited.clear();
+    private void endStartupWindow() {
+        notYetStarted.values().forEach(state -> clients.abandonRequest(state.initId));
+        notYetStarted.clear();
     }
 
     /** Creates the state for a new process of the node and queues the {@code init} message as its first input. */
-    private Piped prepare(String node) {
-        Piped piped = new Piped();
-        ObjectNode init = MaelstromMessage.body("init").put("node_id", node);
-        ArrayNode all = init.putArray("node_ids");
-        stage.topology().nodes().forEach(each -> all.add(each.name()));
-        long id = log.nextNumber();
-        MaelstromMessage packet = clients.ask(id, node, init, Long.MAX_VALUE, (reply, body) -> {
+    private ProcessState createProcessState(String node) {
+        ProcessState state = new ProcessState();
+        ObjectNode init = MaelstromMessage.newBody("init").put("node_id", node);
+        ArrayNode nodeIds = init.putArray("node_ids");
+        host.topology().nodes().forEach(each -> nodeIds.add(each.name()));
+        long id = log.nextSequenceNumber();
+        MaelstromMessage message = clients.createRequest(id, node, init, Long.MAX_VALUE, (reply, body) -> {
             boolean isOk = reply == null || reply.type().equals("init_ok");
-            piped.initialised.complete(
-                    isOk ? null : node + " answered init with " + shown(reply.body()) + ", not init_ok.");
+            state.initResult.complete(
+                    isOk ? null : node + " answered init with " + quote(reply.body()) + ", not init_ok.");
         });
-        piped.initId = id;
-        hand(piped, id, packet);
-        return piped;
+        state.initId = id;
+        deliverDirectly(state, id, message);
+        return state;
     }
 
     @Override
-    public void enter(ProgramNode actor) {
-        Piped first = awaited.remove(actor.name());
-        Piped piped = first == null ? prepare(actor.name()) : first;
-        piped.network = new Network(actor, log, stage.loop(), this::arrive);
-        running.put(actor, piped);
-        piped.pipes.start(actor.name(), actor.process(), stage.loop(), line -> heard(actor, piped, line));
-        actor.process().onExit().thenRun(() -> piped.initialised.complete(null));
+    public void onProcessStarted(ProgramNode programNode) {
+        ProcessState prepared = notYetStarted.remove(programNode.name());
+        ProcessState state = prepared == null ? createProcessState(programNode.name()) : prepared;
+        state.network = new OutboundLinks(programNode, log, host.eventLoop(), this::deliverToNode);
+        running.put(programNode, state);
+        state.pipes.start(
+                programNode.name(),
+                programNode.process(),
+                host.eventLoop(),
+                line -> handleOutputLine(programNode, state, line));
+        programNode.process().onExit().thenRun(() -> state.initResult.complete(null));
     }
 
     @Override
-    public String awaitReady(ProgramNode actor, long limitMs) throws InterruptedException {
-        Piped piped = running.get(actor);
+    public String awaitReady(ProgramNode programNode, long timeoutMs) throws InterruptedException {
+        ProcessState state = running.get(programNode);
         try {
-            return piped.initialised.get(limitMs, TimeUnit.MILLISECONDS);
+            return state.initResult.get(timeoutMs, TimeUnit.MILLISECONDS);
         } catch (TimeoutException | ExecutionException e) {
-            return whyNoInit(actor.name() + " has sent no init_ok in " + Durations.format(limitMs), piped);
+            return explainMissingInitOk(
+                    programNode.name() + " has sent no init_ok in " + Durations.format(timeoutMs), state);
         }
     }
 
@@ -128,70 +133,70 @@ final class MaelstromDriver implements ProgramDriver {
      * input is closed to detect unflushed output, because most programs exit at end of input and then flush their
      * buffers.
      */
-    private static String whyNoInit(String what, Piped piped) throws InterruptedException {
-        if (!piped.pipes.unfinished().isBlank()) {
-            return what + ": its output " + shown(piped.pipes.unfinished()) + " has no line end.";
-        } else if (piped.mistake != null) {
-            return what + ". " + piped.mistake;
-        } else if (piped.lastLine != null) {
-            return what + ". Its last line was " + shown(piped.lastLine) + ".";
+    private static String explainMissingInitOk(String summary, ProcessState state) throws InterruptedException {
+        if (!state.pipes.partialLine().isBlank()) {
+            return summary + ": its output " + quote(state.pipes.partialLine()) + " has no line end.";
+        } else if (state.firstError != null) {
+            return summary + ". " + state.firstError;
+        } else if (state.lastLine != null) {
+            return summary + ". Its last line was " + quote(state.lastLine) + ".";
         }
-        piped.pipes.closeInput();
-        piped.pipes.awaitOutput(LAST_WORDS_MS);
-        return piped.lastLine != null
-                ? what + ", because its output is buffered and came only at its end: " + FLUSH + "."
-                : what + ", and nothing else. It must read init from standard input, reply, and " + FLUSH + ".";
+        state.pipes.closeInput();
+        state.pipes.awaitEndOfOutput(OUTPUT_GRACE_MS);
+        return state.lastLine != null
+                ? summary + ", because its output is buffered and came only at its end: " + FLUSH_HINT + "."
+                : summary + ", and nothing else. It must read init from standard input, reply, and " + FLUSH_HINT + ".";
     }
 
     @Override
-    public void leave(ProgramNode actor) {
-        Piped piped = running.remove(actor);
-        piped.pipes.closeInput();
-        piped.network.close();
-        clients.giveUp(piped.initId);
+    public void onProcessExited(ProgramNode programNode) {
+        ProcessState state = running.remove(programNode);
+        state.pipes.closeInput();
+        state.network.close();
+        clients.abandonRequest(state.initId);
     }
 
     @Override
-    public void obey(ProgramNode actor) {
-        Piped piped = running.get(actor);
-        if (piped != null) {
-            piped.network.obey();
+    public void onFaultsChanged(ProgramNode programNode) {
+        ProcessState state = running.get(programNode);
+        if (state != null) {
+            state.network.onFaultsChanged();
         }
     }
 
     @Override
     public void tick() throws IOException {
-        clients.expire(RealClock.nowMs());
+        clients.expireRequests(RealClock.nowMs());
         log.flush();
     }
 
     // --- program output ---
 
-    private void heard(ProgramNode actor, Piped piped, Pipes.Line output) {
+    private void handleOutputLine(ProgramNode programNode, ProcessState state, ProcessPipes.Line output) {
         String line = output.text();
-        piped.lines++;
-        piped.lastLine = line;
-        MaelstromMessage packet;
+        state.lineCount++;
+        state.lastLine = line;
+        MaelstromMessage message;
         try {
-            packet = MaelstromMessage.parse(line, actor.name());
-        } catch (MaelstromMessage.Malformed e) {
-            String why = output.isTooLong() ? "it has more than 16 MiB" : e.getMessage();
+            message = MaelstromMessage.parse(line, programNode.name());
+        } catch (MaelstromMessage.MalformedMessageException e) {
+            String reason = output.isTooLong() ? "it has more than 16 MiB" : e.getMessage();
             String text = "Line %d of %s's output is no message, as %s: %s. %s";
             String advice = line.startsWith("{") ? "Each is one line of JSON." : "Logs go to standard error.";
-            blame(
-                    actor.name(),
-                    piped,
+            reportOutputError(
+                    programNode.name(),
+                    state,
                     Kind.OUTPUT,
-                    text.formatted(piped.lines, actor.name(), why, shown(line), advice));
+                    text.formatted(state.lineCount, programNode.name(), reason, quote(line), advice));
             return;
         }
-        Integer toId = ids.get(packet.dest());
+        Integer toId = nodeIdsByName.get(message.dest());
         if (toId != null) {
-            piped.network.send(toId, packet);
-        } else if (packet.dest().equals(STAGE)) {
-            believe(actor, packet);
+            state.network.send(toId, message);
+        } else if (message.dest().equals(STATE_REPORT_DEST)) {
+            handleStateReport(programNode, message);
         } else {
-            toOthers(actor.name(), piped, packet);
+            routeToClientOrService(programNode.name(), state, message);
         }
     }
 
@@ -199,127 +204,149 @@ final class MaelstromDriver implements ProgramDriver {
      * Reports an error in the last line that a program wrote. If that line was a failed attempt to send
      * {@code init_ok}, startup fails after a short grace period instead of waiting for the full timeout.
      */
-    private void blame(String node, Piped piped, Kind kind, String text) {
-        stage.remark(node, kind, text);
-        boolean isInMessage = piped.lastLine.startsWith("{");
-        if (piped.mistake == null || isInMessage && !piped.isMistakeInMessage) {
-            piped.mistake = text;
-            piped.isMistakeInMessage = isInMessage;
+    private void reportOutputError(String node, ProcessState state, Kind kind, String text) {
+        host.reportDiagnostic(node, kind, text);
+        boolean isInMessage = state.lastLine.startsWith("{");
+        if (state.firstError == null || isInMessage && !state.isErrorInMessage) {
+            state.firstError = text;
+            state.isErrorInMessage = isInMessage;
         }
         // Wait before failing, because a log line may mention init_ok just before the real message.
-        if (piped.isMistakeInMessage && piped.lastLine.contains("init_ok")) {
-            Runnable giveUp =
-                    () -> piped.initialised.complete(node + " has sent no init_ok that counts. " + piped.mistake);
-            stage.loop().schedule(giveUp, LAST_WORDS_MS, TimeUnit.MILLISECONDS);
+        if (state.isErrorInMessage && state.lastLine.contains("init_ok")) {
+            Runnable failInit =
+                    () -> state.initResult.complete(node + " has sent no init_ok that counts. " + state.firstError);
+            host.eventLoop().schedule(failInit, OUTPUT_GRACE_MS, TimeUnit.MILLISECONDS);
         }
     }
 
-    private Fate arrive(Network.Flight flight) {
-        ProgramNode receiver = stage.actor(flight.packet.dest());
-        if (receiver != null && receiver.faults().cutFrom(flight.fromId)) {
-            receiver.faults().fromClientsAt(flight.fromId).hitCut();
-            return Fate.CUT;
+    private Outcome deliverToNode(OutboundLinks.InFlightMessage inFlight) {
+        ProgramNode receiver = host.findRunningNode(inFlight.message.dest());
+        if (receiver != null && receiver.faults().isCutFrom(inFlight.fromId)) {
+            receiver.faults().inboundRulesFrom(inFlight.fromId).recordCutHit();
+            return Outcome.CUT;
         }
-        Piped piped = receiver == null ? awaited.get(flight.packet.dest()) : running.get(receiver);
-        if (piped == null) {
-            return Fate.UNHEARD;
+        ProcessState state = receiver == null ? notYetStarted.get(inFlight.message.dest()) : running.get(receiver);
+        if (state == null) {
+            return Outcome.UNHEARD;
         }
-        return piped.pipes.offer(flight.packet.line(flight.number)) ? Fate.ARRIVED : Fate.DROPPED;
+        return state.pipes.offerInput(inFlight.message.encodeLine(inFlight.number)) ? Outcome.ARRIVED : Outcome.DROPPED;
     }
 
-    private void believe(ProgramNode actor, MaelstromMessage packet) {
+    private void handleStateReport(ProgramNode programNode, MaelstromMessage message) {
         try {
-            if (!packet.type().equals("state")) {
-                throw new MaelstromMessage.Malformed("\"type\" must be state", null);
+            if (!message.type().equals("state")) {
+                throw new MaelstromMessage.MalformedMessageException("\"type\" must be state", null);
             }
-            stage.believe(actor, ReportedRaftState.of(packet.tree()));
-        } catch (MaelstromMessage.Malformed e) {
+            host.handleStateReport(programNode, ReportedRaftState.parse(message.bodyAsJson()));
+        } catch (MaelstromMessage.MalformedMessageException e) {
             String text = "%s's message to kvctl can't be read, as %s: %s.";
-            stage.remark(actor.name(), Kind.STATE, text.formatted(actor.name(), e.getMessage(), shown(packet.body())));
+            host.reportDiagnostic(
+                    programNode.name(),
+                    Kind.STATE,
+                    text.formatted(programNode.name(), e.getMessage(), quote(message.body())));
         }
     }
 
-    private void toOthers(String node, Piped piped, MaelstromMessage packet) {
-        boolean isService = Services.NAMES.contains(packet.dest());
-        boolean isClient = LoggedMessage.isClient(packet.dest());
-        log.add(
-                log.nextNumber(),
+    private void routeToClientOrService(String node, ProcessState state, MaelstromMessage message) {
+        boolean isService = MaelstromServices.SERVICE_NAMES.contains(message.dest());
+        boolean isClient = LoggedMessage.isClient(message.dest());
+        log.append(
+                log.nextSequenceNumber(),
                 MessageLog.nowUs(),
                 node,
-                packet,
-                isService || isClient ? Fate.ARRIVED : Fate.UNHEARD);
-        String wrong = isClient ? clients.replied(packet) : null;
+                message,
+                isService || isClient ? Outcome.ARRIVED : Outcome.UNHEARD);
+        String replyError = isClient ? clients.handleReply(message) : null;
         if (isService) {
-            hand(
-                    piped,
-                    log.nextNumber(),
-                    MaelstromMessage.of(packet.dest(), node, services.answer(packet.dest(), packet.tree())));
-        } else if (wrong != null) {
-            blame(node, piped, Kind.REPLY, sent(node, packet) + " " + wrong + ".");
+            deliverDirectly(
+                    state,
+                    log.nextSequenceNumber(),
+                    MaelstromMessage.of(
+                            message.dest(), node, services.handleRequest(message.dest(), message.bodyAsJson())));
+        } else if (replyError != null) {
+            reportOutputError(node, state, Kind.REPLY, describeSend(node, message) + " " + replyError + ".");
         } else if (!isClient) {
-            String known = String.join(", ", ids.keySet().stream().sorted().toList());
-            blame(node, piped, Kind.DEST, sent(node, packet) + ", but there is no such node; there are " + known + ".");
+            String nodeNames =
+                    String.join(", ", nodeIdsByName.keySet().stream().sorted().toList());
+            reportOutputError(
+                    node,
+                    state,
+                    Kind.DEST,
+                    describeSend(node, message) + ", but there is no such node; there are " + nodeNames + ".");
         }
     }
 
-    private static String sent(String node, MaelstromMessage packet) {
-        return node + " sent " + shown(packet.type()) + " to " + shown(packet.dest());
+    private static String describeSend(String node, MaelstromMessage message) {
+        return node + " sent " + quote(message.type()) + " to " + quote(message.dest());
     }
 
-    private static String shown(String text) {
-        return "'" + LoggedMessage.cut(text, LINE_CHARS) + "'";
+    private static String quote(String text) {
+        return "'" + LoggedMessage.truncate(text, MAX_QUOTED_CHARS) + "'";
     }
 
     /** Delivers a message from a client or a service to a program. Faults do not apply to these messages. */
-    private void hand(Piped piped, long number, MaelstromMessage packet) {
-        Fate fate = piped.pipes.offer(packet.line(number)) ? Fate.ARRIVED : Fate.DROPPED;
-        log.add(number, MessageLog.nowUs(), packet.src(), packet, fate);
+    private void deliverDirectly(ProcessState state, long number, MaelstromMessage message) {
+        Outcome outcome = state.pipes.offerInput(message.encodeLine(number)) ? Outcome.ARRIVED : Outcome.DROPPED;
+        log.append(number, MessageLog.nowUs(), message.src(), message, outcome);
     }
 
     // --- client requests ---
 
     @Override
-    public void ask(ProgramNode actor, Request request, long deadlineMs, Consumer<Response> answer) {
+    public void sendRequest(ProgramNode programNode, Request request, long deadlineMs, Consumer<Response> callback) {
         ObjectNode body;
         try {
-            body = LinKv.body(request);
-        } catch (MaelstromMessage.Malformed e) {
-            answer.accept(new Response.Refused(Response.Code.BAD_REQUEST, e.getMessage(), 0));
+            body = LinKvCodec.encodeRequest(request);
+        } catch (MaelstromMessage.MalformedMessageException e) {
+            callback.accept(new Response.Refused(Response.Code.BAD_REQUEST, e.getMessage(), 0));
             return;
         }
-        Piped piped = running.get(actor);
+        ProcessState state = running.get(programNode);
         String type = body.path("type").asText();
-        long id = log.nextNumber();
-        hand(piped, id, clients.ask(id, actor.name(), body, deadlineMs + LATE_MS, (reply, replied) -> {
-            Response response = reply == null ? null : LinKv.response(request, type, reply, replied);
-            if (response == null && reply != null) {
-                String wanted = type + "_ok" + (type.equals("read") ? " with a \"value\"" : "");
-                String text = "%s was asked to %s, and the reply was %s, not %s or error.";
-                stage.remark(actor.name(), Kind.REPLY, text.formatted(actor.name(), type, shown(reply.body()), wanted));
-            }
-            answer.accept(response != null ? response : reply == null ? Answers.NO_REPLY : Answers.UNFIT);
-        }));
-        watchSilence(actor, piped, type);
+        long id = log.nextSequenceNumber();
+        deliverDirectly(
+                state,
+                id,
+                clients.createRequest(id, programNode.name(), body, deadlineMs + REPLY_GRACE_MS, (reply, replyBody) -> {
+                    Response response = reply == null ? null : LinKvCodec.decodeReply(request, type, reply, replyBody);
+                    if (response == null && reply != null) {
+                        String expected = type + "_ok" + (type.equals("read") ? " with a \"value\"" : "");
+                        String text = "%s was asked to %s, and the reply was %s, not %s or error.";
+                        host.reportDiagnostic(
+                                programNode.name(),
+                                Kind.REPLY,
+                                text.formatted(programNode.name(), type, quote(reply.body()), expected));
+                    }
+                    callback.accept(
+                            response != null
+                                    ? response
+                                    : reply == null ? ProgramResponses.NO_REPLY : ProgramResponses.INVALID_REPLY);
+                }));
+        scheduleNoOutputCheck(programNode, state, type);
     }
 
     /**
      * Schedules a warning for the case that the program has still written nothing since {@code init_ok}. A program that
      * ignores a request cannot be distinguished from one that has not flushed its reply.
      */
-    private void watchSilence(ProgramNode actor, Piped piped, String type) {
-        long lines = piped.lines;
-        if (piped.isWatched) {
+    private void scheduleNoOutputCheck(ProgramNode programNode, ProcessState state, String type) {
+        long lineCountBefore = state.lineCount;
+        if (state.isOutputCheckScheduled) {
             return;
         }
-        piped.isWatched = true;
-        Runnable look = () -> {
-            piped.isWatched = false;
-            if (piped.lines == lines && lines == 1 && running.containsKey(actor) && !actor.isPaused()) {
+        state.isOutputCheckScheduled = true;
+        Runnable check = () -> {
+            state.isOutputCheckScheduled = false;
+            if (state.lineCount == lineCountBefore
+                    && lineCountBefore == 1
+                    && running.containsKey(programNode)
+                    && !programNode.isPaused()) {
                 String text =
                         "%s has written nothing since init_ok, although it got %s. If it has replied, its output is buffered: %s.";
-                stage.remark(actor.name(), Kind.SILENCE, text.formatted(actor.name(), shown(type), FLUSH));
+                host.reportDiagnostic(
+                        programNode.name(), Kind.SILENCE, text.formatted(programNode.name(), quote(type), FLUSH_HINT));
             }
         };
-        stage.loop().schedule(look, LAST_WORDS_MS, TimeUnit.MILLISECONDS);
+        host.eventLoop().schedule(check, OUTPUT_GRACE_MS, TimeUnit.MILLISECONDS);
     }
 }

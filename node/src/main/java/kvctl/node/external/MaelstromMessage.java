@@ -21,15 +21,15 @@ import java.io.UncheckedIOException;
  * @param body the body exactly as it was written, which is a JSON object on one line
  */
 record MaelstromMessage(String src, String dest, String type, String body) {
-    private static final JsonFactory PARSERS = new JsonFactory();
-    private static final JsonMapper TREES = new JsonMapper();
+    private static final JsonFactory JSON_FACTORY = new JsonFactory();
+    private static final JsonMapper JSON_MAPPER = new JsonMapper();
 
     /** Thrown when text is not a valid Maelstrom message. The exception message gives a short reason. */
-    static final class Malformed extends Exception {
+    static final class MalformedMessageException extends Exception {
         private static final long serialVersionUID = 1;
 
-        Malformed(String why, Throwable cause) {
-            super(why, cause);
+        MalformedMessageException(String reason, Throwable cause) {
+            super(reason, cause);
         }
     }
 
@@ -37,8 +37,8 @@ record MaelstromMessage(String src, String dest, String type, String body) {
         return new MaelstromMessage(src, dest, body.path("type").asText(), body.toString());
     }
 
-    static ObjectNode body(String type) {
-        return TREES.createObjectNode().put("type", type);
+    static ObjectNode newBody(String type) {
+        return JSON_MAPPER.createObjectNode().put("type", type);
     }
 
     /**
@@ -46,24 +46,25 @@ record MaelstromMessage(String src, String dest, String type, String body) {
      *
      * @param defaultSrc the node that wrote the line, which is the source unless the line specifies one
      */
-    static MaelstromMessage parse(String line, String writer) throws Malformed {
-        try (JsonParser in = PARSERS.createParser(line)) {
+    static MaelstromMessage parse(String line, String defaultSrc) throws MalformedMessageException {
+        try (JsonParser in = JSON_FACTORY.createParser(line)) {
             if (in.nextToken() != JsonToken.START_OBJECT) {
-                throw new Malformed("it is no JSON object", null);
+                throw new MalformedMessageException("it is no JSON object", null);
             }
-            MaelstromMessage packet = fields(in, line, writer);
+            MaelstromMessage message = parseFields(in, line, defaultSrc);
             if (in.nextToken() != null) {
-                throw new Malformed("more follows on the same line", null);
+                throw new MalformedMessageException("more follows on the same line", null);
             }
-            return packet;
+            return message;
         } catch (IOException e) {
-            boolean isCut = line.strip().startsWith("{") && !line.strip().endsWith("}");
-            throw new Malformed(isCut ? "it does not end on its line" : "it is no JSON", e);
+            boolean isTruncated = line.strip().startsWith("{") && !line.strip().endsWith("}");
+            throw new MalformedMessageException(isTruncated ? "it does not end on its line" : "it is no JSON", e);
         }
     }
 
-    private static MaelstromMessage fields(JsonParser in, String line, String writer) throws IOException, Malformed {
-        String src = writer;
+    private static MaelstromMessage parseFields(JsonParser in, String line, String defaultSrc)
+            throws IOException, MalformedMessageException {
+        String src = defaultSrc;
         String dest = null;
         String type = "";
         String body = null;
@@ -71,7 +72,7 @@ record MaelstromMessage(String src, String dest, String type, String body) {
             JsonToken token = in.nextToken();
             if (name.equals("body") && token == JsonToken.START_OBJECT) {
                 int from = (int) in.currentTokenLocation().getCharOffset();
-                type = type(in);
+                type = readBodyType(in);
                 body = line.substring(from, (int) in.currentTokenLocation().getCharOffset() + 1);
             } else if (token == JsonToken.VALUE_STRING) {
                 src = name.equals("src") ? in.getText() : src;
@@ -80,7 +81,8 @@ record MaelstromMessage(String src, String dest, String type, String body) {
             in.skipChildren();
         }
         if (dest == null || body == null) {
-            throw new Malformed(dest == null ? "it has no name in \"dest\"" : "it has no object in \"body\"", null);
+            throw new MalformedMessageException(
+                    dest == null ? "it has no name in \"dest\"" : "it has no object in \"body\"", null);
         }
         return new MaelstromMessage(src, dest, type, body);
     }
@@ -88,7 +90,7 @@ record MaelstromMessage(String src, String dest, String type, String body) {
     /**
      * Consumes the rest of the message body and returns its {@code type} field, or an empty string if there is none.
      */
-    private static String type(JsonParser in) throws IOException {
+    private static String readBodyType(JsonParser in) throws IOException {
         String type = "";
         for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
             type = in.nextToken() == JsonToken.VALUE_STRING && name.equals("type") ? in.getText() : type;
@@ -98,32 +100,32 @@ record MaelstromMessage(String src, String dest, String type, String body) {
     }
 
     /** Parses a message body entered by a user, which must be a single JSON object with a {@code type} field. */
-    static ObjectNode typed(String body) throws Malformed {
-        try (JsonParser in = TREES.createParser(body)) {
+    static ObjectNode parseUserBody(String body) throws MalformedMessageException {
+        try (JsonParser in = JSON_MAPPER.createParser(body)) {
             JsonNode tree = in.readValueAsTree();
             if (tree instanceof ObjectNode object && object.path("type").isTextual() && in.nextToken() == null) {
                 return object;
             }
-            throw new Malformed("it is not one JSON object with a \"type\"", null);
+            throw new MalformedMessageException("it is not one JSON object with a \"type\"", null);
         } catch (IOException e) {
-            throw new Malformed("it is no JSON", e);
+            throw new MalformedMessageException("it is no JSON", e);
         }
     }
 
-    JsonNode tree() {
+    JsonNode bodyAsJson() {
         try {
-            return TREES.readTree(body);
+            return JSON_MAPPER.readTree(body);
         } catch (JsonProcessingException e) {
             throw new UncheckedIOException("a body that was read once is JSON", e);
         }
     }
 
     /** Encodes this message as the newline-terminated JSON line that a program receives. */
-    byte[] line(long id) {
-        JsonStringEncoder quoted = JsonStringEncoder.getInstance();
+    byte[] encodeLine(long id) {
+        JsonStringEncoder encoder = JsonStringEncoder.getInstance();
         StringBuilder line = new StringBuilder(body.length() + 64);
-        quoted.quoteAsString(src, line.append("{\"id\":").append(id).append(",\"src\":\""));
-        quoted.quoteAsString(dest, line.append("\",\"dest\":\""));
+        encoder.quoteAsString(src, line.append("{\"id\":").append(id).append(",\"src\":\""));
+        encoder.quoteAsString(dest, line.append("\",\"dest\":\""));
         return line.append("\",\"body\":").append(body).append("}\n").toString().getBytes(UTF_8);
     }
 }

@@ -16,38 +16,38 @@ import java.util.stream.Stream;
 /**
  * A rolling log of the most recent messages in a cluster of external programs. It stores one {@link LoggedMessage} per
  * line in files that other commands read. The file {@code messages-N.tsv} is written while the sequence numbers are in
- * the Nth block of {@value #BLOCK}, and only the last two files are retained. Every start of the program host begins a
+ * the Nth block of {@value #MESSAGES_PER_BLOCK}, and only the last two files are retained. Every start of the program host begins a
  * new block. Confined to the program host's thread.
  */
 public final class MessageLog {
-    public static final int BLOCK = 200_000;
+    public static final int MESSAGES_PER_BLOCK = 200_000;
 
-    private final Path folder;
-    private long block;
-    private long lastNumber;
+    private final Path directory;
+    private long currentBlock;
+    private long lastSequenceNumber;
     private Writer out = Writer.nullWriter();
     private IOException failure;
 
-    MessageLog(Path folder) throws IOException {
-        this.folder = folder;
-        List<Path> files = files(folder);
-        begin(files.isEmpty() ? 0 : block(files.get(files.size() - 1)) + 1);
-        lastNumber = block * BLOCK;
+    MessageLog(Path directory) throws IOException {
+        this.directory = directory;
+        List<Path> files = listFiles(directory);
+        rollToBlock(files.isEmpty() ? 0 : parseBlockNumber(files.get(files.size() - 1)) + 1);
+        lastSequenceNumber = currentBlock * MESSAGES_PER_BLOCK;
     }
 
     /** Returns the message log files in a program host's directory, oldest first. */
-    public static List<Path> files(Path folder) throws IOException {
-        try (Stream<Path> all = Files.list(folder)) {
+    public static List<Path> listFiles(Path directory) throws IOException {
+        try (Stream<Path> all = Files.list(directory)) {
             return all.filter(file -> file.getFileName().toString().matches("messages-[0-9]{1,12}\\.tsv"))
-                    .sorted(Comparator.comparingLong(MessageLog::block))
+                    .sorted(Comparator.comparingLong(MessageLog::parseBlockNumber))
                     .toList();
         } catch (NoSuchFileException e) {
             return List.of();
         }
     }
 
-    /** Returns the block number in the name of a log file returned by {@link #files}. */
-    public static long block(Path file) {
+    /** Returns the block number in the name of a log file returned by {@link #listFiles}. */
+    public static long parseBlockNumber(Path file) {
         return Long.parseLong(file.getFileName().toString().replaceAll("[^0-9]", ""));
     }
 
@@ -56,38 +56,38 @@ public final class MessageLog {
         return now.getEpochSecond() * 1_000_000 + now.getNano() / 1000;
     }
 
-    long lastNumber() {
-        return lastNumber;
+    long lastSequenceNumber() {
+        return lastSequenceNumber;
     }
 
     /** Allocates a message sequence number that has never been used in this cluster. */
-    long nextNumber() {
-        return ++lastNumber;
+    long nextSequenceNumber() {
+        return ++lastSequenceNumber;
     }
 
-    void add(long number, long sentUs, String from, MaelstromMessage packet, LoggedMessage.Fate fate) {
+    void append(long number, long sentUs, String from, MaelstromMessage message, LoggedMessage.Outcome outcome) {
         try {
-            if (lastNumber / BLOCK > block) {
-                begin(lastNumber / BLOCK);
+            if (lastSequenceNumber / MESSAGES_PER_BLOCK > currentBlock) {
+                rollToBlock(lastSequenceNumber / MESSAGES_PER_BLOCK);
             }
-            out.write(
-                    new LoggedMessage(number, sentUs, nowUs(), from, packet.dest(), packet.type(), fate, packet.body())
-                            .line());
+            out.write(new LoggedMessage(
+                            number, sentUs, nowUs(), from, message.dest(), message.type(), outcome, message.body())
+                    .toLogLine());
         } catch (IOException e) {
             failure = e;
         }
     }
 
-    private void begin(long next) throws IOException {
-        block = next;
-        Writer before = out;
+    private void rollToBlock(long newBlock) throws IOException {
+        currentBlock = newBlock;
+        Writer previous = out;
         out = Writer.nullWriter();
-        before.close();
-        List<Path> files = files(folder);
+        previous.close();
+        List<Path> files = listFiles(directory);
         for (Path file : files.subList(0, Math.max(0, files.size() - 1))) {
             Files.delete(file);
         }
-        Path file = folder.resolve("messages-" + block + ".tsv");
+        Path file = directory.resolve("messages-" + currentBlock + ".tsv");
         out = new BufferedWriter(new OutputStreamWriter(Files.newOutputStream(file), StandardCharsets.UTF_8), 1 << 16);
     }
 
@@ -98,11 +98,11 @@ public final class MessageLog {
      *     regardless
      */
     void flush() throws IOException {
-        IOException before = failure;
+        IOException earlierFailure = failure;
         failure = null;
         out.flush();
-        if (before != null) {
-            throw before;
+        if (earlierFailure != null) {
+            throw earlierFailure;
         }
     }
 }

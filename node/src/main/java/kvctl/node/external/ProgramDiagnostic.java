@@ -19,7 +19,7 @@ import kvctl.text.Bytes;
  * @param text one or two sentences that name the node, escaped so that they are safe to print
  */
 public record ProgramDiagnostic(long atMs, String node, Kind kind, String text) {
-    static final String FILE = "remarks.tsv";
+    static final String FILE_NAME = "remarks.tsv";
 
     /** The category of a diagnostic. The constant names are stored in the diagnostics file. */
     public enum Kind {
@@ -49,9 +49,9 @@ public record ProgramDiagnostic(long atMs, String node, Kind kind, String text) 
      * Reads the diagnostics recorded in a directory since its program host started, oldest first. The result contains
      * the first Raft safety violation and the most recent diagnostics.
      */
-    public static List<ProgramDiagnostic> read(Path folder) {
+    public static List<ProgramDiagnostic> read(Path directory) {
         try {
-            return Files.readAllLines(folder.resolve(FILE), StandardCharsets.UTF_8).stream()
+            return Files.readAllLines(directory.resolve(FILE_NAME), StandardCharsets.UTF_8).stream()
                     .map(line -> line.split("\t", 4))
                     .filter(fields -> fields.length == 4)
                     .map(fields -> new ProgramDiagnostic(
@@ -64,16 +64,16 @@ public record ProgramDiagnostic(long atMs, String node, Kind kind, String text) 
         }
     }
 
-    String line() {
+    String toTsvLine() {
         return atMs + "\t" + node + "\t" + kind + "\t" + text;
     }
 
     /** Returns the text prefixed with the time of day, as in {@code 14:03:07.215 n2 ...}. */
-    public String told() {
-        return timeOfDay(atMs) + " " + text;
+    public String formatWithTime() {
+        return formatTimeOfDay(atMs) + " " + text;
     }
 
-    public static String timeOfDay(long atMs) {
+    public static String formatTimeOfDay(long atMs) {
         return DateTimeFormatter.ofPattern("HH:mm:ss.SSS")
                 .format(Instant.ofEpochMilli(atMs).atZone(ZoneId.systemDefault()));
     }

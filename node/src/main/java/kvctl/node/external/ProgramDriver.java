@@ -15,10 +15,10 @@ public interface ProgramDriver {
      * How long a driver keeps waiting for a reply after the request's deadline, so that the client times out first and
      * reports its own error.
      */
-    long LATE_MS = 100;
+    long REPLY_GRACE_MS = 100;
 
     /** Called after a program's process has been started. */
-    void enter(ProgramNode actor);
+    void onProcessStarted(ProgramNode programNode);
 
     /**
      * Blocks until the program accepts requests. Must not be called on the program host's thread.
@@ -26,21 +26,21 @@ public interface ProgramDriver {
      * @return null if the program is ready or has exited; otherwise one or two sentences that explain why it is not
      *     ready
      */
-    String awaitReady(ProgramNode actor, long limitMs) throws InterruptedException;
+    String awaitReady(ProgramNode programNode, long timeoutMs) throws InterruptedException;
 
     /**
      * Returns a sentence that explains why a program must be terminated, or null if it may keep running. Called every
      * few seconds from outside the program host's thread.
      */
-    default String objection(ProgramNode actor) {
+    default String findTerminationReason(ProgramNode programNode) {
         return null;
     }
 
     /** Called after a program's process has exited. The node's faults end with the process. */
-    void leave(ProgramNode actor);
+    void onProcessExited(ProgramNode programNode);
 
     /** Called after the active faults of a node have changed. */
-    void obey(ProgramNode actor);
+    void onFaultsChanged(ProgramNode programNode);
 
     /**
      * Sends a key-value request to a program.
@@ -49,7 +49,7 @@ public interface ProgramDriver {
      * @param callback receives the response exactly once, at the latest shortly after the deadline; it receives a
      *     definite rejection only if the request had no effect
      */
-    void ask(ProgramNode actor, Request request, long deadlineMs, Consumer<Response> answer);
+    void sendRequest(ProgramNode programNode, Request request, long deadlineMs, Consumer<Response> callback);
 
     /** Performs periodic maintenance. Called about twenty times per second. */
     void tick() throws IOException;
@@ -58,14 +58,15 @@ public interface ProgramDriver {
      * Creates kvctl responses for the replies of an external program, independent of its protocol. The keys of external
      * programs have no versions.
      */
-    final class Answers {
+    final class ProgramResponses {
         public static final Response NOT_FOUND = new Response.NotFound(0, ProgramHost.GROUP_ID, 0);
-        public static final Response NO_REPLY = refused(Code.LOST_LEADERSHIP, "no reply in time");
-        public static final Response UNFIT = refused(Code.LOST_LEADERSHIP, "its reply does not fit the request");
+        public static final Response NO_REPLY = rejected(Code.LOST_LEADERSHIP, "no reply in time");
+        public static final Response INVALID_REPLY =
+                rejected(Code.LOST_LEADERSHIP, "its reply does not fit the request");
 
-        private static final int SAID_CHARS = 200;
+        private static final int MAX_ERROR_CHARS = 200;
 
-        private Answers() {}
+        private ProgramResponses() {}
 
         public static Response value(byte[] value) {
             return new Response.Value(value, 0, ProgramHost.GROUP_ID, 0);
@@ -84,8 +85,8 @@ public interface ProgramDriver {
          *
          * @param errorText the program's message, of any length; it is truncated and escaped
          */
-        public static Response refused(Code code, String said) {
-            String text = LoggedMessage.shown(said, SAID_CHARS);
+        public static Response rejected(Code code, String errorText) {
+            String text = LoggedMessage.toPrintable(errorText, MAX_ERROR_CHARS);
             return new Response.Refused(
                     code, code == Code.BAD_REQUEST ? "The program refuses that: " + text + "." : text, 0);
         }

@@ -9,7 +9,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.core.PendingRequest;
-import kvctl.node.fault.Faults;
+import kvctl.node.fault.FaultRegistry;
 import kvctl.node.loop.Inbox;
 import kvctl.node.loop.NodeEventLog;
 import kvctl.node.loop.RealClock;
@@ -20,26 +20,26 @@ import kvctl.protocol.Response;
 
 /**
  * Presents one process of an external program as a kvctl node. The node's port is open while the process runs, status
- * requests get no response while it is paused, and the node's faults end when it exits. {@link #open},
- * {@link #objection} and {@link #leave} block, and are called by the thread that supervises the process.
+ * requests get no response while it is paused, and the node's faults end when it exits. {@link #bindWhenReady},
+ * {@link #findTerminationReason} and {@link #unregister} block, and are called by the thread that supervises the process.
  */
 public final class ProgramNode {
-    private static final long PATIENCE_MS = 5_000;
-    private static final long PAUSED_STEP_MS = 20;
-    private static final int REQUESTS = 8192;
-    private static final long REQUEST_BYTES = 16 << 20;
+    private static final long CLIENT_STALL_TIMEOUT_MS = 5_000;
+    private static final long PAUSE_POLL_INTERVAL_MS = 20;
+    private static final int MAX_QUEUED_REQUESTS = 8192;
+    private static final long MAX_QUEUED_REQUEST_BYTES = 16 << 20;
 
-    private final ProgramHost stage;
+    private final ProgramHost host;
     private final Topology.Node node;
-    private final ProcessInfo cue;
+    private final ProcessInfo processInfo;
     private final long startMs = RealClock.nowMs();
-    private final Faults faults;
+    private final FaultRegistry faults;
     private final Inbox inbox;
     private final Server server;
-    private final NodeEventLog diary;
-    private ReportedRaftState belief = ReportedRaftState.UNTOLD;
-    private Collection<String> toldFaults = List.of();
-    private boolean isFlushDue;
+    private final NodeEventLog eventLog;
+    private ReportedRaftState reportedState = ReportedRaftState.UNKNOWN;
+    private Collection<String> loggedFaults = List.of();
+    private boolean isFlushScheduled;
 
     /**
      * The information that the program host needs about a process.
@@ -49,31 +49,34 @@ public final class ProgramNode {
      */
     public record ProcessInfo(Process process, BooleanSupplier isPaused, LongSupplier dataBytes) {}
 
-    ProgramNode(ProgramHost stage, NodeIdentity self, ProcessInfo cue, NodeEventLog diary) {
-        this.stage = stage;
+    ProgramNode(ProgramHost host, NodeIdentity self, ProcessInfo processInfo, NodeEventLog eventLog) {
+        this.host = host;
         this.node = self.node();
-        this.cue = cue;
-        this.diary = diary;
+        this.processInfo = processInfo;
+        this.eventLog = eventLog;
         int nodes = self.topology().nodes().size();
         this.faults = self.topology().program().hasPort()
-                ? Faults.ofStreams(node.id(), nodes)
-                : Faults.ofLinks(node.id(), nodes);
-        this.inbox = new Inbox(0, 0, REQUESTS, REQUEST_BYTES)
-                .telling(() -> stage.loop().execute(this::takeRequests));
-        this.server = new Server(self, inbox, stage::map, peer -> {}, PATIENCE_MS, ProgramHost::die).obeying(faults);
-        faults.start(stage.loop(), new Faults.Links() {
+                ? FaultRegistry.forByteStreams(node.id(), nodes)
+                : FaultRegistry.forMessageLinks(node.id(), nodes);
+        this.inbox = new Inbox(0, 0, MAX_QUEUED_REQUESTS, MAX_QUEUED_REQUEST_BYTES)
+                .withRequestListener(() -> host.eventLoop().execute(this::drainRequests));
+        this.server = new Server(
+                        self, inbox, host::shardMap, peer -> {}, CLIENT_STALL_TIMEOUT_MS, ProgramHost::haltOnFatalError)
+                .withFaults(faults);
+        faults.start(host.eventLoop(), new FaultRegistry.NetworkListener() {
             @Override
-            public void obey() {
-                diary.faults(toldFaults, faults.texts());
-                toldFaults = faults.texts();
-                stage.conduct().obey(ProgramNode.this);
+            public void onFaultsChanged() {
+                eventLog.recordFaultChanges(loggedFaults, faults.descriptions());
+                loggedFaults = faults.descriptions();
+                host.driver().onFaultsChanged(ProgramNode.this);
             }
 
             @Override
-            public void probe(int to, long number) {
-                ProgramNode other = stage.actor(stage.topology().node(to).name());
-                if (other != null && !faults.cutTo(to) && !other.faults.cutFrom(id())) {
-                    other.faults.probeArrived(id(), number);
+            public void sendProbe(int to, long number) {
+                ProgramNode other =
+                        host.findRunningNode(host.topology().node(to).name());
+                if (other != null && !faults.isCutTo(to) && !other.faults.isCutFrom(id())) {
+                    other.faults.recordProbeArrival(id(), number);
                 }
             }
         });
@@ -84,11 +87,11 @@ public final class ProgramNode {
      *
      * @return one or two sentences that explain why the node is unusable, or null if there is no such problem
      */
-    public String open(long limitMs) throws InterruptedException {
-        String problem = stage.conduct().awaitReady(this, limitMs);
+    public String bindWhenReady(long timeoutMs) throws InterruptedException {
+        String problem = host.driver().awaitReady(this, timeoutMs);
         try {
             if (problem == null && process().isAlive()) {
-                server.bind(stage.threads(), node);
+                server.bind(host.eventLoopGroup(), node);
             }
             return problem;
         } catch (IOException e) {
@@ -97,17 +100,17 @@ public final class ProgramNode {
     }
 
     /** Returns a sentence that explains why the process must be terminated, or null if it may keep running. */
-    public String objection() {
-        return stage.conduct().objection(this);
+    public String findTerminationReason() {
+        return host.driver().findTerminationReason(this);
     }
 
     /** Closes the node's port and removes the node from the program host. Called after the process has exited. */
-    public void leave() {
+    public void unregister() {
         server.stopAccepting();
-        stage.loop()
+        host.eventLoop()
                 .submit(() -> {
                     server.close();
-                    stage.leave(this);
+                    host.unregisterNode(this);
                 })
                 .syncUninterruptibly();
     }
@@ -121,64 +124,66 @@ public final class ProgramNode {
     }
 
     public Process process() {
-        return cue.process();
+        return processInfo.process();
     }
 
     boolean isPaused() {
-        return cue.isPaused().getAsBoolean();
+        return processInfo.isPaused().getAsBoolean();
     }
 
     long dataBytes() {
-        return cue.dataBytes().getAsLong();
+        return processInfo.dataBytes().getAsLong();
     }
 
     long uptimeMs() {
         return RealClock.nowMs() - startMs;
     }
 
-    public Faults faults() {
+    public FaultRegistry faults() {
         return faults;
     }
 
-    NodeEventLog diary() {
-        return diary;
+    NodeEventLog eventLog() {
+        return eventLog;
     }
 
-    ReportedRaftState belief() {
-        return belief;
+    ReportedRaftState reportedState() {
+        return reportedState;
     }
 
-    void believe(ReportedRaftState now) {
-        belief = now;
+    void setReportedState(ReportedRaftState state) {
+        reportedState = state;
     }
 
-    private void takeRequests() {
-        List<PendingRequest> taken = new ArrayList<>();
-        inbox.drain(new ArrayList<>(), taken, Integer.MAX_VALUE, Long.MAX_VALUE);
-        taken.forEach(this::take);
+    private void drainRequests() {
+        List<PendingRequest> requests = new ArrayList<>();
+        inbox.drain(new ArrayList<>(), requests, Integer.MAX_VALUE, Long.MAX_VALUE);
+        requests.forEach(this::handleRequest);
     }
 
-    private void take(PendingRequest pending) {
+    private void handleRequest(PendingRequest pending) {
         Request request = pending.request();
-        if (RealClock.nowMs() >= pending.deadlineMs() || stage.actor(name()) != this) {
-            answer(pending, new Response.Refused(Response.Code.EXPIRED, name() + " did not get it in time.", 0));
+        if (RealClock.nowMs() >= pending.deadlineMs() || host.findRunningNode(name()) != this) {
+            respond(pending, new Response.Refused(Response.Code.EXPIRED, name() + " did not get it in time.", 0));
         } else if (request.op() != null || request instanceof Request.OfPrograms) {
-            stage.ask(this, pending, response -> answer(pending, response));
+            host.forwardRequest(this, pending, response -> respond(pending, response));
         } else if (!(request instanceof Request.GetMap) && isPaused()) {
-            stage.loop().schedule(() -> take(pending), PAUSED_STEP_MS, TimeUnit.MILLISECONDS);
+            host.eventLoop().schedule(() -> handleRequest(pending), PAUSE_POLL_INTERVAL_MS, TimeUnit.MILLISECONDS);
         } else {
-            answer(pending, new ProgramStatusHandler(stage, this).answer(request));
+            respond(pending, new ProgramStatusHandler(host, this).handle(request));
         }
     }
 
     /** Queues a response and schedules a flush, so that responses produced at the same time are sent in one batch. */
-    private void answer(PendingRequest pending, Response response) {
-        pending.answer(
-                response instanceof Response.Value && pending.isDoorFull() ? PendingRequest.DOOR_FULL : response);
-        if (!isFlushDue) {
-            isFlushDue = true;
-            stage.loop().execute(() -> {
-                isFlushDue = false;
+    private void respond(PendingRequest pending, Response response) {
+        pending.respond(
+                response instanceof Response.Value && pending.isSinkFull()
+                        ? PendingRequest.SLOW_CLIENT_REJECTION
+                        : response);
+        if (!isFlushScheduled) {
+            isFlushScheduled = true;
+            host.eventLoop().execute(() -> {
+                isFlushScheduled = false;
                 server.flush();
             });
         }

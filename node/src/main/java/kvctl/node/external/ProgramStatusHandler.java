@@ -13,116 +13,118 @@ import kvctl.protocol.Response;
 /**
  * Handles status and metadata requests on behalf of an external program, using the state that the program has reported.
  */
-record ProgramStatusHandler(ProgramHost stage, ProgramNode actor) {
-    private static final int TEXT_CHARS = 40;
+record ProgramStatusHandler(ProgramHost host, ProgramNode programNode) {
+    private static final int MAX_ENTRY_TEXT_CHARS = 40;
 
     /**
      * The storage status reported for every external program. Its free disk space is unknown, so it is never reported
      * as full.
      */
-    private static final NodeStatus.Store STORE = new NodeStatus.Store(true, 0, 100, 0, 0, 0);
+    private static final NodeStatus.Store PLACEHOLDER_STORE_STATUS = new NodeStatus.Store(true, 0, 100, 0, 0, 0);
 
-    Response answer(Request request) {
+    Response handle(Request request) {
         if (request instanceof Request.GetMap) {
-            return new Response.MapReply(stage.map());
+            return new Response.MapReply(host.shardMap());
         } else if (request instanceof Request.GetStatus) {
-            return new Response.StatusReply(status());
+            return new Response.StatusReply(buildStatus());
         } else if (request instanceof Request.GetSight get) {
             return new Response.SightReply(new NodeSight(
-                    actor.id(),
+                    programNode.id(),
                     System.currentTimeMillis(),
-                    List.of(sight()),
-                    actor.diary().after(get.after())));
+                    List.of(buildReplicaDiagnostics()),
+                    programNode.eventLog().eventsAfter(get.after())));
         } else if (request instanceof Request.GetEntryTexts get) {
-            return new Response.EntryTextsReply(entryTexts(get.count()));
+            return new Response.EntryTextsReply(describeLastEntries(get.count()));
         } else if (request instanceof Request.GetVersion) {
             return new Response.VersionReply("program");
         } else if (request instanceof Request.GetShards) {
             return new Response.ShardsReply(List.of());
         }
         return new Response.Refused(
-                Response.Code.BAD_REQUEST, actor.name() + " runs a program; only kvctl's own nodes can do that.", 0);
+                Response.Code.BAD_REQUEST,
+                programNode.name() + " runs a program; only kvctl's own nodes can do that.",
+                0);
     }
 
-    private NodeStatus status() {
-        ReportedRaftState belief = actor.belief();
+    private NodeStatus buildStatus() {
+        ReportedRaftState state = programNode.reportedState();
         NodeStatus.Replica replica = new NodeStatus.Replica(
                 ProgramHost.GROUP_ID,
                 Program.GROUP,
-                belief.role().word(),
-                belief.term(),
-                stage.leaderOf(actor),
-                commit(),
-                commit(),
-                last(),
-                first(),
+                state.role().word(),
+                state.term(),
+                host.findLeaderId(programNode),
+                commitIndex(),
+                commitIndex(),
+                lastIndex(),
+                firstIndex(),
                 0,
                 0,
                 List.of());
         return new NodeStatus(
-                actor.id(),
-                actor.name(),
-                actor.process().pid(),
-                actor.uptimeMs(),
+                programNode.id(),
+                programNode.name(),
+                programNode.process().pid(),
+                programNode.uptimeMs(),
                 1,
-                actor.dataBytes(),
+                programNode.dataBytes(),
                 0,
-                STORE,
+                PLACEHOLDER_STORE_STATUS,
                 List.of(replica),
-                actor.faults().ids());
+                programNode.faults().activeFaultIds());
     }
 
-    private long commit() {
-        return Math.max(0, Math.min(actor.belief().commit(), last()));
+    private long commitIndex() {
+        return Math.max(0, Math.min(programNode.reportedState().commitIndex(), lastIndex()));
     }
 
-    private long last() {
-        return Math.max(0, actor.belief().last());
+    private long lastIndex() {
+        return Math.max(0, programNode.reportedState().lastIndex());
     }
 
     /**
      * Returns the first log index to display. An entry at index 0 is skipped, because programs use it only as a
      * sentinel to avoid an empty log.
      */
-    private long first() {
-        return actor.belief().log() == null
-                ? last() + 1
-                : Math.max(1, actor.belief().first());
+    private long firstIndex() {
+        return programNode.reportedState().log() == null
+                ? lastIndex() + 1
+                : Math.max(1, programNode.reportedState().firstIndex());
     }
 
-    private NodeSight.Replica sight() {
-        ReportedRaftState belief = actor.belief();
-        List<NodeSight.Stretch> stretches = new ArrayList<>();
-        for (long index = first(); index <= last(); index++) {
-            if (index == first()
-                    || belief.at(index).term() != belief.at(index - 1).term()) {
-                stretches.add(new NodeSight.Stretch(index, belief.at(index).term()));
+    private NodeSight.Replica buildReplicaDiagnostics() {
+        ReportedRaftState state = programNode.reportedState();
+        List<NodeSight.Stretch> termRanges = new ArrayList<>();
+        for (long index = firstIndex(); index <= lastIndex(); index++) {
+            if (index == firstIndex()
+                    || state.entryAt(index).term() != state.entryAt(index - 1).term()) {
+                termRanges.add(new NodeSight.Stretch(index, state.entryAt(index).term()));
             }
         }
         return new NodeSight.Replica(
                 ProgramHost.GROUP_ID,
-                belief.role().word(),
-                belief.term(),
-                stage.id(belief.vote()),
-                stage.leaderOf(actor),
+                state.role().word(),
+                state.term(),
+                host.nodeIdOf(state.vote()),
+                host.findLeaderId(programNode),
                 0,
                 0,
-                commit(),
-                commit(),
-                first(),
-                last(),
-                stretches.subList(Math.max(0, stretches.size() - Limits.MAX_REPORTED_TERM_RANGES), stretches.size()),
+                commitIndex(),
+                commitIndex(),
+                firstIndex(),
+                lastIndex(),
+                termRanges.subList(Math.max(0, termRanges.size() - Limits.MAX_REPORTED_TERM_RANGES), termRanges.size()),
                 0,
-                commit(),
+                commitIndex(),
                 List.of());
     }
 
-    private List<EntryText> entryTexts(int count) {
+    private List<EntryText> describeLastEntries(int count) {
         List<EntryText> texts = new ArrayList<>();
-        for (long index = Math.max(first(), last() - count + 1); index <= last(); index++) {
-            ReportedRaftState.Item item = actor.belief().at(index);
-            String text = LoggedMessage.shown(item.text(), TEXT_CHARS);
-            texts.add(new EntryText(ProgramHost.GROUP_ID, index, item.term(), text));
+        for (long index = Math.max(firstIndex(), lastIndex() - count + 1); index <= lastIndex(); index++) {
+            ReportedRaftState.LogEntry entry = programNode.reportedState().entryAt(index);
+            String text = LoggedMessage.toPrintable(entry.text(), MAX_ENTRY_TEXT_CHARS);
+            texts.add(new EntryText(ProgramHost.GROUP_ID, index, entry.term(), text));
         }
         return texts;
     }

@@ -16,39 +16,40 @@ import kvctl.protocol.Role;
  * @param log the whole log or a suffix of it, or null if it was not reported
  * @param vote the node voted for in this term, an empty string if there is none, or null if it was not reported
  */
-record ReportedRaftState(Role role, long term, long commit, long first, List<Item> log, String vote) {
-    static final ReportedRaftState UNTOLD = new ReportedRaftState(Role.UNTOLD, 0, 0, 1, null, null);
+record ReportedRaftState(Role role, long term, long commitIndex, long firstIndex, List<LogEntry> log, String vote) {
+    static final ReportedRaftState UNKNOWN = new ReportedRaftState(Role.UNTOLD, 0, 0, 1, null, null);
 
     /**
      * A reported log entry. Many entries are retained, so each stores only the start of its text and a hash of the full
      * text.
      */
-    record Item(long term, String text, int hash) {
-        private static final int TEXT_CHARS = 60;
+    record LogEntry(long term, String text, int hash) {
+        private static final int MAX_TEXT_CHARS = 60;
 
-        static Item of(long term, String whole) {
-            return new Item(term, LoggedMessage.cut(whole, TEXT_CHARS), whole.hashCode());
+        static LogEntry of(long term, String fullText) {
+            return new LogEntry(term, LoggedMessage.truncate(fullText, MAX_TEXT_CHARS), fullText.hashCode());
         }
     }
 
     /**
      * Parses the body of a {@code state} message.
      *
-     * @throws MaelstromMessage.Malformed if a field is invalid
+     * @throws MaelstromMessage.MalformedMessageException if a field is invalid
      */
-    static ReportedRaftState of(JsonNode body) throws MaelstromMessage.Malformed {
+    static ReportedRaftState parse(JsonNode body) throws MaelstromMessage.MalformedMessageException {
         Role role = Role.of(body.path("role").asText().toLowerCase(Locale.ROOT).replace('_', '-'));
         if (!List.of(Role.LEADER, Role.FOLLOWER, Role.CANDIDATE, Role.PRE_CANDIDATE)
                 .contains(role)) {
-            throw new MaelstromMessage.Malformed("\"role\" must be leader, follower or candidate", null);
+            throw new MaelstromMessage.MalformedMessageException(
+                    "\"role\" must be leader, follower or candidate", null);
         }
         JsonNode vote = body.path("vote");
         return new ReportedRaftState(
                 role,
-                number(body, "term", 0),
-                number(body, "commit", -1),
-                number(body, "first", 1),
-                body.hasNonNull("log") ? log(body.get("log")) : null,
+                parseNumber(body, "term", 0),
+                parseNumber(body, "commit", -1),
+                parseNumber(body, "first", 1),
+                body.hasNonNull("log") ? parseLog(body.get("log")) : null,
                 vote.isMissingNode() ? null : vote.isNull() ? "" : vote.asText());
     }
 
@@ -56,56 +57,58 @@ record ReportedRaftState(Role role, long term, long commit, long first, List<Ite
      * Parses an optional integer field. The value -1 is accepted, because programs with zero-based indexes use it to
      * mean none.
      */
-    private static long number(JsonNode body, String name, long otherwise) throws MaelstromMessage.Malformed {
+    private static long parseNumber(JsonNode body, String name, long defaultValue)
+            throws MaelstromMessage.MalformedMessageException {
         JsonNode number = body.path(name);
         if (number.isMissingNode() || number.isNull()) {
-            return otherwise;
+            return defaultValue;
         }
         if (!number.isIntegralNumber() || !number.canConvertToInt() || number.asInt() < -1) {
-            throw new MaelstromMessage.Malformed("\"" + name + "\" must be a whole number, 0 or more", null);
+            throw new MaelstromMessage.MalformedMessageException(
+                    "\"" + name + "\" must be a whole number, 0 or more", null);
         }
         return name.equals("commit") ? number.asInt() : Math.max(0, number.asInt());
     }
 
-    private static List<Item> log(JsonNode entries) throws MaelstromMessage.Malformed {
-        List<Item> log = new ArrayList<>();
+    private static List<LogEntry> parseLog(JsonNode entries) throws MaelstromMessage.MalformedMessageException {
+        List<LogEntry> log = new ArrayList<>();
         for (JsonNode entry : entries) {
             JsonNode term = entry.isArray() ? entry.path(0) : entry.path("term");
             if (!term.isIntegralNumber() || !term.canConvertToInt() || term.asInt() < 0) {
                 break;
             }
             JsonNode content = entry instanceof ObjectNode fields ? fields.without("term") : entry.path(1);
-            log.add(Item.of(term.asInt(), content.isValueNode() ? content.asText("") : sorted(content)));
+            log.add(LogEntry.of(term.asInt(), content.isValueNode() ? content.asText("") : toCanonicalText(content)));
         }
         if (!entries.isArray() || log.size() < entries.size()) {
-            throw new MaelstromMessage.Malformed(
+            throw new MaelstromMessage.MalformedMessageException(
                     "\"log\" must be a list of entries such as [3, \"x=1\"], each with its term", null);
         }
         return log;
     }
 
     /** Formats JSON with its object fields sorted, so that equal values give the same text on every node. */
-    private static String sorted(JsonNode json) {
+    private static String toCanonicalText(JsonNode json) {
         if (json.isValueNode() || json.isMissingNode()) {
             return json.toString();
         }
         List<String> parts = new ArrayList<>();
         if (json.isArray()) {
-            json.forEach(each -> parts.add(sorted(each)));
+            json.forEach(each -> parts.add(toCanonicalText(each)));
             return "[" + String.join(",", parts) + "]";
         }
-        json.fieldNames().forEachRemaining(name -> parts.add(name + ":" + sorted(json.get(name))));
+        json.fieldNames().forEachRemaining(name -> parts.add(name + ":" + toCanonicalText(json.get(name))));
         parts.sort(null);
         return "{" + String.join(",", parts) + "}";
     }
 
     /** Returns the index of the last log entry, or the commit index if no log was reported. */
-    long last() {
-        return log == null ? Math.max(0, commit) : first + log.size() - 1;
+    long lastIndex() {
+        return log == null ? Math.max(0, commitIndex) : firstIndex + log.size() - 1;
     }
 
     /** Returns the log entry at the given index, or null if the report does not include it. */
-    Item at(long index) {
-        return log == null || index < first || index > last() ? null : log.get((int) (index - first));
+    LogEntry entryAt(long index) {
+        return log == null || index < firstIndex || index > lastIndex() ? null : log.get((int) (index - firstIndex));
     }
 }

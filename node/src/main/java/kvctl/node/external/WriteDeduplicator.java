@@ -15,16 +15,16 @@ import kvctl.protocol.Response;
  */
 final class WriteDeduplicator {
     /** Number of writes to remember. This is far more than clients can send while one write is being retried. */
-    private static final int REMEMBERED = 1 << 17;
+    private static final int MAX_TRACKED_WRITES = 1 << 17;
 
-    private record Name(long sessionMs, long sessionRandom, long seq) {}
+    private record WriteId(long sessionMs, long sessionRandom, long seq) {}
 
-    private static final class Sent {
-        private final List<Consumer<Response>> waiting = new ArrayList<>(1);
+    private static final class TrackedWrite {
+        private final List<Consumer<Response>> callbacks = new ArrayList<>(1);
         private Response response;
     }
 
-    private final Map<Name, Sent> sent = new LinkedHashMap<>();
+    private final Map<WriteId, TrackedWrite> writes = new LinkedHashMap<>();
 
     /**
      * Sends a write unless the same request id was sent before, in which case the first attempt's response is reused.
@@ -32,29 +32,30 @@ final class WriteDeduplicator {
      * @param callback receives the response exactly once
      * @param sender sends the write to the program, and must call the consumer that it is given exactly once
      */
-    void once(Request.Tag tag, Consumer<Response> answer, Consumer<Consumer<Response>> program) {
-        Name name = new Name(tag.sessionMs(), tag.sessionRandom(), tag.isNamed() ? tag.what() : tag.seq());
-        Sent before = sent.get(name);
-        if (before != null && before.response != null) {
-            answer.accept(before.response);
+    void sendAtMostOnce(Request.Tag tag, Consumer<Response> callback, Consumer<Consumer<Response>> sender) {
+        WriteId writeId = new WriteId(tag.sessionMs(), tag.sessionRandom(), tag.isNamed() ? tag.what() : tag.seq());
+        TrackedWrite existing = writes.get(writeId);
+        if (existing != null && existing.response != null) {
+            callback.accept(existing.response);
             return;
-        } else if (before != null) {
-            before.waiting.add(answer);
+        } else if (existing != null) {
+            existing.callbacks.add(callback);
             return;
         }
-        Sent first = new Sent();
-        first.waiting.add(answer);
-        sent.put(name, first);
-        if (sent.size() > REMEMBERED) {
-            sent.remove(sent.keySet().iterator().next());
+        TrackedWrite write = new TrackedWrite();
+        write.callbacks.add(callback);
+        writes.put(writeId, write);
+        if (writes.size() > MAX_TRACKED_WRITES) {
+            writes.remove(writes.keySet().iterator().next());
         }
-        program.accept(response -> {
-            first.response = response;
-            if (response instanceof Response.Refused refused && refused.code().definite()) {
-                sent.remove(name); // The write definitely had no effect, so it may be retried on another node.
+        sender.accept(response -> {
+            write.response = response;
+            if (response instanceof Response.Refused rejection
+                    && rejection.code().definite()) {
+                writes.remove(writeId); // The write definitely had no effect, so it may be retried on another node.
             }
-            first.waiting.forEach(each -> each.accept(response));
-            first.waiting.clear();
+            write.callbacks.forEach(each -> each.accept(response));
+            write.callbacks.clear();
         });
     }
 }

@@ -10,46 +10,46 @@ final class ActiveFault {
      * The kind of traffic that a rule is applied to. Each kind has its own random source, because peer messages and
      * client traffic are handled on different threads and must not affect each other's random sequence.
      */
-    enum Traffic {
+    enum TrafficType {
         MESSAGES,
         CLIENTS
     }
 
     private final Fault fault;
-    private final SplittableRandom ofMessages;
-    private final SplittableRandom ofClients;
-    private final AtomicLong hits = new AtomicLong();
-    private final AtomicLong lost = new AtomicLong();
+    private final SplittableRandom messageRandom;
+    private final SplittableRandom clientRandom;
+    private final AtomicLong hitCount = new AtomicLong();
+    private final AtomicLong overflowCount = new AtomicLong();
 
-    ActiveFault(Fault fault, SplittableRandom dice) {
+    ActiveFault(Fault fault, SplittableRandom random) {
         this.fault = fault;
-        this.ofMessages = dice.split();
-        this.ofClients = dice.split();
+        this.messageRandom = random.split();
+        this.clientRandom = random.split();
     }
 
     Fault fault() {
         return fault;
     }
 
-    long hits() {
-        return hits.get();
+    long hitCount() {
+        return hitCount.get();
     }
 
-    void hit() {
-        hits.incrementAndGet();
+    void recordHit() {
+        hitCount.incrementAndGet();
     }
 
-    long lost() {
-        return lost.get();
+    long overflowCount() {
+        return overflowCount.get();
     }
 
     /** Records a hit in which an item was dropped because the queue of delayed items was full. */
-    void hitAndLose() {
-        hit();
-        lost.incrementAndGet();
+    void recordOverflow() {
+        recordHit();
+        overflowCount.incrementAndGet();
     }
 
-    SplittableRandom dice(Traffic traffic) {
-        return traffic == Traffic.MESSAGES ? ofMessages : ofClients;
+    SplittableRandom randomFor(TrafficType traffic) {
+        return traffic == TrafficType.MESSAGES ? messageRandom : clientRandom;
     }
 }

@@ -15,75 +15,78 @@ import java.util.function.Consumer;
  */
 public final class DelayedMessageQueue<T> {
     /** Maximum number of bytes queued on one link. */
-    public static final long MAX_BYTES = 4 << 20;
+    public static final long MAX_LINK_BYTES = 4 << 20;
 
     /** Maximum number of bytes queued on all links of a node together. */
-    static final long ALL_MAX_BYTES = 4 * MAX_BYTES;
+    static final long MAX_TOTAL_BYTES = 4 * MAX_LINK_BYTES;
 
-    private static final int OVERHEAD_BYTES = 64;
+    private static final int ITEM_OVERHEAD_BYTES = 64;
 
-    private record Item<T>(T what, int bytes, long dueMs, long number) {}
+    private record Item<T>(T message, int bytes, long dueMs, long sequence) {}
 
-    private final AtomicLong allBytes;
+    private final AtomicLong totalBytes;
     private final ArrayDeque<Item<T>> inOrder = new ArrayDeque<>();
-    private final PriorityQueue<Item<T>> late = new PriorityQueue<>(
-            Comparator.comparingLong((Item<T> item) -> item.dueMs).thenComparing(Item::number));
+    private final PriorityQueue<Item<T>> reordered = new PriorityQueue<>(
+            Comparator.comparingLong((Item<T> item) -> item.dueMs).thenComparing(Item::sequence));
     private long bytes;
     private long lastDueMs = Long.MIN_VALUE;
-    private long taken;
+    private long nextSequence;
 
     /**
      * Creates an empty queue.
      *
      * @param faults the node's faults; all queues created with the same instance share one memory budget
      */
-    public DelayedMessageQueue(Faults faults) {
-        this.allBytes = faults.heldBytes();
+    public DelayedMessageQueue(FaultRegistry faults) {
+        this.totalBytes = faults.delayedBytes();
     }
 
     public boolean isEmpty() {
-        return inOrder.isEmpty() && late.isEmpty();
+        return inOrder.isEmpty() && reordered.isEmpty();
     }
 
     /** Returns the number of queued messages. */
     public int size() {
-        return inOrder.size() + late.size();
+        return inOrder.size() + reordered.size();
     }
 
     /**
      * Queues a message, drops it or duplicates it, as determined by the link's fault rules and their random sources.
      */
-    public void take(LinkRules rules, T what, int size, long nowMs) {
-        if (rules.cut()) {
-            rules.hitCut();
+    public void enqueue(LinkFaultRules rules, T message, int size, long nowMs) {
+        if (rules.isCut()) {
+            rules.recordCutHit();
             return;
         }
-        if (rules.loses()) {
+        if (rules.shouldDrop()) {
             return;
         }
-        for (int copies = 1 + rules.duplicates(); copies > 0; copies--) {
-            long dueMs = nowMs + rules.delayMs();
-            long heldBackMs = rules.heldBackMs();
-            add(rules, new Item<>(what, size + OVERHEAD_BYTES, dueMs + heldBackMs, taken++), heldBackMs > 0);
+        for (int copies = 1 + rules.sampleDuplicateCount(); copies > 0; copies--) {
+            long dueMs = nowMs + rules.sampleDelayMs();
+            long reorderDelayMs = rules.sampleReorderDelayMs();
+            add(
+                    rules,
+                    new Item<>(message, size + ITEM_OVERHEAD_BYTES, dueMs + reorderDelayMs, nextSequence++),
+                    reorderDelayMs > 0);
         }
     }
 
-    private void add(LinkRules rules, Item<T> item, boolean heldBack) {
-        if (bytes + item.bytes > MAX_BYTES || allBytes.get() + item.bytes > ALL_MAX_BYTES) {
-            rules.hitFull();
+    private void add(LinkFaultRules rules, Item<T> item, boolean isReordered) {
+        if (bytes + item.bytes > MAX_LINK_BYTES || totalBytes.get() + item.bytes > MAX_TOTAL_BYTES) {
+            rules.recordOverflow();
             return;
         }
-        if (rules.clogged()) {
-            rules.hitClog();
+        if (rules.isClogged()) {
+            rules.recordClogHit();
         }
         bytes += item.bytes;
-        allBytes.addAndGet(item.bytes);
-        if (heldBack) {
-            late.add(item);
+        totalBytes.addAndGet(item.bytes);
+        if (isReordered) {
+            reordered.add(item);
             return;
         }
         lastDueMs = Math.max(lastDueMs, item.dueMs);
-        inOrder.add(new Item<>(item.what, item.bytes, lastDueMs, item.number));
+        inOrder.add(new Item<>(item.message, item.bytes, lastDueMs, item.sequence));
     }
 
     /**
@@ -91,54 +94,54 @@ public final class DelayedMessageQueue<T> {
      *
      * @param rules the link's fault rules, or null if it no longer has any, in which case all messages are delivered
      */
-    public void release(LinkRules rules, long nowMs, Consumer<T> to) {
-        if (rules != null && rules.cut()) {
+    public void deliverDue(LinkFaultRules rules, long nowMs, Consumer<T> receiver) {
+        if (rules != null && rules.isCut()) {
             clear(); // Messages that are in flight when a link is cut never arrive.
             return;
         }
-        if (rules != null && rules.clogged()) {
+        if (rules != null && rules.isClogged()) {
             return;
         }
-        for (Item<T> next = poll(rules == null ? Long.MAX_VALUE : nowMs);
+        for (Item<T> next = pollDue(rules == null ? Long.MAX_VALUE : nowMs);
                 next != null;
-                next = poll(rules == null ? Long.MAX_VALUE : nowMs)) {
-            to.accept(next.what);
+                next = pollDue(rules == null ? Long.MAX_VALUE : nowMs)) {
+            receiver.accept(next.message);
         }
         if (inOrder.isEmpty()) {
             lastDueMs = Long.MIN_VALUE;
         }
     }
 
-    private Item<T> poll(long nowMs) {
+    private Item<T> pollDue(long nowMs) {
         Item<T> first = inOrder.peek();
-        Item<T> other = late.peek();
-        boolean takeLate = other != null && (first == null || other.dueMs < first.dueMs);
-        Item<T> next = takeLate ? other : first;
+        Item<T> other = reordered.peek();
+        boolean takeReordered = other != null && (first == null || other.dueMs < first.dueMs);
+        Item<T> next = takeReordered ? other : first;
         if (next == null || next.dueMs > nowMs) {
             return null;
         }
         bytes -= next.bytes;
-        allBytes.addAndGet(-next.bytes);
-        return takeLate ? late.poll() : inOrder.poll();
+        totalBytes.addAndGet(-next.bytes);
+        return takeReordered ? reordered.poll() : inOrder.poll();
     }
 
     /** Drops all queued messages. */
     public void clear() {
-        allBytes.addAndGet(-bytes);
+        totalBytes.addAndGet(-bytes);
         bytes = 0;
         inOrder.clear();
-        late.clear();
+        reordered.clear();
     }
 
     /**
      * Returns the time at which the next message is due, or {@code Long.MAX_VALUE} if the queue is empty or only
      * healing a fault can release its messages.
      */
-    public long nextDueMs(LinkRules rules) {
-        if (rules == null || rules.clogged()) {
+    public long nextDueMs(LinkFaultRules rules) {
+        if (rules == null || rules.isClogged()) {
             return Long.MAX_VALUE;
         }
         long first = inOrder.isEmpty() ? Long.MAX_VALUE : inOrder.peek().dueMs;
-        return late.isEmpty() ? first : Math.min(first, late.peek().dueMs);
+        return reordered.isEmpty() ? first : Math.min(first, reordered.peek().dueMs);
     }
 }

@@ -13,25 +13,25 @@ import kvctl.storage.DiskFaults;
  * is preserved (HAZARDS D3). This class is thread-safe.
  */
 final class DiskFaultInjector implements DiskFaults {
-    private static final Set<String> SYNCS = Set.of("syncJournal", "sync", "syncPromises");
+    private static final Set<String> SYNC_OPERATIONS = Set.of("syncJournal", "sync", "syncPromises");
 
     /** The active fault rules. They are read without locking, so a disk without faults incurs no overhead. */
     private volatile List<ActiveFault> rules = List.of();
 
-    synchronized void obey(List<ActiveFault> inForce) {
-        rules = List.copyOf(inForce);
+    synchronized void setActiveRules(List<ActiveFault> activeRules) {
+        rules = List.copyOf(activeRules);
         notifyAll();
     }
 
     @Override
     public void beforeIo(String call) throws IOException {
         for (ActiveFault rule : rules) {
-            if (rule.fault() instanceof Fault.FailingDisk && SYNCS.contains(call)) {
-                rule.hit();
+            if (rule.fault() instanceof Fault.FailingDisk && SYNC_OPERATIONS.contains(call)) {
+                rule.recordHit();
                 throw new IOException("Input/output error (injected fault)");
-            } else if (rule.fault() instanceof Fault.SlowDisk slow && SYNCS.contains(call)) {
-                rule.hit();
-                waitFor(rule, slow.syncMs());
+            } else if (rule.fault() instanceof Fault.SlowDisk slow && SYNC_OPERATIONS.contains(call)) {
+                rule.recordHit();
+                sleepWhileActive(rule, slow.syncMs());
             }
         }
     }
@@ -44,7 +44,7 @@ final class DiskFaultInjector implements DiskFaults {
     public long freeBytes(long bytes) {
         for (ActiveFault rule : rules) {
             if (rule.fault() instanceof Fault.FullDisk) {
-                rule.hit();
+                rule.recordHit();
                 return 0;
             }
         }
@@ -52,7 +52,7 @@ final class DiskFaultInjector implements DiskFaults {
     }
 
     /** Returns how long {@link #beforeIo} would delay a sync. The simulator uses this because it cannot block. */
-    long syncMs() {
+    long syncDelayMs() {
         return rules.stream()
                 .mapToLong(rule -> rule.fault() instanceof Fault.SlowDisk slow ? slow.syncMs() : 0)
                 .sum();
@@ -62,14 +62,14 @@ final class DiskFaultInjector implements DiskFaults {
         return rules.stream().anyMatch(rule -> rule.fault() instanceof Fault.FailingDisk);
     }
 
-    private synchronized void waitFor(ActiveFault rule, long ms) {
-        long endNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(ms);
+    private synchronized void sleepWhileActive(ActiveFault rule, long delayMs) {
+        long deadlineNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(delayMs);
         boolean interrupted = false;
-        for (long left = endNanos - System.nanoTime();
-                left > 0 && rules.contains(rule);
-                left = endNanos - System.nanoTime()) {
+        for (long remainingNanos = deadlineNanos - System.nanoTime();
+                remainingNanos > 0 && rules.contains(rule);
+                remainingNanos = deadlineNanos - System.nanoTime()) {
             try {
-                wait(TimeUnit.NANOSECONDS.toMillis(left) + 1);
+                wait(TimeUnit.NANOSECONDS.toMillis(remainingNanos) + 1);
             } catch (InterruptedException e) {
                 interrupted = true;
             }

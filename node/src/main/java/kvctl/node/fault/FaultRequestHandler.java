@@ -3,7 +3,7 @@ package kvctl.node.fault;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
-import kvctl.node.core.Core;
+import kvctl.node.core.NodeCore;
 import kvctl.protocol.Fault;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
@@ -15,18 +15,19 @@ import kvctl.protocol.Response.Code;
  * loop or disk is stalled or its inbox is full.
  */
 public final class FaultRequestHandler {
-    private static final Pattern ID = Pattern.compile("[A-Za-z0-9._-]{1," + Limits.MAX_FAULT_ID_LENGTH + "}");
+    private static final Pattern FAULT_ID_PATTERN =
+            Pattern.compile("[A-Za-z0-9._-]{1," + Limits.MAX_FAULT_ID_LENGTH + "}");
 
-    private final String name;
-    private final Faults faults;
+    private final String nodeName;
+    private final FaultRegistry faults;
 
     /**
      * Creates the handler for one node.
      *
      * @param nodeName the node's name, which is used in error messages
      */
-    public FaultRequestHandler(String name, Faults faults) {
-        this.name = name;
+    public FaultRequestHandler(String nodeName, FaultRegistry faults) {
+        this.nodeName = nodeName;
         this.faults = faults;
     }
 
@@ -35,21 +36,21 @@ public final class FaultRequestHandler {
      *
      * @param callback receives the response immediately or, for an injected fault, once the fault has taken full effect
      */
-    public void answer(Request.OfFaults request, Consumer<Response> reply) {
-        Response answer = answer(request);
-        if (request instanceof Request.InjectFault && answer instanceof Response.FaultsReply) {
-            faults.afterSettling(() -> reply.accept(answer));
+    public void handle(Request.OfFaults request, Consumer<Response> callback) {
+        Response response = execute(request);
+        if (request instanceof Request.InjectFault && response instanceof Response.FaultsReply) {
+            faults.runAfterSocketsClosed(() -> callback.accept(response));
         } else {
-            reply.accept(answer);
+            callback.accept(response);
         }
     }
 
-    private Response answer(Request.OfFaults request) {
-        if (!faults.enabled()) {
-            return Core.obeysNoFaults(name);
+    private Response execute(Request.OfFaults request) {
+        if (!faults.isEnabled()) {
+            return NodeCore.faultsDisabledRejection(nodeName);
         }
         if (request instanceof Request.InjectFault inject) {
-            String problem = problem(inject);
+            String problem = validate(inject);
             if (problem != null) {
                 return badRequest(problem);
             }
@@ -57,23 +58,23 @@ public final class FaultRequestHandler {
         } else if (request instanceof Request.HealFaults heal) {
             faults.heal(heal.id());
         } else if (request instanceof Request.SendProbe probe) {
-            return probe(probe);
+            return handleProbe(probe);
         } else if (request instanceof Request.GetProbes) {
             return new Response.ProbesReply(faults.probes().list(faults.nowMs()));
         }
-        return new Response.FaultsReply(faults.list());
+        return new Response.FaultsReply(faults.listStatuses());
     }
 
-    private Response probe(Request.SendProbe probe) {
-        if (!isNode(probe.toNodeId()) || probe.toNodeId() == faults.selfId() || probe.number() < 0) {
-            return badRequest("%s has no link to node %d.".formatted(name, probe.toNodeId()));
+    private Response handleProbe(Request.SendProbe probe) {
+        if (!isValidNodeId(probe.toNodeId()) || probe.toNodeId() == faults.selfId() || probe.number() < 0) {
+            return badRequest("%s has no link to node %d.".formatted(nodeName, probe.toNodeId()));
         }
-        faults.probe(probe.toNodeId(), probe.number());
+        faults.sendProbe(probe.toNodeId(), probe.number());
         return new Response.Ok();
     }
 
-    private String problem(Request.InjectFault inject) {
-        if (!ID.matcher(inject.id()).matches()) {
+    private String validate(Request.InjectFault inject) {
+        if (!FAULT_ID_PATTERN.matcher(inject.id()).matches()) {
             return "The id of a fault must have 1 to %d letters, digits, dots, hyphens and underscores, not '%s'."
                     .formatted(Limits.MAX_FAULT_ID_LENGTH, inject.id());
         }
@@ -84,44 +85,45 @@ public final class FaultRequestHandler {
         if (inject.forMs() < 0 || inject.forMs() > Integer.MAX_VALUE) {
             return "The duration of a fault must be 0 (until it is healed) to %d ms.".formatted(Integer.MAX_VALUE);
         }
-        int beside = faults.rulesBeside(inject.id());
-        if (beside < 0 || beside + inject.rules().size() > Limits.MAX_FAULT_RULES) {
+        int otherRules = faults.countRulesExcluding(inject.id());
+        if (otherRules < 0 || otherRules + inject.rules().size() > Limits.MAX_FAULT_RULES) {
             return "%s allows at most %d faults with %d rules; heal some first."
-                    .formatted(name, Limits.MAX_ACTIVE_FAULTS, Limits.MAX_FAULT_RULES);
+                    .formatted(nodeName, Limits.MAX_ACTIVE_FAULTS, Limits.MAX_FAULT_RULES);
         }
-        return problem(inject.rules());
+        return validate(inject.rules());
     }
 
-    private String problem(List<Fault> rules) {
+    private String validate(List<Fault> rules) {
         if (rules.isEmpty()) {
             return "A fault needs at least one rule.";
         }
         for (Fault fault : rules) {
-            if (faults.hasOnlyLinks() && fault instanceof Fault.OfNode) {
-                return name + " runs a program: kvctl can break its links, but not its disk or its clock.";
+            if (faults.supportsOnlyLinkFaults() && fault instanceof Fault.OfNode) {
+                return nodeName + " runs a program: kvctl can break its links, but not its disk or its clock.";
             }
-            if (faults.hasStreams() && isOfMessages(fault)) {
+            if (faults.usesByteStreams() && isMessageLevelFault(fault)) {
                 return "'%s' needs messages, and the links of %s carry streams of bytes: use cut, delay, clog or throttle."
-                        .formatted(fault.text(String::valueOf).split(" ", 2)[0], name);
+                        .formatted(fault.text(String::valueOf).split(" ", 2)[0], nodeName);
             }
-            if (!faults.hasStreams() && fault instanceof Fault.Throttle) {
-                return "'throttle' needs a program with a port of its own, and " + name
+            if (!faults.usesByteStreams() && fault instanceof Fault.Throttle) {
+                return "'throttle' needs a program with a port of its own, and " + nodeName
                         + " is none: use delay or clog.";
             }
-            boolean known = !(fault instanceof Fault.OfLink link) || isNode(link.from()) && isNode(link.to());
-            if (!known || !fault.concerns(faults.selfId())) {
-                return "The fault '%s' does not concern %s.".formatted(fault.text(id -> "node " + id), name);
+            boolean hasValidNodes =
+                    !(fault instanceof Fault.OfLink link) || isValidNodeId(link.from()) && isValidNodeId(link.to());
+            if (!hasValidNodes || !fault.concerns(faults.selfId())) {
+                return "The fault '%s' does not concern %s.".formatted(fault.text(id -> "node " + id), nodeName);
             }
         }
         return null;
     }
 
-    private static boolean isOfMessages(Fault fault) {
+    private static boolean isMessageLevelFault(Fault fault) {
         return fault instanceof Fault.Drop || fault instanceof Fault.Duplicate || fault instanceof Fault.Reorder;
     }
 
-    private boolean isNode(int id) {
-        return id >= 1 && id <= faults.nodes();
+    private boolean isValidNodeId(int id) {
+        return id >= 1 && id <= faults.maxNodeId();
     }
 
     private static Response.Refused badRequest(String message) {

@@ -18,7 +18,7 @@ import java.io.IOException;
  * loop.
  */
 public final class PartitionFilter extends ChannelDuplexHandler {
-    private static final IOException CUT = new IOException("cut by a fault", null) {
+    private static final IOException LINK_CUT_EXCEPTION = new IOException("cut by a fault", null) {
         private static final long serialVersionUID = 1;
 
         @Override
@@ -27,29 +27,29 @@ public final class PartitionFilter extends ChannelDuplexHandler {
         }
     };
 
-    private final Faults faults;
-    private final boolean dialled;
+    private final FaultRegistry faults;
+    private final boolean isOutbound;
     private Channel channel;
-    private ChannelHandlerContext outermost;
-    private int remote;
-    private boolean peer;
-    private boolean spoiled;
-    private Runnable obeyed = () -> {};
+    private ChannelHandlerContext context;
+    private int remoteNodeId;
+    private boolean remoteIsPeer;
+    private boolean hasLostBytes;
+    private Runnable changeListener = () -> {};
 
-    private PartitionFilter(Faults faults, boolean dialled, int remote) {
+    private PartitionFilter(FaultRegistry faults, boolean isOutbound, int remoteNodeId) {
         this.faults = faults;
-        this.dialled = dialled;
-        this.remote = remote;
-        this.peer = dialled;
+        this.isOutbound = isOutbound;
+        this.remoteNodeId = remoteNodeId;
+        this.remoteIsPeer = isOutbound;
     }
 
     /** Creates the filter for an outbound connection, which carries this node's messages to a peer. */
-    public static PartitionFilter dialled(Faults faults, int peerId) {
+    public static PartitionFilter forOutbound(FaultRegistry faults, int peerId) {
         return new PartitionFilter(faults, true, peerId);
     }
 
     /** Creates the filter for an accepted connection, whose remote side is unknown until its hello message is read. */
-    public static PartitionFilter accepted(Faults faults) {
+    public static PartitionFilter forInbound(FaultRegistry faults) {
         return new PartitionFilter(faults, false, 0);
     }
 
@@ -61,67 +61,69 @@ public final class PartitionFilter extends ChannelDuplexHandler {
      * @param onChange runs whenever the active faults change
      * @return false if the link is cut and the hello must be treated as not received
      */
-    public boolean metWith(int nodeId, boolean isPeer, Runnable onChange) {
-        remote = nodeId;
-        peer = isPeer;
-        obeyed = onChange;
-        if (!faults.cutFrom(remote)) {
+    public boolean identifyRemote(int nodeId, boolean isPeer, Runnable onChange) {
+        remoteNodeId = nodeId;
+        remoteIsPeer = isPeer;
+        changeListener = onChange;
+        if (!faults.isCutFrom(remoteNodeId)) {
             return true;
         }
-        faults.fromClientsAt(remote).hitCut();
-        spoiled = true;
-        if (peer) {
-            reset();
+        faults.inboundRulesFrom(remoteNodeId).recordCutHit();
+        hasLostBytes = true;
+        if (remoteIsPeer) {
+            resetConnection();
         }
         return false;
     }
 
     /** Resets the connection if the changed faults require it. Must be called on the event loop. */
-    void obey() {
-        boolean in = faults.cutFrom(remote);
-        boolean out = faults.cutTo(remote);
-        boolean carriesIn = peer && !dialled;
-        boolean carriesOut = peer && dialled || hasPending();
-        if (in && carriesIn || out && carriesOut || spoiled && !in && !out) {
-            reset();
+    void onFaultsChanged() {
+        boolean isInboundCut = faults.isCutFrom(remoteNodeId);
+        boolean isOutboundCut = faults.isCutTo(remoteNodeId);
+        boolean carriesInbound = remoteIsPeer && !isOutbound;
+        boolean carriesOutbound = remoteIsPeer && isOutbound || hasPendingWrites();
+        if (isInboundCut && carriesInbound
+                || isOutboundCut && carriesOutbound
+                || hasLostBytes && !isInboundCut && !isOutboundCut) {
+            resetConnection();
         }
-        obeyed.run();
+        changeListener.run();
     }
 
-    private boolean hasPending() {
+    private boolean hasPendingWrites() {
         ChannelOutboundBuffer buffer = channel.unsafe().outboundBuffer();
         return buffer != null && buffer.totalPendingWriteBytes() > 0;
     }
 
     /** Closes the connection with a TCP reset, so that no buffered data is delivered. */
-    public void reset() {
+    public void resetConnection() {
         try {
             channel.config().setOption(ChannelOption.SO_LINGER, 0);
         } catch (ChannelException e) {
             // The remote side has already closed the connection.
         }
         // Close through this handler's context, because closing the channel would make TLS send close_notify first.
-        outermost.close();
+        context.close();
     }
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
-        outermost = ctx;
+        context = ctx;
         channel = ctx.channel();
-        faults.opened(this);
+        faults.registerFilter(this);
     }
 
     @Override
     public void handlerRemoved(ChannelHandlerContext ctx) {
-        faults.closed(this);
+        faults.unregisterFilter(this);
     }
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object bytes) {
-        LinkRules rules = faults.fromClientsAt(remote);
-        if (rules != null && rules.cut()) {
-            rules.hitCut();
-            spoiled = true;
+        LinkFaultRules rules = faults.inboundRulesFrom(remoteNodeId);
+        if (rules != null && rules.isCut()) {
+            rules.recordCutHit();
+            hasLostBytes = true;
             ReferenceCountUtil.release(bytes);
         } else {
             ctx.fireChannelRead(bytes);
@@ -130,12 +132,12 @@ public final class PartitionFilter extends ChannelDuplexHandler {
 
     @Override
     public void write(ChannelHandlerContext ctx, Object bytes, ChannelPromise promise) {
-        LinkRules rules = faults.toClientsAt(remote);
-        if (rules != null && rules.cut()) {
-            rules.hitCut();
-            spoiled = true;
+        LinkFaultRules rules = faults.outboundRulesTo(remoteNodeId);
+        if (rules != null && rules.isCut()) {
+            rules.recordCutHit();
+            hasLostBytes = true;
             ReferenceCountUtil.release(bytes);
-            promise.tryFailure(CUT);
+            promise.tryFailure(LINK_CUT_EXCEPTION);
         } else {
             ctx.write(bytes, promise);
         }

@@ -16,13 +16,13 @@ import kvctl.protocol.Response;
  */
 public final class SimFaults {
     /** The simulated process, which provides a virtual clock, timers and network callbacks. */
-    public interface Host extends Faults.Timer, Faults.Links {}
+    public interface Host extends FaultRegistry.Timer, FaultRegistry.NetworkListener {}
 
     private final Host host;
-    private final Faults faults;
-    private final FaultRequestHandler door;
-    private final Map<Integer, Way> toNodes = new TreeMap<>();
-    private final List<Way> holding = new ArrayList<>();
+    private final FaultRegistry faults;
+    private final FaultRequestHandler requestHandler;
+    private final Map<Integer, SimulatedLink> nodeLinks = new TreeMap<>();
+    private final List<SimulatedLink> linksWithDelayedMessages = new ArrayList<>();
 
     /** The clock that the replicas use, or null if they use the process clock directly. */
     private ReplicaClock clock;
@@ -34,56 +34,56 @@ public final class SimFaults {
      *
      * @param maxNodeId the highest node id in the cluster
      */
-    public SimFaults(int nodeId, String name, int nodes, Host host) {
+    public SimFaults(int nodeId, String name, int maxNodeId, Host host) {
         this.host = host;
-        this.faults = new Faults(nodeId, nodes, true);
-        this.door = new FaultRequestHandler(name, faults);
-        faults.start(host, new Faults.Links() {
+        this.faults = new FaultRegistry(nodeId, maxNodeId, true);
+        this.requestHandler = new FaultRequestHandler(name, faults);
+        faults.start(host, new FaultRegistry.NetworkListener() {
             @Override
-            public void obey() {
-                List.copyOf(holding).forEach(Way::release);
-                host.obey();
+            public void onFaultsChanged() {
+                List.copyOf(linksWithDelayedMessages).forEach(SimulatedLink::deliverDueMessages);
+                host.onFaultsChanged();
             }
 
             @Override
-            public void probe(int to, long number) {
-                host.probe(to, number);
+            public void sendProbe(int to, long number) {
+                host.sendProbe(to, number);
             }
         });
     }
 
-    public Faults inForce() {
+    public FaultRegistry faultRegistry() {
         return faults;
     }
 
-    public void answer(Request.OfFaults request, Consumer<Response> reply) {
-        door.answer(request, reply);
+    public void handleRequest(Request.OfFaults request, Consumer<Response> callback) {
+        requestHandler.handle(request, callback);
     }
 
     // --- links ---
 
     /** Returns the link that carries messages to another node. */
-    public Way toNode(int nodeId) {
-        return toNodes.computeIfAbsent(nodeId, to -> new Way(() -> faults.messagesTo(to)));
+    public SimulatedLink linkToNode(int nodeId) {
+        return nodeLinks.computeIfAbsent(nodeId, to -> new SimulatedLink(() -> faults.messageRulesTo(to)));
     }
 
     /** Creates a link for the requests of a client that is co-located with the given node. */
-    public Way fromClientAt(int nodeId) {
-        return new Way(() -> faults.fromClientsAt(nodeId));
+    public SimulatedLink newClientRequestLink(int nodeId) {
+        return new SimulatedLink(() -> faults.inboundRulesFrom(nodeId));
     }
 
     /** Creates a link for the responses to a client that is co-located with the given node. */
-    public Way toClientAt(int nodeId) {
-        return new Way(() -> faults.toClientsAt(nodeId));
+    public SimulatedLink newClientResponseLink(int nodeId) {
+        return new SimulatedLink(() -> faults.outboundRulesTo(nodeId));
     }
 
     /** One direction of a simulated link, which applies the active faults to its messages. */
-    public final class Way {
-        private final Supplier<LinkRules> rules;
-        private final DelayedMessageQueue<Runnable> held = new DelayedMessageQueue<>(faults);
-        private long wokenForMs;
+    public final class SimulatedLink {
+        private final Supplier<LinkFaultRules> rules;
+        private final DelayedMessageQueue<Runnable> delayed = new DelayedMessageQueue<>(faults);
+        private long scheduledDueMs;
 
-        private Way(Supplier<LinkRules> rules) {
+        private SimulatedLink(Supplier<LinkFaultRules> rules) {
             this.rules = rules;
         }
 
@@ -93,26 +93,26 @@ public final class SimFaults {
          * @param delivery delivers the message; depending on the faults it runs immediately, later, more than once or
          *     never
          */
-        public void pass(int bytes, Runnable onward) {
-            LinkRules now = rules.get();
-            if (now == null) {
-                onward.run();
+        public void send(int bytes, Runnable delivery) {
+            LinkFaultRules currentRules = rules.get();
+            if (currentRules == null) {
+                delivery.run();
             } else {
-                held.take(now, onward, bytes, host.nowMs());
-                release();
+                delayed.enqueue(currentRules, delivery, bytes, host.nowMs());
+                deliverDueMessages();
             }
         }
 
-        private void release() {
-            held.release(rules.get(), host.nowMs(), Runnable::run);
-            holding.remove(this);
-            if (!held.isEmpty()) {
-                holding.add(this);
+        private void deliverDueMessages() {
+            delayed.deliverDue(rules.get(), host.nowMs(), Runnable::run);
+            linksWithDelayedMessages.remove(this);
+            if (!delayed.isEmpty()) {
+                linksWithDelayedMessages.add(this);
             }
-            long dueMs = held.nextDueMs(rules.get());
-            if (dueMs != Long.MAX_VALUE && dueMs != wokenForMs) {
-                wokenForMs = dueMs;
-                host.later(Math.max(1, dueMs - host.nowMs()), this::release);
+            long dueMs = delayed.nextDueMs(rules.get());
+            if (dueMs != Long.MAX_VALUE && dueMs != scheduledDueMs) {
+                scheduledDueMs = dueMs;
+                host.schedule(Math.max(1, dueMs - host.nowMs()), this::deliverDueMessages);
             }
         }
     }
@@ -124,11 +124,11 @@ public final class SimFaults {
      * pauses.
      */
     public void useReplicaClock() {
-        clock = new ReplicaClock(host.nowMs(), 0, faults::clock);
+        clock = new ReplicaClock(host.nowMs(), 0, faults::applyClockSkew);
     }
 
     /** Returns the current time as the replicas see it. */
-    public long replicaMs() {
+    public long replicaTimeMs() {
         if (clock == null) {
             return host.nowMs();
         }
@@ -148,7 +148,7 @@ public final class SimFaults {
      *
      * @return the process time at which the loop wakes up
      */
-    public long sleep(long ms) {
+    public long recordSleep(long ms) {
         sleptMs = ms;
         return host.nowMs() + ms;
     }
@@ -156,11 +156,11 @@ public final class SimFaults {
     // --- disk ---
 
     /** Returns the extra time that slow-disk faults add to each sync. */
-    public long syncMs() {
-        return faults.brokenDisk().syncMs();
+    public long syncDelayMs() {
+        return faults.diskFaultInjector().syncDelayMs();
     }
 
-    public boolean failsSyncs() {
-        return faults.brokenDisk().isFailing();
+    public boolean shouldFailSyncs() {
+        return faults.diskFaultInjector().isFailing();
     }
 }

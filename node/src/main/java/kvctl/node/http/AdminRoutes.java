@@ -26,40 +26,40 @@ import kvctl.protocol.ShardMap;
  */
 final class AdminRoutes {
     /** The number of committed entries that a replica may have yet to apply while still counting as caught up. */
-    private static final long LITTLE_LAG = 1000;
+    private static final long MAX_READY_LAG_ENTRIES = 1000;
 
     /** The timeout for status requests to other nodes. It is well below Prometheus's ten-second scrape timeout. */
-    private static final long OTHERS_MS = 1000;
+    private static final long PEER_STATUS_TIMEOUT_MS = 1000;
 
-    private static final String METRICS = "text/plain; version=0.0.4; charset=utf-8";
-    private static final String PICTURE = "/picture/";
-    private static final String PATHS =
+    private static final String METRICS_CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
+    private static final String ASSET_PATH_PREFIX = "/picture/";
+    private static final String KNOWN_PATHS_HINT =
             "Try /get?key=KEY, /set?key=KEY&value=VALUE, /append, /delete, /incr, /expire, /persist,"
                     + " /v1/kv/KEY, /v1/txn, /v1/watch, /v1/status, /v1/config, /v1/events, /metrics, /healthz or /readyz.";
 
     private AdminRoutes() {}
 
     /** Returns whether the request is a liveness or readiness check. */
-    static boolean isHealth(HttpRequest request) {
-        String path = path(request);
+    static boolean isHealthCheck(HttpRequest request) {
+        String path = pathOf(request);
         return path.equals("/healthz") || path.equals("/readyz");
     }
 
     /** Returns whether the request is for the status events that {@link StatusEventStream} sends. */
-    static boolean isStream(HttpRequest request) {
-        return path(request).equals("/v1/events") && request.method().equals(HttpMethod.GET);
+    static boolean isStatusStream(HttpRequest request) {
+        return pathOf(request).equals("/v1/events") && request.method().equals(HttpMethod.GET);
     }
 
     /** Returns whether the request is for a watch, which {@link WatchStream} serves. */
-    static boolean isWatch(HttpRequest request) {
-        return path(request).equals("/v1/watch") && request.method().equals(HttpMethod.GET);
+    static boolean isWatchRequest(HttpRequest request) {
+        return pathOf(request).equals("/v1/watch") && request.method().equals(HttpMethod.GET);
     }
 
-    static boolean isTxn(HttpRequest request) {
-        return path(request).equals("/v1/txn") && request.method().equals(HttpMethod.POST);
+    static boolean isTxnRequest(HttpRequest request) {
+        return pathOf(request).equals("/v1/txn") && request.method().equals(HttpMethod.POST);
     }
 
-    private static String path(HttpRequest request) {
+    private static String pathOf(HttpRequest request) {
         return request.uri().replaceFirst("\\?.*", "");
     }
 
@@ -68,70 +68,76 @@ final class AdminRoutes {
      *
      * @throws HttpException if the path does not exist or does not support the request's method
      */
-    static CompletableFuture<Answer> answer(HttpRequest request, Gateway node) throws HttpException {
-        String path = path(request);
-        CompletableFuture<Answer> answer = switch (path) {
-            case "/" -> status(node).thenApply(status -> HomePage.page(node, status));
-            case "/healthz" -> CompletableFuture.completedFuture(Answer.line(HttpResponseStatus.OK, "ok"));
-            case "/readyz" -> status(node).thenApply(AdminRoutes::ready);
-            case "/metrics" -> metrics(node);
-            case "/v1/status" -> status(node).thenApply(AdminRoutes::json);
-            case "/v1/config" -> CompletableFuture.completedFuture(json(node.map()));
-            case "/v1/events", "/v1/watch" -> throw KeyRequest.notAllowed(request.method(), "GET");
-            case "/v1/txn" -> throw KeyRequest.notAllowed(request.method(), "POST");
-            default -> file(path);
+    static CompletableFuture<HttpReply> route(HttpRequest request, Gateway gateway) throws HttpException {
+        String path = pathOf(request);
+        CompletableFuture<HttpReply> response = switch (path) {
+            case "/" -> fetchStatus(gateway).thenApply(status -> HomePage.render(gateway, status));
+            case "/healthz" -> CompletableFuture.completedFuture(HttpReply.textLine(HttpResponseStatus.OK, "ok"));
+            case "/readyz" -> fetchStatus(gateway).thenApply(AdminRoutes::readinessResponse);
+            case "/metrics" -> serveMetrics(gateway);
+            case "/v1/status" -> fetchStatus(gateway).thenApply(AdminRoutes::jsonResponse);
+            case "/v1/config" -> CompletableFuture.completedFuture(jsonResponse(gateway.shardMap()));
+            case "/v1/events", "/v1/watch" -> throw KeyRequest.methodNotAllowed(request.method(), "GET");
+            case "/v1/txn" -> throw KeyRequest.methodNotAllowed(request.method(), "POST");
+            default -> serveAsset(path);
         };
-        if (answer == null) {
-            throw new HttpException(HttpResponseStatus.NOT_FOUND, "There is no " + path + ". " + PATHS);
+        if (response == null) {
+            throw new HttpException(HttpResponseStatus.NOT_FOUND, "There is no " + path + ". " + KNOWN_PATHS_HINT);
         }
         if (!request.method().equals(HttpMethod.GET) && !request.method().equals(HttpMethod.HEAD)) {
-            throw KeyRequest.notAllowed(request.method(), "GET, HEAD");
+            throw KeyRequest.methodNotAllowed(request.method(), "GET, HEAD");
         }
-        return answer;
+        return response;
     }
 
     /** Returns a response with the static asset at the given path, or null if there is none. */
-    private static CompletableFuture<Answer> file(String path) {
-        StaticAsset file = path.startsWith(PICTURE) ? StaticAsset.find(path.substring(PICTURE.length())) : null;
-        return file == null
+    private static CompletableFuture<HttpReply> serveAsset(String path) {
+        StaticAsset asset = path.startsWith(ASSET_PATH_PREFIX)
+                ? StaticAsset.find(path.substring(ASSET_PATH_PREFIX.length()))
+                : null;
+        return asset == null
                 ? null
                 : CompletableFuture.completedFuture(
-                        Answer.of(HttpResponseStatus.OK, file.contentType() + "; charset=utf-8", file.bytes()));
+                        HttpReply.of(HttpResponseStatus.OK, asset.contentType() + "; charset=utf-8", asset.bytes()));
     }
 
-    private static CompletableFuture<NodeStatus> status(Gateway node) {
-        return node.client().statusAsync(node.node().id());
+    private static CompletableFuture<NodeStatus> fetchStatus(Gateway gateway) {
+        return gateway.client().statusAsync(gateway.localNode().id());
     }
 
-    private static CompletableFuture<Answer> metrics(Gateway node) {
-        ShardMap map = node.map();
-        CompletableFuture<List<NodeStatus>> others = others(node, map);
-        CompletableFuture<HostMetrics.Costs> costs = node.costs();
-        CompletableFuture<Response> shards = node.askSelf(new Request.GetShards());
-        CompletableFuture<Response> status = node.askSelf(new Request.GetStatus());
-        return CompletableFuture.allOf(others, costs, shards, status).thenApply(done -> {
-            if (!(status.join() instanceof Response.StatusReply own
-                    && shards.join() instanceof Response.ShardsReply held)) {
-                return Answer.line(
-                        HttpResponseStatus.SERVICE_UNAVAILABLE, node.node().name() + " is too busy to answer.");
+    private static CompletableFuture<HttpReply> serveMetrics(Gateway gateway) {
+        ShardMap map = gateway.shardMap();
+        CompletableFuture<List<NodeStatus>> peerStatuses = fetchPeerStatuses(gateway, map);
+        CompletableFuture<HostMetrics.ResourceUsage> usage = gateway.readResourceUsage();
+        CompletableFuture<Response> shards = gateway.queryLocalNode(new Request.GetShards());
+        CompletableFuture<Response> status = gateway.queryLocalNode(new Request.GetStatus());
+        return CompletableFuture.allOf(peerStatuses, usage, shards, status).thenApply(done -> {
+            if (!(status.join() instanceof Response.StatusReply statusReply
+                    && shards.join() instanceof Response.ShardsReply shardsReply)) {
+                return HttpReply.textLine(
+                        HttpResponseStatus.SERVICE_UNAVAILABLE,
+                        gateway.localNode().name() + " is too busy to answer.");
             }
-            Runtime memory = Runtime.getRuntime();
-            Exposition.Figures figures = new Exposition.Figures(
-                    own.status(),
-                    held.shards(),
-                    node.metrics(),
-                    node.waitingRequests(),
-                    node.unreadBytes(),
-                    new TreeMap<>(Map.of("kvctl", node.ownConnections(), "other", node.connections())),
-                    memory.totalMemory() - memory.freeMemory(),
-                    new Exposition.Neighbours(map, others.join(), node.machine().links()),
-                    new Exposition.Host(
-                            costs.join(),
-                            node.machine().backupMs(),
-                            node.machine().ends(),
+            Runtime runtime = Runtime.getRuntime();
+            PrometheusFormatter.MetricsSnapshot snapshot = new PrometheusFormatter.MetricsSnapshot(
+                    statusReply.status(),
+                    shardsReply.shards(),
+                    gateway.metrics(),
+                    gateway.queuedRequestCount(),
+                    gateway.unreadResponseBytes(),
+                    new TreeMap<>(Map.of("kvctl", gateway.nativeConnectionCount(), "other", gateway.connectionCount())),
+                    runtime.totalMemory() - runtime.freeMemory(),
+                    new PrometheusFormatter.PeerInfo(
+                            map, peerStatuses.join(), gateway.hostMetrics().peerLinks()),
+                    new PrometheusFormatter.HostInfo(
+                            usage.join(),
+                            gateway.hostMetrics().lastBackupMs(),
+                            gateway.hostMetrics().certificateExpiry(),
                             Build.CURRENT));
-            return Answer.of(
-                    HttpResponseStatus.OK, METRICS, Exposition.of(figures).getBytes(UTF_8));
+            return HttpReply.of(
+                    HttpResponseStatus.OK,
+                    METRICS_CONTENT_TYPE,
+                    PrometheusFormatter.format(snapshot).getBytes(UTF_8));
         });
     }
 
@@ -139,43 +145,45 @@ final class AdminRoutes {
      * Fetches the status of the nodes that share a group with this one, omitting those that do not respond in time.
      * {@code kvctl status} bases its assessment on the same data.
      */
-    private static CompletableFuture<List<NodeStatus>> others(Gateway node, ShardMap map) {
-        int self = node.node().id();
-        List<CompletableFuture<NodeStatus>> asked = map.groups().stream()
-                .filter(group -> group.nodeIds().contains(self))
+    private static CompletableFuture<List<NodeStatus>> fetchPeerStatuses(Gateway gateway, ShardMap map) {
+        int selfId = gateway.localNode().id();
+        List<CompletableFuture<NodeStatus>> queries = map.groups().stream()
+                .filter(group -> group.nodeIds().contains(selfId))
                 .flatMap(group -> group.nodeIds().stream())
                 .distinct()
-                .filter(id -> id != self && node.reaches(id))
-                .map(id -> node.client().statusAsync(id, OTHERS_MS).exceptionally(silent -> null))
+                .filter(id -> id != selfId && gateway.isReachable(id))
+                .map(id ->
+                        gateway.client().statusAsync(id, PEER_STATUS_TIMEOUT_MS).exceptionally(failure -> null))
                 .toList();
-        return CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new))
-                .thenApply(done -> asked.stream()
+        return CompletableFuture.allOf(queries.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> queries.stream()
                         .map(CompletableFuture::join)
                         .filter(Objects::nonNull)
                         .toList());
     }
 
-    private static Answer json(Object value) {
-        return Answer.of(HttpResponseStatus.OK, Answer.JSON, Json.of(value));
+    private static HttpReply jsonResponse(Object value) {
+        return HttpReply.of(HttpResponseStatus.OK, HttpReply.JSON_CONTENT_TYPE, Json.encode(value));
     }
 
     /**
      * Returns the readiness response. The node is ready if each of its replicas knows its leader and has applied nearly
      * all committed entries.
      */
-    private static Answer ready(NodeStatus status) {
+    private static HttpReply readinessResponse(NodeStatus status) {
         List<String> problems = new ArrayList<>();
         for (NodeStatus.Replica replica : status.replicas()) {
             if (replica.is(Role.DIVERGED)) {
                 problems.add(replica.group() + " has a log here that conflicts with its leader's");
             } else if (replica.leaderId() == 0) {
                 problems.add(replica.group() + " has no leader");
-            } else if (replica.is(Role.FORGETFUL) || replica.commitIndex() - replica.lastApplied() > LITTLE_LAG) {
+            } else if (replica.is(Role.FORGETFUL)
+                    || replica.commitIndex() - replica.lastApplied() > MAX_READY_LAG_ENTRIES) {
                 problems.add(replica.group() + " is catching up");
             }
         }
         return problems.isEmpty()
-                ? Answer.line(HttpResponseStatus.OK, "ready")
-                : Answer.line(HttpResponseStatus.SERVICE_UNAVAILABLE, String.join(", ", problems));
+                ? HttpReply.textLine(HttpResponseStatus.OK, "ready")
+                : HttpReply.textLine(HttpResponseStatus.SERVICE_UNAVAILABLE, String.join(", ", problems));
     }
 }

@@ -19,7 +19,7 @@ import kvctl.node.topology.Topology;
  * <ul>
  * <li>{@code Sec-Fetch-Site} and {@code Origin} identify the page that made the request. Another port on the same host
  *     counts as another site. Links from other sites may be followed to read-only endpoints.
- * <li>{@code Host} is the name by which the browser knows this node. Without this check, a site that points its own
+ * <li>{@code HostInfo} is the name by which the browser knows this node. Without this check, a site that points its own
  *     name at this node (DNS rebinding) would pass as the same origin. IP addresses and localhost cannot be rebound, so
  *     they are accepted with any port, since the client may have connected through a tunnel.
  * <li>{@code Sec-Purpose} and its predecessors mark prefetches of links and partly typed URLs, which the user has not
@@ -27,10 +27,10 @@ import kvctl.node.topology.Topology;
  * </ul>
  */
 final class CsrfGuard {
-    private static final String FETCH_SITE = "Sec-Fetch-Site";
+    private static final String FETCH_SITE_HEADER = "Sec-Fetch-Site";
 
     /** The headers with which browsers mark prefetch requests. Only the first is still current. */
-    private static final List<String> PURPOSES = List.of("Sec-Purpose", "Purpose", "X-Moz", "X-Purpose");
+    private static final List<String> PREFETCH_HEADERS = List.of("Sec-Purpose", "Purpose", "X-Moz", "X-Purpose");
 
     private CsrfGuard() {}
 
@@ -41,31 +41,31 @@ final class CsrfGuard {
      * @param isWrite whether the request modifies data, regardless of its HTTP method
      * @throws HttpException if the request may originate from another site
      */
-    static void check(HttpRequest request, boolean tls, Predicate<String> isNode, boolean changes)
+    static void check(HttpRequest request, boolean tls, Predicate<String> isNodeHost, boolean isWrite)
             throws HttpException {
         HttpHeaders headers = request.headers();
         String host = headers.get(HttpHeaderNames.HOST, "");
-        String name = name(host);
-        if (!host.isEmpty() && !isOurs(name) && !isNode.test(name)) {
+        String name = parseHostName(host);
+        if (!host.isEmpty() && !isLocalhostOrIpAddress(name) && !isNodeHost.test(name)) {
             throw forbidden("This node is not called '" + name
                     + "'. Use its address or a token, or list the name under 'names' in the topology.");
         }
-        if (changes && PURPOSES.stream().anyMatch(purpose -> isAhead(headers.get(purpose, "")))) {
+        if (isWrite && PREFETCH_HEADERS.stream().anyMatch(purpose -> isPrefetch(headers.get(purpose, "")))) {
             throw forbidden("A browser may not prefetch a request that changes something.");
         }
-        String site = headers.get(FETCH_SITE);
+        String site = headers.get(FETCH_SITE_HEADER);
         boolean sameSite = site == null || site.equals("same-origin") || site.equals("none");
-        if (!sameSite && (changes || !isFollowedLink(request))) {
-            throw forbidden("Pages of other sites may not use this node (" + FETCH_SITE + ": " + site + ").");
+        if (!sameSite && (isWrite || !isFollowedLink(request))) {
+            throw forbidden("Pages of other sites may not use this node (" + FETCH_SITE_HEADER + ": " + site + ").");
         }
         String origin = headers.get(HttpHeaderNames.ORIGIN);
         if (origin != null && !origin.equalsIgnoreCase((tls ? "https://" : "http://") + host)) {
             throw forbidden("Pages of other sites may not use this node (Origin: " + origin + ").");
         }
         String agent = headers.get(HttpHeaderNames.USER_AGENT, "");
-        boolean browser = agent.startsWith("Mozilla/") && !agent.contains("PowerShell/") && !agent.contains("Siege/");
-        if (changes
-                && browser
+        boolean isBrowser = agent.startsWith("Mozilla/") && !agent.contains("PowerShell/") && !agent.contains("Siege/");
+        if (isWrite
+                && isBrowser
                 && site == null
                 && origin == null
                 && request.method().equals(HttpMethod.GET)) {
@@ -74,7 +74,7 @@ final class CsrfGuard {
         }
     }
 
-    private static boolean isAhead(String purpose) {
+    private static boolean isPrefetch(String purpose) {
         return purpose.startsWith("prefetch") || purpose.startsWith("preview");
     }
 
@@ -93,7 +93,7 @@ final class CsrfGuard {
      * other nodes at theirs. This is false for a client that came through a proxy, a tunnel or a container's published
      * port.
      */
-    static boolean isOwnAddress(HttpRequest request, Topology.Node node) {
+    static boolean usesAdvertisedAddress(HttpRequest request, Topology.Node node) {
         String host = request.headers().get(HttpHeaderNames.HOST, node.address());
         String loopback = host.replaceFirst("(?i)^localhost:", "127.0.0.1:");
         return host.equalsIgnoreCase(node.address())
@@ -101,12 +101,12 @@ final class CsrfGuard {
     }
 
     /** Returns the value of a Host header in lower case and without the port. */
-    private static String name(String host) {
+    private static String parseHostName(String host) {
         int end = host.startsWith("[") ? host.indexOf(']') + 1 : host.lastIndexOf(':');
         return (end > 0 ? host.substring(0, end) : host).toLowerCase(Locale.ROOT);
     }
 
-    private static boolean isOurs(String name) {
+    private static boolean isLocalhostOrIpAddress(String name) {
         return name.equals("localhost")
                 || NetUtil.isValidIpV4Address(name)
                 || name.startsWith("[") && name.endsWith("]") && NetUtil.isValidIpV6Address(name);

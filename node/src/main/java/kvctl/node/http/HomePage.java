@@ -13,10 +13,11 @@ import kvctl.protocol.NodeStatus;
  * another node would reject a redirected browser request as cross-site.
  */
 final class HomePage {
-    private static final String POLICY = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self';"
-            + " img-src data:; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
+    private static final String SECURITY_POLICY =
+            "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self';"
+                    + " img-src data:; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
 
-    private static final String PAGE = """
+    private static final String TEMPLATE = """
             <!doctype html>
             <html lang="en"><meta charset="utf-8"><title>%1$s of %2$s</title>
             <meta name="viewport" content="width=device-width"><meta name="color-scheme" content="light dark">
@@ -45,25 +46,27 @@ final class HomePage {
     /**
      * Renders the home page. Names need no HTML escaping, because a topology does not allow special characters in them.
      */
-    static Answer page(Gateway node, NodeStatus status) {
+    static HttpReply render(Gateway gateway, NodeStatus status) {
         StringBuilder rows = new StringBuilder();
         for (NodeStatus.Replica replica : status.replicas()) {
             rows.append("<tr><td>%s<td>%s<td>%s<td>%d<td>%d<td>%d"
                     .formatted(
                             replica.group(),
                             replica.role(),
-                            replica.leaderId() == 0 ? "none" : node.map().nodeName(replica.leaderId()),
+                            replica.leaderId() == 0
+                                    ? "none"
+                                    : gateway.shardMap().nodeName(replica.leaderId()),
                             replica.term(),
                             replica.lastApplied(),
                             replica.keys()));
         }
-        String text = PAGE.formatted(
+        String html = TEMPLATE.formatted(
                 status.name(),
-                node.topology().cluster(),
+                gateway.topology().cluster(),
                 rows,
-                node.node().address(),
-                node.node().id());
-        return Answer.of(HttpResponseStatus.OK, "text/html; charset=utf-8", text.getBytes(UTF_8))
-                .with(HttpHeaderNames.CONTENT_SECURITY_POLICY, POLICY);
+                gateway.localNode().address(),
+                gateway.localNode().id());
+        return HttpReply.of(HttpResponseStatus.OK, "text/html; charset=utf-8", html.getBytes(UTF_8))
+                .withHeader(HttpHeaderNames.CONTENT_SECURITY_POLICY, SECURITY_POLICY);
     }
 }

@@ -29,7 +29,7 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.loop.RealClock;
 import kvctl.node.net.ChunkedContent;
 import kvctl.node.net.Gateway;
@@ -49,194 +49,200 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
      * Matches the scheme and authority of an absolute request URI, which a client sends when it treats the node as a
      * proxy.
      */
-    private static final Pattern PROXIED = Pattern.compile("^https?://[^/?]*/?");
+    private static final Pattern ABSOLUTE_URI_PREFIX = Pattern.compile("^https?://[^/?]*/?");
 
-    private static final String NO_TOKEN =
+    private static final String MISSING_TOKEN_MESSAGE =
             "This needs a token: Authorization: Bearer TOKEN. curl -L drops it at a redirect:"
                     + " use --location-trusted, or route=proxy.";
 
     /** Matches the quality value {@code q=0}, with which an Accept header marks a media type as unacceptable. */
-    private static final Pattern UNWANTED = Pattern.compile(";\\s*q=0(\\.0*)?\\s*(;|$)", Pattern.CASE_INSENSITIVE);
+    private static final Pattern ZERO_QUALITY = Pattern.compile(";\\s*q=0(\\.0*)?\\s*(;|$)", Pattern.CASE_INSENSITIVE);
 
-    private final Gateway node;
-    private final ArrayDeque<HttpObject> waiting = new ArrayDeque<>();
+    private final Gateway gateway;
+    private final ArrayDeque<HttpObject> queuedParts = new ArrayDeque<>();
     private ChannelHandlerContext ctx;
 
     /** True if the next queued part of a request may be processed. */
-    private boolean open = true;
+    private boolean readyForInput = true;
 
-    private boolean taking;
+    private boolean processing;
 
     /** True once the client has shut down its output. It may still be waiting for a response. */
     private boolean halfClosed;
 
     /** True once the node is shutting down and starts no new requests. */
-    private boolean dismissed;
+    private boolean draining;
 
     /** True once the connection is dedicated to an endless event stream. */
-    private boolean streams;
+    private boolean streaming;
 
     // The state of the current request. The request and body are null between requests.
     private HttpRequest request;
-    private Body body;
-    private Runnable whenRead;
-    private boolean read;
-    private boolean answered;
+    private RequestBody body;
+    private Runnable onBodyComplete;
+    private boolean requestComplete;
+    private boolean responded;
 
-    HttpConnectionHandler(Gateway node) {
-        this.node = node;
+    HttpConnectionHandler(Gateway gateway) {
+        this.gateway = gateway;
     }
 
     @Override
-    public void handlerAdded(ChannelHandlerContext added) {
-        ctx = added;
+    public void handlerAdded(ChannelHandlerContext context) {
+        ctx = context;
     }
 
     @Override
-    public void channelRead(ChannelHandlerContext same, Object part) {
-        waiting.add((HttpObject) part);
-        takeAll();
+    public void channelRead(ChannelHandlerContext context, Object part) {
+        queuedParts.add((HttpObject) part);
+        processQueuedParts();
     }
 
-    private void open() {
-        open = true;
-        takeAll();
+    private void resumeProcessing() {
+        readyForInput = true;
+        processQueuedParts();
     }
 
-    private void takeAll() {
-        if (taking) {
+    private void processQueuedParts() {
+        if (processing) {
             return; // Reentrant call after a request was answered synchronously; the outer loop continues.
         }
-        taking = true;
-        while (open && !waiting.isEmpty() && !isOver()) {
-            HttpObject part = waiting.poll();
-            take(part);
+        processing = true;
+        while (readyForInput && !queuedParts.isEmpty() && !shouldClose()) {
+            HttpObject part = queuedParts.poll();
+            processPart(part);
             ReferenceCountUtil.release(part);
         }
-        taking = false;
-        if (open && isOver()) {
+        processing = false;
+        if (readyForInput && shouldClose()) {
             ctx.close();
             return;
         }
         // Keep reading while a request executes, to notice when a client gives up and closes the connection.
-        ctx.channel().config().setAutoRead((open || read && !answered) && waiting.isEmpty());
+        ctx.channel().config().setAutoRead((readyForInput || requestComplete && !responded) && queuedParts.isEmpty());
     }
 
-    private boolean isOver() {
-        return waiting.isEmpty() ? halfClosed || dismissed : dismissed && waiting.peek() instanceof HttpRequest;
+    private boolean shouldClose() {
+        return queuedParts.isEmpty() ? halfClosed || draining : draining && queuedParts.peek() instanceof HttpRequest;
     }
 
-    private void take(HttpObject part) {
+    private void processPart(HttpObject part) {
         if (part.decoderResult().isFailure()) {
-            refuseUnreadable(part.decoderResult().cause());
+            rejectMalformedRequest(part.decoderResult().cause());
         } else if (part instanceof HttpRequest head) {
-            begin(head);
+            startRequest(head);
         } else if (part instanceof HttpContent content) {
-            if (body != null && !answered) {
-                body.add(content.content());
+            if (body != null && !responded) {
+                body.append(content.content());
             }
             if (part instanceof LastHttpContent) {
-                read = true;
-                open = false;
-                if (answered) {
-                    next();
+                requestComplete = true;
+                readyForInput = false;
+                if (responded) {
+                    finishRequest();
                 } else {
-                    whenRead.run();
+                    onBodyComplete.run();
                 }
             }
         }
     }
 
-    private void refuseUnreadable(Throwable cause) {
-        open = false;
+    private void rejectMalformedRequest(Throwable cause) {
+        readyForInput = false;
         HttpResponseStatus status = cause instanceof TooLongHttpLineException
                 ? HttpResponseStatus.REQUEST_URI_TOO_LONG
                 : cause instanceof TooLongHttpHeaderException
                         ? HttpResponseStatus.REQUEST_HEADER_FIELDS_TOO_LARGE
                         : HttpResponseStatus.BAD_REQUEST;
         request = null; // No part of a malformed request can be trusted.
-        write(Answer.line(status, "This HTTP request can't be read: " + cause.getMessage()), true);
+        writeResponse(HttpReply.textLine(status, "This HTTP request can't be read: " + cause.getMessage()), true);
     }
 
-    private void begin(HttpRequest head) {
-        request = head.setUri(PROXIED.matcher(head.uri()).replaceFirst("/"));
-        open = false;
-        read = false;
-        answered = false;
+    private void startRequest(HttpRequest head) {
+        request = head.setUri(ABSOLUTE_URI_PREFIX.matcher(head.uri()).replaceFirst("/"));
+        readyForInput = false;
+        requestComplete = false;
+        responded = false;
         try {
-            if (AdminRoutes.isHealth(head)) {
-                health(head);
+            if (AdminRoutes.isHealthCheck(head)) {
+                serveHealthCheck(head);
                 return;
             }
-            checkHost(head);
-            boolean isTxn = AdminRoutes.isTxn(head);
-            KeyRequest ask = isTxn || AdminRoutes.isWatch(head) ? null : KeyRequest.of(head);
+            validateHostHeader(head);
+            boolean isTxn = AdminRoutes.isTxnRequest(head);
+            KeyRequest keyRequest = isTxn || AdminRoutes.isWatchRequest(head) ? null : KeyRequest.parse(head);
             // A DNS rebinding attacker has no token, so any host name is accepted with a valid token.
-            boolean hasToken = node.access().knows(token(head));
-            CsrfGuard.check(head, isTls(), host -> hasToken || isNode(host), isTxn || ask != null && ask.changes());
-            admit(head);
-            node.met(ctx.channel());
-            if (AdminRoutes.isStream(head) || AdminRoutes.isWatch(head)) {
-                stream(head);
+            boolean hasToken = gateway.access().isKnownToken(parseBearerToken(head));
+            CsrfGuard.check(
+                    head,
+                    isTls(),
+                    host -> hasToken || isNodeHost(host),
+                    isTxn || keyRequest != null && keyRequest.isWrite());
+            checkLimitAndToken(head);
+            gateway.markAuthenticated(ctx.channel());
+            if (AdminRoutes.isStatusStream(head) || AdminRoutes.isWatchRequest(head)) {
+                startEventStream(head);
             } else if (isTxn) {
-                String id = KeyRequest.parameters(head, TxnRequest.PARAMETERS).get("request-id");
-                KeyRequest.checkBody(head.headers());
-                readBody(() -> transact(id));
-            } else if (ask == null) {
-                AdminRoutes.answer(head, node).whenComplete(this::answer);
-            } else if (ask.key() == null) {
-                readBody(() -> placed(withBody(ask)));
+                String id =
+                        KeyRequest.parseParameters(head, TxnRequest.PARAMETERS).get("request-id");
+                KeyRequest.validateBodyHeaders(head.headers());
+                readBody(() -> executeTxn(id));
+            } else if (keyRequest == null) {
+                AdminRoutes.route(head, gateway).whenComplete(this::respond);
+            } else if (keyRequest.key() == null) {
+                readBody(() -> routeKeyRequest(mergeBodyOrReject(keyRequest)));
             } else {
-                placed(ask);
+                routeKeyRequest(keyRequest);
             }
-        } catch (HttpException refusal) {
-            answer(refusal.answer(wantsJson()));
+        } catch (HttpException error) {
+            respond(error.toReply(acceptsJson()));
         }
     }
 
     /** Validates the Host header as required by RFC 9112, section 3.2. */
-    private static void checkHost(HttpRequest head) throws HttpException {
+    private static void validateHostHeader(HttpRequest head) throws HttpException {
         int hosts = head.headers().getAll(HttpHeaderNames.HOST).size();
         if (hosts > 1 || hosts == 0 && head.protocolVersion().equals(HttpVersion.HTTP_1_1)) {
-            throw HttpException.bad("A request of HTTP/1.1 needs exactly one header Host, such as Host: localhost");
+            throw HttpException.badRequest(
+                    "A request of HTTP/1.1 needs exactly one header Host, such as Host: localhost");
         }
     }
 
-    private void stream(HttpRequest head) throws HttpException {
-        if (!node.mayWatch(ctx.channel())) {
-            throw HttpException.busy(
-                    "Too many clients are watching " + node.node().name() + ".");
+    private void startEventStream(HttpRequest head) throws HttpException {
+        if (!gateway.tryAcquireWatcherSlot(ctx.channel())) {
+            throw HttpException.serviceUnavailable(
+                    "Too many clients are watching " + gateway.localNode().name() + ".");
         }
-        if (AdminRoutes.isStream(head)) {
-            streams = true;
-            new StatusEventStream(ctx, node).begin();
+        if (AdminRoutes.isStatusStream(head)) {
+            streaming = true;
+            new StatusEventStream(ctx, gateway).start();
             return;
         }
-        Consumer<HttpException> refused =
-                refusal -> // Close the connection on an error, because it occupies a watcher slot until it is closed.
-                answer(refusal.with(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE)
-                        .answer(wantsJson()));
+        Consumer<HttpException> onRejected =
+                error -> // Close the connection on an error, because it occupies a watcher slot until it is closed.
+                respond(error.withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE)
+                        .toReply(acceptsJson()));
         try {
-            WatchStream watch = new WatchStream(ctx, node, head);
-            streams = true;
-            watch.begin(refused);
-        } catch (HttpException refusal) {
-            refused.accept(refusal);
+            WatchStream watch = new WatchStream(ctx, gateway, head);
+            streaming = true;
+            watch.start(onRejected);
+        } catch (HttpException error) {
+            onRejected.accept(error);
         }
     }
 
-    private void transact(String id) {
+    private void executeTxn(String id) {
         try {
-            TxnRequest ask = TxnRequest.of(body.bytes(), id, System.currentTimeMillis());
-            KvClient client = node.client(ctx.channel(), RealClock.nowMs() - body.waitedMs());
-            client.txnAsync(ask.txn(), ask.id())
-                    .whenComplete((result, failure) -> answer(
+            TxnRequest txnRequest = TxnRequest.parse(body.bytes(), id, System.currentTimeMillis());
+            KvClient client = gateway.clientForRequest(ctx.channel(), RealClock.nowMs() - body.reservationWaitMs());
+            client.txnAsync(txnRequest.txn(), txnRequest.id())
+                    .whenComplete((result, failure) -> respond(
                             failure == null
-                                    ? ask.answer(result, node.map())
+                                    ? txnRequest.toReply(result, gateway.shardMap())
                                     : HttpException.of(KvClient.failure(failure), id != null)
-                                            .answer(true)));
-        } catch (HttpException refusal) {
-            answer(refusal.answer(true));
+                                            .toReply(true)));
+        } catch (HttpException error) {
+            respond(error.toReply(true));
         }
     }
 
@@ -245,19 +251,23 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
      * and even at the connection limit. An unauthorized client gets no details, and its connection is closed, as is any
      * connection over the limit.
      */
-    private void health(HttpRequest head) throws HttpException {
-        boolean known = node.access().roleOf(token(head)) != Access.Role.NOBODY;
-        boolean stays = known && !node.isFull();
-        if (stays) {
-            node.met(ctx.channel());
+    private void serveHealthCheck(HttpRequest head) throws HttpException {
+        boolean isAuthorized = gateway.access().roleOf(parseBearerToken(head)) != AccessPolicy.Role.NOBODY;
+        boolean keepOpen = isAuthorized && !gateway.isOverConnectionLimit();
+        if (keepOpen) {
+            gateway.markAuthenticated(ctx.channel());
         }
-        AdminRoutes.answer(head, node)
+        AdminRoutes.route(head, gateway)
                 .exceptionally(
-                        failure -> HttpException.of(KvClient.failure(failure)).answer(wantsJson()))
-                .thenAccept(answer -> {
-                    boolean good = answer.status().equals(HttpResponseStatus.OK);
-                    Answer told = known || good ? answer : Answer.line(answer.status(), "not ready");
-                    answer(stays ? told : told.with(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE));
+                        failure -> HttpException.of(KvClient.failure(failure)).toReply(acceptsJson()))
+                .thenAccept(reply -> {
+                    boolean isHealthy = reply.status().equals(HttpResponseStatus.OK);
+                    HttpReply visibleReply =
+                            isAuthorized || isHealthy ? reply : HttpReply.textLine(reply.status(), "not ready");
+                    respond(
+                            keepOpen
+                                    ? visibleReply
+                                    : visibleReply.withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE));
                 });
     }
 
@@ -265,33 +275,38 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         return ctx.pipeline().get(SslHandler.class) != null;
     }
 
-    private boolean isNode(String host) {
-        return node.topology().service().names().contains(host)
-                || node.map().nodes().stream().anyMatch(each -> each.host().equalsIgnoreCase(host));
+    private boolean isNodeHost(String host) {
+        return gateway.topology().service().names().contains(host)
+                || gateway.shardMap().nodes().stream()
+                        .anyMatch(each -> each.host().equalsIgnoreCase(host));
     }
 
-    private void admit(HttpRequest head) throws HttpException {
-        if (node.isFull()) {
-            throw HttpException.busy(node.node().name() + " has too many connections.")
-                    .with(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
+    private void checkLimitAndToken(HttpRequest head) throws HttpException {
+        if (gateway.isOverConnectionLimit()) {
+            throw HttpException.serviceUnavailable(gateway.localNode().name() + " has too many connections.")
+                    .withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
         }
-        String token = token(head);
-        if (node.access().roleOf(token) == Access.Role.NOBODY) {
-            throw new HttpException(HttpResponseStatus.UNAUTHORIZED, token.isEmpty() ? NO_TOKEN : "The token is wrong.")
-                    .with(HttpHeaderNames.WWW_AUTHENTICATE, "Bearer");
+        String token = parseBearerToken(head);
+        if (gateway.access().roleOf(token) == AccessPolicy.Role.NOBODY) {
+            throw new HttpException(
+                            HttpResponseStatus.UNAUTHORIZED,
+                            token.isEmpty() ? MISSING_TOKEN_MESSAGE : "The token is wrong.")
+                    .withHeader(HttpHeaderNames.WWW_AUTHENTICATE, "Bearer");
         }
     }
 
     /** Returns the request's bearer token, or an empty string if it has none. */
-    private static String token(HttpRequest head) {
-        String said = head.headers().get(HttpHeaderNames.AUTHORIZATION, "");
-        return said.regionMatches(true, 0, "Bearer ", 0, 7) ? said.substring(7).strip() : "";
+    private static String parseBearerToken(HttpRequest head) {
+        String authorization = head.headers().get(HttpHeaderNames.AUTHORIZATION, "");
+        return authorization.regionMatches(true, 0, "Bearer ", 0, 7)
+                ? authorization.substring(7).strip()
+                : "";
     }
 
-    private boolean wantsJson() {
-        return Conditions.items(request.headers(), HttpHeaderNames.ACCEPT).stream()
-                .anyMatch(
-                        type -> type.contains("json") && !UNWANTED.matcher(type).find());
+    private boolean acceptsJson() {
+        return ConditionalHeaders.splitHeaderValues(request.headers(), HttpHeaderNames.ACCEPT).stream()
+                .anyMatch(type ->
+                        type.contains("json") && !ZERO_QUALITY.matcher(type).find());
     }
 
     /**
@@ -299,87 +314,93 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
      * redirected only if the client asks for that, because many clients treat an unfollowed redirect as success or
      * cannot resend their body.
      */
-    private void placed(KeyRequest ask) {
-        if (ask == null) {
+    private void routeKeyRequest(KeyRequest keyRequest) {
+        if (keyRequest == null) {
             return;
         }
-        ShardMap map = node.map();
-        int shardId = Shards.forKey(ask.key(), map.shardGroups().length);
+        ShardMap map = gateway.shardMap();
+        int shardId = Shards.forKey(keyRequest.key(), map.shardGroups().length);
         // During a migration, it is unknown which of the two groups serves the shard.
-        boolean moves = map.movingTo()[shardId] != ShardMap.NO_GROUP;
-        boolean redirects =
-                ask.redirects() && (ask.said().containsKey("route") || CsrfGuard.isOwnAddress(request, node.node()));
-        CompletableFuture<Integer> leader = !redirects || moves || KeyHandler.isForHere(ask, node)
-                ? CompletableFuture.completedFuture(0)
-                : node.leader(map.shardGroups()[shardId]);
+        boolean isMigrating = map.movingTo()[shardId] != ShardMap.NO_GROUP;
+        boolean mayRedirect = keyRequest.allowsRedirect()
+                && (keyRequest.parameters().containsKey("route")
+                        || CsrfGuard.usesAdvertisedAddress(request, gateway.localNode()));
+        CompletableFuture<Integer> leader =
+                !mayRedirect || isMigrating || KeyHandler.isLocalStaleRead(keyRequest, gateway)
+                        ? CompletableFuture.completedFuture(0)
+                        : gateway.findLeader(map.shardGroups()[shardId]);
         leader.thenAccept(id -> {
-            if (id != 0 && id != node.node().id()) {
-                String there = node.node(id).address();
-                answer(Answer.line(HttpResponseStatus.TEMPORARY_REDIRECT, "Ask " + there + ".")
-                        .with(HttpHeaderNames.LOCATION, (isTls() ? "https://" : "http://") + there + request.uri()));
-            } else if (read) {
-                run(ask);
+            if (id != 0 && id != gateway.localNode().id()) {
+                String leaderAddress = gateway.nodeById(id).address();
+                respond(HttpReply.textLine(HttpResponseStatus.TEMPORARY_REDIRECT, "Ask " + leaderAddress + ".")
+                        .withHeader(
+                                HttpHeaderNames.LOCATION,
+                                (isTls() ? "https://" : "http://") + leaderAddress + request.uri()));
+            } else if (requestComplete) {
+                executeKeyRequest(keyRequest);
             } else {
-                readBody(() -> run(withBody(ask)));
+                readBody(() -> executeKeyRequest(mergeBodyOrReject(keyRequest)));
             }
         });
     }
 
-    private KeyRequest withBody(KeyRequest ask) {
+    private KeyRequest mergeBodyOrReject(KeyRequest keyRequest) {
         try {
             String type = request.headers().get(HttpHeaderNames.CONTENT_TYPE, "");
-            boolean raw = request.uri().startsWith("/v1/");
-            if (!raw && type.startsWith("multipart/")) {
+            boolean isRestPath = request.uri().startsWith("/v1/");
+            if (!isRestPath && type.startsWith("multipart/")) {
                 throw new HttpException(
                         HttpResponseStatus.UNSUPPORTED_MEDIA_TYPE,
                         "Send the value itself, not a form: curl --data-binary @FILE");
             }
             String urlEncoded = HttpHeaderValues.APPLICATION_X_WWW_FORM_URLENCODED.toString();
-            boolean form = !raw && type.regionMatches(true, 0, urlEncoded, 0, urlEncoded.length());
-            return ask.with(body.bytes(), form);
-        } catch (HttpException refusal) {
-            answer(refusal.answer(wantsJson()));
+            boolean isForm = !isRestPath && type.regionMatches(true, 0, urlEncoded, 0, urlEncoded.length());
+            return keyRequest.withBody(body.bytes(), isForm);
+        } catch (HttpException error) {
+            respond(error.toReply(acceptsJson()));
             return null;
         }
     }
 
-    private void run(KeyRequest ask) {
-        if (ask == null) {
+    private void executeKeyRequest(KeyRequest keyRequest) {
+        if (keyRequest == null) {
             return;
         }
-        if (!ask.changes() && node.answersFull()) {
-            answer(HttpException.busy("Too many answers are waiting to be read.")
-                    .answer(wantsJson()));
+        if (!keyRequest.isWrite() && gateway.isResponseBudgetExceeded()) {
+            respond(HttpException.serviceUnavailable("Too many answers are waiting to be read.")
+                    .toReply(acceptsJson()));
             return;
         }
-        long sinceMs = RealClock.nowMs() - (body == null ? 0 : body.waitedMs());
-        KeyHandler.run(ask, node.client(ctx.channel(), sinceMs), node).whenComplete((result, failure) -> {
-            try {
-                if (failure != null) {
-                    throw HttpException.of(KvClient.failure(failure), ask.id() != null);
-                }
-                answer(KeyHandler.answer(ask, result, node.map(), wantsJson(), request.headers()));
-            } catch (HttpException refusal) {
-                answer(refusal.answer(wantsJson()));
-            }
-        });
+        long receivedAtMs = RealClock.nowMs() - (body == null ? 0 : body.reservationWaitMs());
+        KeyHandler.execute(keyRequest, gateway.clientForRequest(ctx.channel(), receivedAtMs), gateway)
+                .whenComplete((result, failure) -> {
+                    try {
+                        if (failure != null) {
+                            throw HttpException.of(KvClient.failure(failure), keyRequest.id() != null);
+                        }
+                        respond(KeyHandler.toReply(
+                                keyRequest, result, gateway.shardMap(), acceptsJson(), request.headers()));
+                    } catch (HttpException error) {
+                        respond(error.toReply(acceptsJson()));
+                    }
+                });
     }
 
-    private void readBody(Runnable then) {
+    private void readBody(Runnable onComplete) {
         long length = HttpUtil.getContentLength(request, HttpUtil.isTransferEncodingChunked(request) ? -1L : 0L);
-        if (length > Body.MAX_BYTES) {
-            tooLarge();
+        if (length > RequestBody.MAX_BYTES) {
+            rejectOversizedBody();
             return;
         }
-        whenRead = () -> {
+        onBodyComplete = () -> {
             if (body.isTooLarge()) {
-                tooLarge();
+                rejectOversizedBody();
             } else {
-                then.run();
+                onComplete.run();
             }
         };
-        body = new Body(node, length);
-        body.whenRoom(this::noRoom, this::tooLate, () -> {
+        body = new RequestBody(gateway, length);
+        body.reserveMemory(this::rejectForLackOfMemory, this::onBodyReadTimeout, () -> {
             if (!ctx.channel().isActive()) {
                 body.close();
                 return;
@@ -387,84 +408,85 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             if (HttpUtil.is100ContinueExpected(request)) {
                 ctx.writeAndFlush(CONTINUE.retainedDuplicate());
             }
-            open();
+            resumeProcessing();
         });
     }
 
-    private void noRoom() {
+    private void rejectForLackOfMemory() {
         body = null; // The body will not be read, and a client that expects 100 Continue might never send it.
-        answer(HttpException.busy("Too many large requests are being processed.")
-                .answer(wantsJson()));
+        respond(HttpException.serviceUnavailable("Too many large requests are being processed.")
+                .toReply(acceptsJson()));
     }
 
-    private void tooLate() {
-        if (!read) {
-            answer(new HttpException(
+    private void onBodyReadTimeout() {
+        if (!requestComplete) {
+            respond(new HttpException(
                             HttpResponseStatus.REQUEST_TIMEOUT,
                             "The body took too long: send it again, without " + "pauses.")
-                    .with(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE)
-                    .answer(wantsJson()));
+                    .withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE)
+                    .toReply(acceptsJson()));
         }
     }
 
-    private void tooLarge() {
-        answer(new HttpException(
+    private void rejectOversizedBody() {
+        respond(new HttpException(
                         HttpResponseStatus.REQUEST_ENTITY_TOO_LARGE,
-                        "The body is too large; the limit is " + Body.MAX_BYTES + " bytes.")
-                .answer(wantsJson()));
+                        "The body is too large; the limit is " + RequestBody.MAX_BYTES + " bytes.")
+                .toReply(acceptsJson()));
     }
 
-    private void answer(Answer answer, Throwable failure) {
+    private void respond(HttpReply reply, Throwable failure) {
         if (failure == null) {
-            answer(answer);
+            respond(reply);
         } else {
-            KvException known = KvClient.failure(failure);
-            answer(HttpException.of(known).answer(wantsJson()));
+            KvException cause = KvClient.failure(failure);
+            respond(HttpException.of(cause).toReply(acceptsJson()));
         }
     }
 
-    private void answer(Answer answer) {
-        if (answer.status().equals(HttpResponseStatus.SERVICE_UNAVAILABLE) && isEventSource()) {
-            write(EventStream.retryLater(answer), true);
+    private void respond(HttpReply reply) {
+        if (reply.status().equals(HttpResponseStatus.SERVICE_UNAVAILABLE) && isEventSource()) {
+            writeResponse(ServerSentEvents.toRetryResponse(reply), true);
             return;
         }
         // A client that expects "100 Continue" may or may not send its body after a different response. The body cannot
         // be distinguished from the next request, so the connection must be closed.
-        boolean unsure = !read && body == null && HttpUtil.is100ContinueExpected(request);
-        write(answer, unsure || !HttpUtil.isKeepAlive(request) || isOver());
+        boolean isBodyUncertain = !requestComplete && body == null && HttpUtil.is100ContinueExpected(request);
+        writeResponse(reply, isBodyUncertain || !HttpUtil.isKeepAlive(request) || shouldClose());
     }
 
     /** Returns whether the request is for an event stream and has the Accept header that a browser's EventSource sends. */
     private boolean isEventSource() {
-        return (AdminRoutes.isStream(request) || AdminRoutes.isWatch(request))
-                && request.headers().containsValue(HttpHeaderNames.ACCEPT, EventStream.MEDIA_TYPE, true);
+        return (AdminRoutes.isStatusStream(request) || AdminRoutes.isWatchRequest(request))
+                && request.headers().containsValue(HttpHeaderNames.ACCEPT, ServerSentEvents.MEDIA_TYPE, true);
     }
 
-    private void write(Answer answer, boolean last) {
+    private void writeResponse(HttpReply reply, boolean closeAfterWrite) {
         if (body != null) {
             body.close();
         }
-        boolean head = request != null && request.method().equals(HttpMethod.HEAD);
-        ByteBuf content = head ? Unpooled.EMPTY_BUFFER : Unpooled.wrappedBuffer(answer.body());
-        FullHttpResponse response = new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, answer.status(), content);
-        Answer.guard(response.headers().set(answer.headers()));
-        if (!answer.status().equals(HttpResponseStatus.NOT_MODIFIED)) {
+        boolean isHead = request != null && request.method().equals(HttpMethod.HEAD);
+        ByteBuf content = isHead ? Unpooled.EMPTY_BUFFER : Unpooled.wrappedBuffer(reply.body());
+        FullHttpResponse response = new DefaultFullHttpResponse(HttpVersion.HTTP_1_1, reply.status(), content);
+        HttpReply.addStandardHeaders(response.headers().set(reply.headers()));
+        if (!reply.status().equals(HttpResponseStatus.NOT_MODIFIED)) {
             // In a 304 response, a cache would take Content-Length for the length of the stored value.
             // ApacheBench (ab) recognizes the header only with this capitalization.
-            response.headers().setInt("Content-Length", answer.contentLength());
+            response.headers().setInt("Content-Length", reply.contentLength());
         }
-        boolean close = last || response.headers().contains(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE, true);
+        boolean close = closeAfterWrite
+                || response.headers().contains(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE, true);
         // Always send the Connection header, because HTTP/1.0 clients depend on it.
         response.headers()
                 .set(HttpHeaderNames.CONNECTION, close ? HttpHeaderValues.CLOSE : HttpHeaderValues.KEEP_ALIVE);
-        answered = true;
-        send(response, head ? null : answer.largeBody()).addListener(done -> {
+        responded = true;
+        send(response, isHead ? null : reply.largeBody()).addListener(done -> {
             if (close || !done.isSuccess()) {
                 ctx.close();
-            } else if (read) {
-                next();
+            } else if (requestComplete) {
+                finishRequest();
             } else {
-                open();
+                resumeProcessing();
             }
         });
     }
@@ -479,47 +501,47 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             return ctx.writeAndFlush(response);
         }
         int retainedBytes = largeBody.value().length;
-        node.queued(retainedBytes);
+        gateway.adjustQueuedResponseBytes(retainedBytes);
         ctx.write(response);
         return ctx.writeAndFlush(largeBody.appendTo(new ChunkedContent()))
-                .addListener(done -> node.queued(-retainedBytes));
+                .addListener(done -> gateway.adjustQueuedResponseBytes(-retainedBytes));
     }
 
-    private void next() {
+    private void finishRequest() {
         request = null;
         body = null;
-        open();
+        resumeProcessing();
     }
 
     @Override
-    public void userEventTriggered(ChannelHandlerContext same, Object event) {
+    public void userEventTriggered(ChannelHandlerContext context, Object event) {
         if (event instanceof IdleStateEvent) {
-            boolean waits = streams || read && !answered;
-            if (!waits) {
+            boolean isClientWaiting = streaming || requestComplete && !responded;
+            if (!isClientWaiting) {
                 ctx.close();
             }
-        } else if (event instanceof ChannelInputShutdownEvent || event == Gateway.CLOSING) {
-            halfClosed |= event != Gateway.CLOSING;
-            dismissed |= event == Gateway.CLOSING;
-            if (streams) {
+        } else if (event instanceof ChannelInputShutdownEvent || event == Gateway.DRAIN_EVENT) {
+            halfClosed |= event != Gateway.DRAIN_EVENT;
+            draining |= event == Gateway.DRAIN_EVENT;
+            if (streaming) {
                 ctx.close();
             } else {
-                takeAll();
+                processQueuedParts();
             }
         }
     }
 
     @Override
-    public void handlerRemoved(ChannelHandlerContext same) {
+    public void handlerRemoved(ChannelHandlerContext context) {
         if (body != null) {
             body.close();
         }
-        waiting.forEach(ReferenceCountUtil::release);
-        waiting.clear();
+        queuedParts.forEach(ReferenceCountUtil::release);
+        queuedParts.clear();
     }
 
     @Override
-    public void exceptionCaught(ChannelHandlerContext same, Throwable cause) {
+    public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
         ctx.close();
     }
 }

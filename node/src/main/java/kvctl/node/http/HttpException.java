@@ -19,16 +19,16 @@ final class HttpException extends Exception {
      * The header with the request id of a write whose outcome is unknown. A client can send the same header to retry
      * the write safely.
      */
-    static final String REQUEST_ID = "Kvctl-Request-Id";
+    static final String REQUEST_ID_HEADER = "Kvctl-Request-Id";
 
     /**
      * The status for a write whose outcome is unknown and for which the client supplied no id. It is 424 because
      * clients and proxies automatically retry many other statuses: 408, 425, 429, often everything from 500 up, and in
      * Envoy's case 409.
      */
-    private static final HttpResponseStatus UNKNOWN = new HttpResponseStatus(424, "Unknown Outcome");
+    private static final HttpResponseStatus UNKNOWN_OUTCOME = new HttpResponseStatus(424, "Unknown Outcome");
 
-    private static final int RETRY_S = 1;
+    private static final int RETRY_AFTER_SECONDS = 1;
 
     /** The limit on the length of an error message, which may quote a part of the request that is megabytes long. */
     private static final int MAX_MESSAGE_CHARS = 2048;
@@ -48,7 +48,7 @@ final class HttpException extends Exception {
                 : message.substring(0, half) + "..." + message.substring(message.length() - half);
     }
 
-    static HttpException bad(String message) {
+    static HttpException badRequest(String message) {
         return new HttpException(HttpResponseStatus.BAD_REQUEST, message);
     }
 
@@ -62,50 +62,51 @@ final class HttpException extends Exception {
      *
      * @param hasClientId whether the client supplied a request id, which makes retries of the write idempotent
      */
-    static HttpException of(KvException failure, boolean named) {
+    static HttpException of(KvException failure, boolean hasClientId) {
         String message = failure.getMessage();
         if (failure.outcome() == KvException.Outcome.UNKNOWN) {
             // The write may still take effect, so no request that is pipelined after it may run (HAZARDS E13).
-            return unknown("Unknown outcome: " + message, failure.requestId().orElse(null), named)
-                    .with(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
+            return unknownOutcome(
+                            "Unknown outcome: " + message, failure.requestId().orElse(null), hasClientId)
+                    .withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
         }
         return switch (failure.code()) {
-            case BAD_REQUEST -> bad(message);
+            case BAD_REQUEST -> badRequest(message);
             case INTERNAL -> new HttpException(HttpResponseStatus.INTERNAL_SERVER_ERROR, message);
-            default -> busy(message);
+            default -> serviceUnavailable(message);
         };
     }
 
-    private static HttpException unknown(String message, RequestId id, boolean named) {
+    private static HttpException unknownOutcome(String message, RequestId id, boolean hasClientId) {
         if (id == null) {
-            return new HttpException(UNKNOWN, message);
-        } else if (named) {
+            return new HttpException(UNKNOWN_OUTCOME, message);
+        } else if (hasClientId) {
             // Omit the internal id, because the client knows the write by the id that it supplied.
             String plain = message.replace(" (request " + id + ")", "");
             return new HttpException(
                     HttpResponseStatus.GATEWAY_TIMEOUT,
                     plain + " The same request with the same id takes effect only once.");
         }
-        String how = " The same request with request-id=" + id + " takes effect only once.";
-        return new HttpException(UNKNOWN, message + how).with(REQUEST_ID, id);
+        String retryHint = " The same request with request-id=" + id + " takes effect only once.";
+        return new HttpException(UNKNOWN_OUTCOME, message + retryHint).withHeader(REQUEST_ID_HEADER, id);
     }
 
     /** Returns a 503 error, which means that the request had no effect and can be retried shortly. */
-    static HttpException busy(String message) {
+    static HttpException serviceUnavailable(String message) {
         return new HttpException(HttpResponseStatus.SERVICE_UNAVAILABLE, message)
-                .with(HttpHeaderNames.RETRY_AFTER, RETRY_S);
+                .withHeader(HttpHeaderNames.RETRY_AFTER, RETRY_AFTER_SECONDS);
     }
 
-    HttpException with(CharSequence name, Object value) {
+    HttpException withHeader(CharSequence name, Object value) {
         headers.put(name, value);
         return this;
     }
 
-    Answer answer(boolean json) {
-        Answer answer = json
-                ? Answer.of(status, Answer.JSON, Json.of(Map.of("error", getMessage())))
-                : Answer.line(status, getMessage());
-        headers.forEach(answer::with);
-        return answer;
+    HttpReply toReply(boolean asJson) {
+        HttpReply reply = asJson
+                ? HttpReply.of(status, HttpReply.JSON_CONTENT_TYPE, Json.encode(Map.of("error", getMessage())))
+                : HttpReply.textLine(status, getMessage());
+        headers.forEach(reply::withHeader);
+        return reply;
     }
 }

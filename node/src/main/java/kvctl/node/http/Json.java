@@ -33,10 +33,10 @@ final class Json {
         this.out = out;
     }
 
-    static byte[] of(Object value) {
+    static byte[] encode(Object value) {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (JsonGenerator generator = FACTORY.createGenerator(bytes)) {
-            new Json(generator).value(value);
+            new Json(generator).writeValue(value);
             generator.writeRaw('\n');
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -45,11 +45,11 @@ final class Json {
     }
 
     /** Returns the object as a {@link LargeJson} if its field {@code value} is large; otherwise null. */
-    static LargeJson ifLarge(Map<String, Object> fields) {
+    static LargeJson toLargeJsonOrNull(Map<String, Object> fields) {
         if (!(fields.get("value") instanceof byte[] value) || value.length <= MAX_INLINE_VALUE_BYTES) {
             return null;
         }
-        boolean isText = isText(value);
+        boolean isText = isUtf8(value);
         Map<String, Object> head = new LinkedHashMap<>();
         Map<String, Object> all = new LinkedHashMap<>();
         fields.forEach((name, field) -> {
@@ -60,21 +60,21 @@ final class Json {
                 all.put(name, field);
             }
         });
-        byte[] document = of(all);
-        int split = of(head).length - "\"}\n".length(); // Split between the quotes of the empty placeholder string.
+        byte[] document = encode(all);
+        int split = encode(head).length - "\"}\n".length(); // Split between the quotes of the empty placeholder string.
         return new LargeJson(
                 Arrays.copyOf(document, split), value, isText, Arrays.copyOfRange(document, split, document.length));
     }
 
-    private static boolean isText(byte[] bytes) {
+    private static boolean isUtf8(byte[] bytes) {
         return ByteBufUtil.isText(Unpooled.wrappedBuffer(bytes), UTF_8);
     }
 
-    static JsonParser parser(byte[] text) throws IOException {
+    static JsonParser createParser(byte[] text) throws IOException {
         return FACTORY.createParser(text);
     }
 
-    private void value(Object value) throws IOException {
+    private void writeValue(Object value) throws IOException {
         if (value instanceof Number number) {
             out.writeNumber(number.longValue());
         } else if (value instanceof Boolean flag) {
@@ -84,19 +84,19 @@ final class Json {
         } else if (value instanceof Iterable<?> items) {
             out.writeStartArray();
             for (Object item : items) {
-                value(item);
+                writeValue(item);
             }
             out.writeEndArray();
         } else if (value instanceof Map<?, ?> fields) {
             out.writeStartObject();
             for (Map.Entry<?, ?> field : fields.entrySet()) {
-                field(field.getKey().toString(), field.getValue());
+                writeField(field.getKey().toString(), field.getValue());
             }
             out.writeEndObject();
         } else if (value instanceof Record fields) {
             out.writeStartObject();
             for (RecordComponent component : fields.getClass().getRecordComponents()) {
-                field(component.getName(), read(fields, component));
+                writeField(component.getName(), readComponent(fields, component));
             }
             out.writeEndObject();
         } else {
@@ -104,18 +104,18 @@ final class Json {
         }
     }
 
-    private void field(String name, Object value) throws IOException {
+    private void writeField(String name, Object value) throws IOException {
         if (!(value instanceof byte[] bytes)) {
             out.writeFieldName(name);
-            value(value);
-        } else if (isText(bytes)) {
+            writeValue(value);
+        } else if (isUtf8(bytes)) {
             out.writeStringField(name, new String(bytes, UTF_8));
         } else {
             out.writeBinaryField(name + "_base64", bytes);
         }
     }
 
-    private static Object read(Record fields, RecordComponent component) {
+    private static Object readComponent(Record fields, RecordComponent component) {
         try {
             return component.getAccessor().invoke(fields);
         } catch (ReflectiveOperationException e) {

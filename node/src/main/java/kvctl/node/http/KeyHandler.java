@@ -14,7 +14,7 @@ import kvctl.client.KvException;
 import kvctl.client.Reads;
 import kvctl.client.RequestId;
 import kvctl.client.Result;
-import kvctl.node.http.KeyRequest.Verb;
+import kvctl.node.http.KeyRequest.Operation;
 import kvctl.node.net.Gateway;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.Op;
@@ -23,7 +23,7 @@ import kvctl.protocol.Txn;
 
 /** Executes a {@link KeyRequest} against the cluster and converts the result to an HTTP response. */
 final class KeyHandler {
-    private static final String NO_MATCH = "%s has version %d, so nothing was changed.";
+    private static final String VERSION_MISMATCH_MESSAGE = "%s has version %d, so nothing was changed.";
 
     private KeyHandler() {}
 
@@ -32,31 +32,33 @@ final class KeyHandler {
      *
      * @param defaultClient a client with the topology's default read and acknowledgement modes
      */
-    static CompletableFuture<Result> run(KeyRequest ask, KvClient ofTopology, Gateway node) {
-        KvClient client = ofTopology;
-        if (isForHere(ask, node)) {
-            Reads stale = ask.promises().reads() == null
+    static CompletableFuture<Result> execute(KeyRequest request, KvClient defaultClient, Gateway gateway) {
+        KvClient client = defaultClient;
+        if (isLocalStaleRead(request, gateway)) {
+            Reads stale = request.consistency().reads() == null
                     ? Reads.STALE
-                    : ask.promises().reads();
-            client = client.with(stale.from(node.node().id()));
-        } else if (ask.promises().reads() != null) {
-            client = client.with(ask.promises().reads());
+                    : request.consistency().reads();
+            client = client.with(stale.from(gateway.localNode().id()));
+        } else if (request.consistency().reads() != null) {
+            client = client.with(request.consistency().reads());
         }
-        if (ask.promises().ack() != null) {
-            client = client.with(ask.promises().ack());
+        if (request.consistency().ack() != null) {
+            client = client.with(request.consistency().ack());
         }
-        if (!ask.changes()) {
-            return client.getAsync(ask.key());
-        } else if (ask.expected().size() < 2) {
+        if (!request.isWrite()) {
+            return client.getAsync(request.key());
+        } else if (request.expectedVersions().size() < 2) {
             return write(
-                    ask,
+                    request,
                     client,
-                    ask.expected().isEmpty() ? null : ask.expected().get(0));
+                    request.expectedVersions().isEmpty()
+                            ? null
+                            : request.expectedVersions().get(0));
         }
         KvClient writer = client;
         return client.with(Reads.LINEARIZABLE)
-                .getAsync(ask.key())
-                .thenCompose(found -> writeWithAnyVersion(ask, writer, found.version()));
+                .getAsync(request.key())
+                .thenCompose(found -> writeWithAnyVersion(request, writer, found.version()));
     }
 
     /**
@@ -64,14 +66,16 @@ final class KeyHandler {
      * rejected as a different write unless it picks the same version as its first attempt, so after such a rejection
      * the other versions are tried.
      */
-    private static CompletableFuture<Result> writeWithAnyVersion(KeyRequest ask, KvClient client, long current) {
-        long first = ask.expected().contains(current) ? current : ask.expected().get(0);
-        CompletableFuture<Result> result = write(ask, client, first);
-        for (long other : ask.expected()) {
-            if (other != first && ask.id() != null) {
+    private static CompletableFuture<Result> writeWithAnyVersion(KeyRequest request, KvClient client, long current) {
+        long first = request.expectedVersions().contains(current)
+                ? current
+                : request.expectedVersions().get(0);
+        CompletableFuture<Result> result = write(request, client, first);
+        for (long other : request.expectedVersions()) {
+            if (other != first && request.id() != null) {
                 result = result.exceptionallyCompose(
                         thrown -> KvClient.failure(thrown).code() == KvException.Code.BAD_REQUEST
-                                ? write(ask, client, other)
+                                ? write(request, client, other)
                                 : CompletableFuture.failedFuture(thrown));
             }
         }
@@ -84,26 +88,29 @@ final class KeyHandler {
      *
      * @param expectedVersion the version that the key must have, or null for an unconditional write
      */
-    private static CompletableFuture<Result> write(KeyRequest ask, KvClient client, Long expected) {
-        RequestId id = ask.requestId(System.currentTimeMillis());
-        boolean mustExist = expected != null && expected == Conditions.EXISTS;
-        long version = expected == null || mustExist ? 0 : expected;
-        byte[] key = ask.key();
-        List<Txn.Condition> conditions =
-                mustExist || expected == null && !ask.verb().hasValue() && ask.verb() != Verb.INCR
-                        ? List.of(Txn.Condition.exists(key))
-                        : expected == null ? List.of() : List.of(Txn.Condition.version(key, version));
+    private static CompletableFuture<Result> write(KeyRequest request, KvClient client, Long expectedVersion) {
+        RequestId id = request.toRequestId(System.currentTimeMillis());
+        boolean mustExist = expectedVersion != null && expectedVersion == ConditionalHeaders.ANY_VERSION;
+        long version = expectedVersion == null || mustExist ? 0 : expectedVersion;
+        byte[] key = request.key();
+        List<Txn.Condition> conditions = mustExist
+                        || expectedVersion == null
+                                && !request.operation().hasValue()
+                                && request.operation() != Operation.INCR
+                ? List.of(Txn.Condition.exists(key))
+                : expectedVersion == null ? List.of() : List.of(Txn.Condition.version(key, version));
         Function<Txn.Write, CompletableFuture<Result>> txn =
                 write -> client.txnAsync(new Txn(conditions, List.of(write)), id);
-        return switch (ask.verb()) {
+        return switch (request.operation()) {
             case SET ->
-                mustExist || ask.ttlMs() > 0
-                        ? txn.apply(Txn.Write.put(key, ask.value(), ask.ttlMs()))
-                        : client.writeAsync(expected == null ? Op.PUT : Op.CAS, key, version, ask.value(), id);
-            case APPEND -> client.appendAsync(key, ask.value(), id);
+                mustExist || request.ttlMs() > 0
+                        ? txn.apply(Txn.Write.put(key, request.value(), request.ttlMs()))
+                        : client.writeAsync(
+                                expectedVersion == null ? Op.PUT : Op.CAS, key, version, request.value(), id);
+            case APPEND -> client.appendAsync(key, request.value(), id);
             case DELETE -> client.deleteAsync(key, version, id);
-            case INCR -> txn.apply(Txn.Write.incr(key, ask.by()));
-            case EXPIRE, PERSIST -> txn.apply(Txn.Write.expire(key, ask.ttlMs()));
+            case INCR -> txn.apply(Txn.Write.incr(key, request.incrementAmount()));
+            case EXPIRE, PERSIST -> txn.apply(Txn.Write.expire(key, request.ttlMs()));
             case GET -> throw new IllegalArgumentException("a get writes nothing");
         };
     }
@@ -112,10 +119,10 @@ final class KeyHandler {
      * Returns whether the request is a stale read, which any replica may serve, and this node has a replica of the
      * key's shard.
      */
-    static boolean isForHere(KeyRequest ask, Gateway node) {
-        Reads reads = ask.promises().reads();
-        Freshness.Level level = reads == null ? node.topology().service().read() : reads.level();
-        return !ask.changes() && level == Freshness.Level.STALE && node.holds(ask.key());
+    static boolean isLocalStaleRead(KeyRequest request, Gateway gateway) {
+        Reads reads = request.consistency().reads();
+        Freshness.Level level = reads == null ? gateway.topology().service().read() : reads.level();
+        return !request.isWrite() && level == Freshness.Level.STALE && gateway.hasLocalReplica(request.key());
     }
 
     /**
@@ -124,78 +131,80 @@ final class KeyHandler {
      * @param json whether to respond with JSON instead of the raw value or a line of text
      * @param headers the headers of the request
      */
-    static Answer answer(KeyRequest ask, Result result, ShardMap map, boolean json, HttpHeaders headers)
+    static HttpReply toReply(KeyRequest request, Result result, ShardMap map, boolean json, HttpHeaders headers)
             throws HttpException {
-        String tag = '"' + Long.toString(result.version()) + '"';
-        if (!result.done() && !ask.expected().isEmpty()) {
+        String etag = '"' + Long.toString(result.version()) + '"';
+        if (!result.done() && !request.expectedVersions().isEmpty()) {
             String message = result.version() == 0
-                    ? "There is no key " + ask.shownKey() + ", so nothing was changed."
-                    : NO_MATCH.formatted(ask.shownKey(), result.version());
+                    ? "There is no key " + request.quotedKey() + ", so nothing was changed."
+                    : VERSION_MISMATCH_MESSAGE.formatted(request.quotedKey(), result.version());
             HttpException failed = new HttpException(HttpResponseStatus.PRECONDITION_FAILED, message);
-            throw result.version() == 0 ? failed : failed.with(HttpHeaderNames.ETAG, tag);
+            throw result.version() == 0 ? failed : failed.withHeader(HttpHeaderNames.ETAG, etag);
         }
         if (!result.done()) {
-            throw new HttpException(HttpResponseStatus.NOT_FOUND, "There is no key " + ask.shownKey() + ".");
+            throw new HttpException(HttpResponseStatus.NOT_FOUND, "There is no key " + request.quotedKey() + ".");
         }
-        if (!ask.changes() && Conditions.isKnown(headers, tag)) {
-            return Answer.of(HttpResponseStatus.NOT_MODIFIED, Answer.TEXT, new byte[0])
-                    .with(HttpHeaderNames.ETAG, tag);
+        if (!request.isWrite() && ConditionalHeaders.isNotModified(headers, etag)) {
+            return HttpReply.of(HttpResponseStatus.NOT_MODIFIED, HttpReply.TEXT_CONTENT_TYPE, new byte[0])
+                    .withHeader(HttpHeaderNames.ETAG, etag);
         }
         HttpResponseStatus status = result.mayBeLost() ? HttpResponseStatus.ACCEPTED : HttpResponseStatus.OK;
-        String done = result.mayBeLost() ? "ok, unless the leader fails now" : "ok";
-        String line = ask.verb() == Verb.INCR ? Long.toString(result.sum()) : done;
-        Answer answer = json
-                ? Answer.json(status, fields(ask, result, map))
-                : ask.changes() ? Answer.line(status, line) : Answer.raw(result.value());
+        String successText = result.mayBeLost() ? "ok, unless the leader fails now" : "ok";
+        String line = request.operation() == Operation.INCR ? Long.toString(result.sum()) : successText;
+        HttpReply reply = json
+                ? HttpReply.json(status, toJsonFields(request, result, map))
+                : request.isWrite() ? HttpReply.textLine(status, line) : HttpReply.rawValue(result.value());
         if (result.relaxed() != null) {
-            answer.with(
+            reply.withHeader(
                     "Kvctl-Read",
                     "%s; term=%d; index=%d; heard-ms=%d"
                             .formatted(
-                                    level(result),
+                                    readLevelName(result),
                                     result.relaxed().term(),
                                     result.index(),
                                     result.relaxed().heardMs()));
         }
         if (result.ttlMs() > 0) {
-            answer.with("Kvctl-Ttl-Ms", result.ttlMs());
+            reply.withHeader("Kvctl-Ttl-Ms", result.ttlMs());
         }
         // During a rolling upgrade, a persist that changes nothing still reports the shard's version, not the key's.
-        boolean tagged = result.version() != 0 && ask.verb() != Verb.DELETE && ask.verb() != Verb.PERSIST;
-        return tagged ? answer.with(HttpHeaderNames.ETAG, tag) : answer;
+        boolean hasEtag = result.version() != 0
+                && request.operation() != Operation.DELETE
+                && request.operation() != Operation.PERSIST;
+        return hasEtag ? reply.withHeader(HttpHeaderNames.ETAG, etag) : reply;
     }
 
     /** Adds the shard, group and log index on which a result is based to the fields of a JSON response. */
-    static void addPlace(Map<String, Object> fields, Result result, ShardMap map) {
+    static void addLogPosition(Map<String, Object> fields, Result result, ShardMap map) {
         ShardMap.Group group = map.group(result.groupId());
         fields.put("shard", result.shardId());
         fields.put("group", group == null ? null : group.name());
         fields.put("index", result.index());
     }
 
-    private static String level(Result result) {
+    private static String readLevelName(Result result) {
         return result.relaxed().level().name().toLowerCase(Locale.ROOT);
     }
 
-    private static Map<String, Object> fields(KeyRequest ask, Result result, ShardMap map) {
+    private static Map<String, Object> toJsonFields(KeyRequest request, Result result, ShardMap map) {
         Map<String, Object> fields = new LinkedHashMap<>();
-        fields.put("key", ask.key());
+        fields.put("key", request.key());
         if (result.mayBeLost()) {
             fields.put("may_be_lost", true);
-        } else if (ask.verb() == Verb.INCR) {
+        } else if (request.operation() == Operation.INCR) {
             fields.put("sum", result.sum());
-        } else if (!ask.changes()) {
+        } else if (!request.isWrite()) {
             fields.put("value", result.value());
-        } else if (ask.verb() != Verb.EXPIRE && ask.verb() != Verb.PERSIST) {
-            fields.put("bytes", ask.verb() == Verb.SET ? ask.value().length : result.valueBytes());
+        } else if (request.operation() != Operation.EXPIRE && request.operation() != Operation.PERSIST) {
+            fields.put("bytes", request.operation() == Operation.SET ? request.value().length : result.valueBytes());
         }
         if (result.ttlMs() > 0) {
             fields.put("ttl_ms", result.ttlMs());
         }
         fields.put("version", result.version());
-        addPlace(fields, result, map);
+        addLogPosition(fields, result, map);
         if (result.relaxed() != null) {
-            fields.put("read", level(result));
+            fields.put("read", readLevelName(result));
             fields.put("term", result.relaxed().term());
             fields.put("heard_ms", result.relaxed().heardMs());
         }

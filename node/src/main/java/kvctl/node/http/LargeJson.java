@@ -38,11 +38,11 @@ record LargeJson(byte[] prefix, byte[] value, boolean isText, byte[] suffix) {
 
     ChunkedContent appendTo(ChunkedContent content) {
         return content.add(prefix)
-                .add(value, isText ? LargeJson::escape : LargeJson::base64)
+                .add(value, isText ? LargeJson::writeEscaped : LargeJson::writeBase64)
                 .add(suffix);
     }
 
-    private static void escape(byte[] source, int offset, int length, ByteBuf out) {
+    private static void writeEscaped(byte[] source, int offset, int length, ByteBuf out) {
         byte[] escaped = new byte[ESCAPES[0].length * length];
         int size = 0;
         for (int i = offset; i < offset + length; i++) {
@@ -57,7 +57,7 @@ record LargeJson(byte[] prefix, byte[] value, boolean isText, byte[] suffix) {
         out.writeBytes(escaped, 0, size);
     }
 
-    private static void base64(byte[] source, int offset, int length, ByteBuf out) {
+    private static void writeBase64(byte[] source, int offset, int length, ByteBuf out) {
         out.writeBytes(Base64.getEncoder().encode(ByteBuffer.wrap(source, offset, length)));
     }
 }

@@ -18,83 +18,87 @@ import kvctl.protocol.ShardMap;
  * receives fewer events.
  */
 final class StatusEventStream {
-    private static final long EVERY_MS = 100;
-    private static final long ANSWER_MS = 1_000;
-    private static final int ENTRIES = 12;
+    private static final long POLL_INTERVAL_MS = 100;
+    private static final long REQUEST_TIMEOUT_MS = 1_000;
+    private static final int RECENT_ENTRY_COUNT = 12;
 
     private final ChannelHandlerContext ctx;
-    private final Gateway node;
-    private ShardMap told;
-    private List<Fault> faults = List.of();
-    private List<EntryText> entries = List.of();
-    private long known;
-    private boolean asks;
+    private final Gateway gateway;
+    private ShardMap lastSentMap;
+    private List<FaultInfo> lastSentFaults = List.of();
+    private List<EntryText> lastSentEntries = List.of();
+    private long lastEventNumber;
+    private boolean pollInFlight;
 
     /**
      * The JSON form of an injected fault: its description and the rules that implement it on this node, such as
      * {@code cut 1>2}.
      */
-    private record Fault(String id, String text, List<String> rules) {
-        static Fault of(FaultStatus status) {
+    private record FaultInfo(String id, String text, List<String> rules) {
+        static FaultInfo of(FaultStatus status) {
             List<String> rules = status.rules().stream()
                     .map(rule -> rule.fault().text(String::valueOf))
                     .toList();
-            return new Fault(status.id(), status.description(), rules);
+            return new FaultInfo(status.id(), status.description(), rules);
         }
     }
 
-    StatusEventStream(ChannelHandlerContext ctx, Gateway node) {
+    StatusEventStream(ChannelHandlerContext ctx, Gateway gateway) {
         this.ctx = ctx;
-        this.node = node;
+        this.gateway = gateway;
     }
 
     /** Starts the event stream. The connection cannot be used for other requests afterwards. */
-    void begin() {
-        EventStream.begin(ctx);
-        Future<?> clock = ctx.executor().scheduleAtFixedRate(this::look, 0, EVERY_MS, TimeUnit.MILLISECONDS);
-        ctx.channel().closeFuture().addListener(done -> clock.cancel(false));
+    void start() {
+        ServerSentEvents.startStream(ctx);
+        Future<?> timer = ctx.executor().scheduleAtFixedRate(this::poll, 0, POLL_INTERVAL_MS, TimeUnit.MILLISECONDS);
+        ctx.channel().closeFuture().addListener(done -> timer.cancel(false));
     }
 
-    private void look() {
-        if (asks || !ctx.channel().isWritable()) {
+    private void poll() {
+        if (pollInFlight || !ctx.channel().isWritable()) {
             return;
         }
-        asks = true;
-        Replicas.entryTexts(node.client(), node.node().id(), ENTRIES, ANSWER_MS).thenAccept(this::tell);
-        node.client().sightAsync(node.node().id(), known, ANSWER_MS).whenComplete((sight, failure) -> {
-            asks = false;
-            if (sight != null) {
-                tell(sight);
-            }
-        });
+        pollInFlight = true;
+        Replicas.entryTexts(gateway.client(), gateway.localNode().id(), RECENT_ENTRY_COUNT, REQUEST_TIMEOUT_MS)
+                .thenAccept(this::sendUpdates);
+        gateway.client()
+                .sightAsync(gateway.localNode().id(), lastEventNumber, REQUEST_TIMEOUT_MS)
+                .whenComplete((diagnostics, failure) -> {
+                    pollInFlight = false;
+                    if (diagnostics != null) {
+                        sendUpdates(diagnostics);
+                    }
+                });
     }
 
-    private void tell(List<EntryText> last) {
-        if (!last.equals(entries)) {
-            entries = last;
-            send("entries", entries);
+    private void sendUpdates(List<EntryText> latest) {
+        if (!latest.equals(lastSentEntries)) {
+            lastSentEntries = latest;
+            sendEvent("entries", lastSentEntries);
         }
     }
 
-    private void tell(NodeSight sight) {
-        ShardMap map = node.map();
-        if (told == null || told.revision() != map.revision()) {
-            told = map;
-            send("map", map);
+    private void sendUpdates(NodeSight diagnostics) {
+        ShardMap map = gateway.shardMap();
+        if (lastSentMap == null || lastSentMap.revision() != map.revision()) {
+            lastSentMap = map;
+            sendEvent("map", map);
         }
-        List<Fault> inForce = node.faults().stream().map(Fault::of).toList();
-        if (!inForce.equals(faults)) {
-            faults = inForce;
-            send("faults", faults);
+        List<FaultInfo> activeFaults =
+                gateway.activeFaults().stream().map(FaultInfo::of).toList();
+        if (!activeFaults.equals(lastSentFaults)) {
+            lastSentFaults = activeFaults;
+            sendEvent("faults", lastSentFaults);
         }
-        List<NodeSight.Event> events = sight.events();
+        List<NodeSight.Event> events = diagnostics.events();
         if (!events.isEmpty()) {
-            known = events.get(events.size() - 1).number();
+            lastEventNumber = events.get(events.size() - 1).number();
         }
-        send("sight", sight);
+        sendEvent("sight", diagnostics);
     }
 
-    private void send(String kind, Object data) {
-        EventStream.send(ctx, kind, null, data);
+    private void sendEvent(String kind, Object data) {
+        ServerSentEvents.sendEvent(ctx, kind, null, data);
     }
 }

@@ -38,48 +38,48 @@ record TxnRequest(Txn txn, RequestId id) {
      * The JSON fields of one condition or write. Reading a field removes it, so that leftover fields can be reported as
      * errors.
      */
-    private record Fields(String place, Map<String, String> left) {
-        String text(String name) throws HttpException {
-            String text = left.remove(name);
+    private record StepFields(String location, Map<String, String> remaining) {
+        String takeString(String name) throws HttpException {
+            String text = remaining.remove(name);
             if (text == null) {
-                throw bad(place + " has no " + name);
+                throw invalidTxn(location + " has no " + name);
             }
             return text;
         }
 
         boolean has(String name) {
-            return left.containsKey(name) || left.containsKey(name + "_base64");
+            return remaining.containsKey(name) || remaining.containsKey(name + "_base64");
         }
 
-        byte[] bytes(String name) throws HttpException {
+        byte[] takeBytes(String name) throws HttpException {
             try {
-                return left.containsKey(name + "_base64")
-                        ? Base64.getDecoder().decode(text(name + "_base64"))
-                        : text(name).getBytes(UTF_8);
+                return remaining.containsKey(name + "_base64")
+                        ? Base64.getDecoder().decode(takeString(name + "_base64"))
+                        : takeString(name).getBytes(UTF_8);
             } catch (IllegalArgumentException e) {
-                throw bad("The " + name + "_base64 of " + place + " is not Base64");
+                throw invalidTxn("The " + name + "_base64 of " + location + " is not Base64");
             }
         }
 
-        long number(String name) throws HttpException {
-            Long number = Txn.integer(text(name).getBytes(UTF_8));
+        long takeLong(String name) throws HttpException {
+            Long number = Txn.integer(takeString(name).getBytes(UTF_8));
             if (number == null) {
-                throw bad("The " + name + " of " + place + " is not an integer");
+                throw invalidTxn("The " + name + " of " + location + " is not an integer");
             }
             return number;
         }
 
-        long ttlMs() throws HttpException {
-            long ttlMs = DurationText.parseMsDefaultSeconds(text("ttl"));
+        long takeTtlMs() throws HttpException {
+            long ttlMs = DurationText.parseMsDefaultSeconds(takeString("ttl"));
             if (ttlMs < 1) {
-                throw bad("The ttl of " + place + " is not a time such as 500ms, 30s or 2h");
+                throw invalidTxn("The ttl of " + location + " is not a time such as 500ms, 30s or 2h");
             }
             return ttlMs;
         }
     }
 
-    private interface Step<T> {
-        T of(Fields fields) throws HttpException;
+    private interface StepParser<T> {
+        T parse(StepFields fields) throws HttpException;
     }
 
     /**
@@ -87,97 +87,102 @@ record TxnRequest(Txn txn, RequestId id) {
      *
      * @param id the client's idempotency key, or null if there is none
      */
-    static TxnRequest of(byte[] body, String id, long epochMs) throws HttpException {
+    static TxnRequest parse(byte[] body, String id, long epochMs) throws HttpException {
         Txn txn;
-        try (JsonParser in = Json.parser(body)) {
-            txn = read(in);
+        try (JsonParser in = Json.createParser(body)) {
+            txn = readTxn(in);
         } catch (JsonProcessingException e) {
-            throw bad("The body is not JSON: "
+            throw invalidTxn("The body is not JSON: "
                     + e.getOriginalMessage().lines().findFirst().orElse(""));
         } catch (IOException e) {
-            throw bad("The body is not text in UTF-8");
+            throw invalidTxn("The body is not text in UTF-8");
         }
-        long what = Hashing.xxh3_64().hashBytesToLong(body);
-        return new TxnRequest(txn, id == null ? null : KeyRequest.requestId(id, txn.firstKey(), what, epochMs));
+        long fingerprint = Hashing.xxh3_64().hashBytesToLong(body);
+        return new TxnRequest(
+                txn, id == null ? null : KeyRequest.toRequestId(id, txn.firstKey(), fingerprint, epochMs));
     }
 
-    private static Txn read(JsonParser in) throws IOException, HttpException {
+    private static Txn readTxn(JsonParser in) throws IOException, HttpException {
         List<Txn.Condition> conditions = new ArrayList<>();
         List<Txn.Write> writes = new ArrayList<>();
         expect(in.nextToken() == JsonToken.START_OBJECT, "The body is not an object");
         for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
             switch (name) {
-                case "if" -> readAll(in, name, TxnRequest::condition, conditions);
-                case "then" -> readAll(in, name, TxnRequest::write, writes);
-                default -> throw bad("A transaction has no field '" + name + "'");
+                case "if" -> readSteps(in, name, TxnRequest::parseCondition, conditions);
+                case "then" -> readSteps(in, name, TxnRequest::parseWrite, writes);
+                default -> throw invalidTxn("A transaction has no field '" + name + "'");
             }
         }
         expect(in.nextToken() == null, "The body goes on after the transaction");
         return new Txn(conditions, writes);
     }
 
-    private static <T> void readAll(JsonParser in, String list, Step<T> step, List<T> steps)
+    private static <T> void readSteps(JsonParser in, String arrayName, StepParser<T> parser, List<T> steps)
             throws IOException, HttpException {
-        expect(in.nextToken() == JsonToken.START_ARRAY, "'" + list + "' is not an array");
+        expect(in.nextToken() == JsonToken.START_ARRAY, "'" + arrayName + "' is not an array");
         while (in.nextToken() != JsonToken.END_ARRAY) {
-            Fields fields = new Fields(list + "[" + steps.size() + "]", new TreeMap<>());
-            expect(in.currentToken() == JsonToken.START_OBJECT, fields.place + " is not an object");
+            StepFields fields = new StepFields(arrayName + "[" + steps.size() + "]", new TreeMap<>());
+            expect(in.currentToken() == JsonToken.START_OBJECT, fields.location + " is not an object");
             expect(
                     steps.size() < Limits.MAX_TXN_STEPS,
-                    "'" + list + "' has more than " + Limits.MAX_TXN_STEPS + " items");
+                    "'" + arrayName + "' has more than " + Limits.MAX_TXN_STEPS + " items");
             for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
                 JsonToken token = in.nextToken();
                 expect(
                         token.isScalarValue() && token != JsonToken.VALUE_NULL,
-                        "The " + name + " of " + fields.place + " is not a text or a number");
-                expect(fields.left.put(name, in.getText()) == null, fields.place + " has its " + name + " twice");
+                        "The " + name + " of " + fields.location + " is not a text or a number");
+                expect(
+                        fields.remaining.put(name, in.getText()) == null,
+                        fields.location + " has its " + name + " twice");
             }
-            steps.add(step.of(fields));
+            steps.add(parser.parse(fields));
             expect(
-                    fields.left.isEmpty(),
-                    fields.place + " can't have " + String.join(", ", fields.left.keySet()) + " here");
+                    fields.remaining.isEmpty(),
+                    fields.location + " can't have " + String.join(", ", fields.remaining.keySet()) + " here");
         }
     }
 
-    private static Txn.Condition condition(Fields fields) throws HttpException {
-        byte[] key = fields.bytes("key");
+    private static Txn.Condition parseCondition(StepFields fields) throws HttpException {
+        byte[] key = fields.takeBytes("key");
         if (fields.has("version")) {
-            return Txn.Condition.version(key, fields.number("version"));
+            return Txn.Condition.version(key, fields.takeLong("version"));
         } else if (fields.has("value")) {
-            return Txn.Condition.value(key, fields.bytes("value"));
+            return Txn.Condition.value(key, fields.takeBytes("value"));
         }
-        return switch (fields.has("exists") ? fields.text("exists") : "") {
+        return switch (fields.has("exists") ? fields.takeString("exists") : "") {
             case "true" -> Txn.Condition.exists(key);
             case "false" -> Txn.Condition.absent(key);
-            default -> throw bad(fields.place + " needs a version, a value, or exists with true or false");
+            default -> throw invalidTxn(fields.location + " needs a version, a value, or exists with true or false");
         };
     }
 
-    private static Txn.Write write(Fields fields) throws HttpException {
-        String op = fields.text("op");
-        byte[] key = fields.bytes("key");
+    private static Txn.Write parseWrite(StepFields fields) throws HttpException {
+        String op = fields.takeString("op");
+        byte[] key = fields.takeBytes("key");
         return switch (op) {
-            case "put" -> Txn.Write.put(key, fields.bytes("value"), fields.has("ttl") ? fields.ttlMs() : 0);
-            case "append" -> Txn.Write.append(key, fields.bytes("value"));
+            case "put" -> Txn.Write.put(key, fields.takeBytes("value"), fields.has("ttl") ? fields.takeTtlMs() : 0);
+            case "append" -> Txn.Write.append(key, fields.takeBytes("value"));
             case "delete" -> Txn.Write.delete(key);
-            case "incr" -> Txn.Write.incr(key, fields.has("by") ? fields.number("by") : 1);
-            case "expire" -> Txn.Write.expire(key, fields.ttlMs());
+            case "incr" -> Txn.Write.incr(key, fields.has("by") ? fields.takeLong("by") : 1);
+            case "expire" -> Txn.Write.expire(key, fields.takeTtlMs());
             case "persist" -> Txn.Write.persist(key);
-            default -> throw bad("The op of " + fields.place + " must be put, append, delete, incr, expire or persist");
+            default ->
+                throw invalidTxn(
+                        "The op of " + fields.location + " must be put, append, delete, incr, expire or persist");
         };
     }
 
-    private static void expect(boolean isSo, String otherwise) throws HttpException {
-        if (!isSo) {
-            throw bad(otherwise);
+    private static void expect(boolean isValid, String problem) throws HttpException {
+        if (!isValid) {
+            throw invalidTxn(problem);
         }
     }
 
-    private static HttpException bad(String problem) {
-        return HttpException.bad(problem + ". A transaction looks like " + EXAMPLE);
+    private static HttpException invalidTxn(String problem) {
+        return HttpException.badRequest(problem + ". A transaction looks like " + EXAMPLE);
     }
 
-    Answer answer(Result result, ShardMap map) {
+    HttpReply toReply(Result result, ShardMap map) {
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("committed", result.done());
         if (result.response() instanceof Response.Unmet unmet) {
@@ -186,8 +191,8 @@ record TxnRequest(Txn txn, RequestId id) {
             fields.put("sum", result.sum());
         }
         fields.put("version", result.version());
-        KeyHandler.addPlace(fields, result, map);
+        KeyHandler.addLogPosition(fields, result, map);
         HttpResponseStatus status = result.done() ? HttpResponseStatus.OK : HttpResponseStatus.PRECONDITION_FAILED;
-        return Answer.of(status, Answer.JSON, Json.of(fields));
+        return HttpReply.of(status, HttpReply.JSON_CONTENT_TYPE, Json.encode(fields));
     }
 }

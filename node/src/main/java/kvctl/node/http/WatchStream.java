@@ -31,25 +31,27 @@ final class WatchStream {
      * The interval at which the stream sends its current position. Otherwise the client's position could fall behind
      * the history that nodes retain. The write also detects a disconnected client.
      */
-    private static final long POSITION_EVERY_S = 2;
+    private static final long POSITION_INTERVAL_SECONDS = 2;
 
     private final ChannelHandlerContext ctx;
     private final Watch watch;
     private final EventBudget.Account account;
 
     /** The events that were taken from the watch but are not completely written yet. They all have the same version. */
-    private final ArrayDeque<KeyEvent> unwritten = new ArrayDeque<>();
+    private final ArrayDeque<KeyEvent> pendingEvents = new ArrayDeque<>();
 
-    WatchStream(ChannelHandlerContext ctx, Gateway node, HttpRequest request) throws HttpException {
-        Map<String, String> said = KeyRequest.parameters(request, PARAMETERS);
-        if (said.containsKey("key") == said.containsKey("prefix")) {
-            throw HttpException.bad("A watch needs either a key or a prefix. Try /v1/watch?key=city");
+    WatchStream(ChannelHandlerContext ctx, Gateway gateway, HttpRequest request) throws HttpException {
+        Map<String, String> parameters = KeyRequest.parseParameters(request, PARAMETERS);
+        if (parameters.containsKey("key") == parameters.containsKey("prefix")) {
+            throw HttpException.badRequest("A watch needs either a key or a prefix. Try /v1/watch?key=city");
         }
-        KeyEvent.Scope scope = said.containsKey("key") ? KeyEvent.Scope.KEY : KeyEvent.Scope.PREFIX;
-        byte[] watched = said.getOrDefault("key", said.get("prefix")).getBytes(ISO_8859_1);
+        KeyEvent.Scope scope = parameters.containsKey("key") ? KeyEvent.Scope.KEY : KeyEvent.Scope.PREFIX;
+        byte[] watched =
+                parameters.getOrDefault("key", parameters.get("prefix")).getBytes(ISO_8859_1);
         this.ctx = ctx;
-        this.watch = node.watcher().watch(scope, watched, request.headers().get("Last-Event-ID", said.get("after")));
-        this.account = node.eventBudget().open(ctx.channel());
+        this.watch = gateway.watchClient()
+                .watch(scope, watched, request.headers().get("Last-Event-ID", parameters.get("after")));
+        this.account = gateway.eventBudget().openAccount(ctx.channel());
         watch.internEvents(event -> account.reserveShared(event, 0));
         ctx.channel().closeFuture().addListener(done -> watch.close());
     }
@@ -59,19 +61,20 @@ final class WatchStream {
      *
      * @param onRejected receives the error if the watch cannot be started
      */
-    void begin(Consumer<HttpException> refused) {
-        watch.begun().whenComplete((begun, failure) -> {
+    void start(Consumer<HttpException> onRejected) {
+        watch.begun().whenComplete((ignored, failure) -> {
             if (failure != null) {
-                refused.accept(refusal(KvClient.failure(failure)));
+                onRejected.accept(toHttpException(KvClient.failure(failure)));
                 return;
             }
-            EventStream.begin(ctx);
-            Future<?> clock = ctx.executor()
-                    .scheduleAtFixedRate(this::tellPosition, POSITION_EVERY_S, POSITION_EVERY_S, TimeUnit.SECONDS);
-            ctx.channel().closeFuture().addListener(done -> clock.cancel(false));
-            String told = watch.position();
-            EventStream.send(ctx, "begun", told, Map.of("position", told));
-            takeNext();
+            ServerSentEvents.startStream(ctx);
+            Future<?> timer = ctx.executor()
+                    .scheduleAtFixedRate(
+                            this::sendPosition, POSITION_INTERVAL_SECONDS, POSITION_INTERVAL_SECONDS, TimeUnit.SECONDS);
+            ctx.channel().closeFuture().addListener(done -> timer.cancel(false));
+            String position = watch.position();
+            ServerSentEvents.sendEvent(ctx, "begun", position, Map.of("position", position));
+            fetchNextEvents();
         });
     }
 
@@ -79,15 +82,15 @@ final class WatchStream {
      * Converts a failure to start the watch to an HTTP error. A position that cannot be resumed yields 410, because
      * only an error status stops a browser from reconnecting.
      */
-    private static HttpException refusal(KvException failure) {
+    private static HttpException toHttpException(KvException failure) {
         return failure.code() == KvException.Code.CONFLICT
                 ? new HttpException(HttpResponseStatus.GONE, failure.getMessage())
                 : HttpException.of(failure);
     }
 
-    private void tellPosition() {
-        if (unwritten.isEmpty() && ctx.channel().isWritable()) {
-            EventStream.sendId(ctx, watch.position());
+    private void sendPosition() {
+        if (pendingEvents.isEmpty() && ctx.channel().isWritable()) {
+            ServerSentEvents.sendId(ctx, watch.position());
         }
     }
 
@@ -95,34 +98,37 @@ final class WatchStream {
      * Fetches the next events from the watch. It is called only after the previous events have been written, so a slow
      * client holds little memory.
      */
-    private void takeNext() {
+    private void fetchNextEvents() {
         watch.nextAsync().whenComplete((events, failure) -> {
             if (failure != null) {
-                String why = KvClient.failure(failure).getMessage();
-                EventStream.send(ctx, "ended", null, Map.of("error", why)).addListener(ChannelFutureListener.CLOSE);
+                String reason = KvClient.failure(failure).getMessage();
+                ServerSentEvents.sendEvent(ctx, "ended", null, Map.of("error", reason))
+                        .addListener(ChannelFutureListener.CLOSE);
                 return;
             }
-            unwritten.addAll(events);
-            writeNext(watch.position());
+            pendingEvents.addAll(events);
+            writeNextEvent(watch.position());
         });
     }
 
     /** Writes the pending events one at a time. Only the last event of a version carries the position as its id. */
-    private void writeNext(String position) {
-        KeyEvent event = unwritten.element();
-        String id = unwritten.size() == 1 ? position : null;
-        EventStream.sendChange(ctx, event.kind().word(), id, fields(event)).addListener(done -> {
-            if (!done.isSuccess()) {
-                ctx.close();
-                return;
-            }
-            unwritten.remove();
-            account.releaseOldest();
-            ctx.executor().execute(unwritten.isEmpty() ? this::takeNext : () -> writeNext(position));
-        });
+    private void writeNextEvent(String position) {
+        KeyEvent event = pendingEvents.element();
+        String id = pendingEvents.size() == 1 ? position : null;
+        ServerSentEvents.sendChangeEvent(ctx, event.kind().word(), id, toJsonFields(event))
+                .addListener(done -> {
+                    if (!done.isSuccess()) {
+                        ctx.close();
+                        return;
+                    }
+                    pendingEvents.remove();
+                    account.releaseOldest();
+                    ctx.executor()
+                            .execute(pendingEvents.isEmpty() ? this::fetchNextEvents : () -> writeNextEvent(position));
+                });
     }
 
-    private static Map<String, Object> fields(KeyEvent event) {
+    private static Map<String, Object> toJsonFields(KeyEvent event) {
         Map<String, Object> fields = new LinkedHashMap<>();
         fields.put("key", event.key());
         if (event.kind() == KeyEvent.Kind.PUT) {

@@ -22,18 +22,18 @@ record CachedResult(int kind, long number, long index, long detail, int fingerpr
     static final int WRITTEN = 1;
 
     static final int UNCHANGED = 2;
-    static final int TOO_LARGE = 3;
+    static final int VALUE_TOO_LARGE = 3;
     static final int COMMITTED = 4;
-    static final int UNMET = 5;
-    static final int NO_INTEGER = 6;
+    static final int CONDITION_FAILED = 5;
+    static final int NOT_AN_INTEGER = 6;
     static final int OVERFLOW = 7;
-    static final int TOUCHES_TOO_MUCH = 8;
+    static final int TXN_TOO_LARGE = 8;
 
     /**
      * The number of possible condition indexes. It is the multiplier that packs the shard version and a condition index
      * into one number, so it is part of the on-disk session format.
      */
-    private static final int PLACES = 1024;
+    private static final int MAX_CONDITIONS = 1024;
 
     CachedResult(int kind, long number, long index) {
         this(kind, number, index, 0);
@@ -47,31 +47,32 @@ record CachedResult(int kind, long number, long index, long detail, int fingerpr
         return new CachedResult(kind, number, index, detail, newFingerprint);
     }
 
-    static CachedResult unmet(int condition, long version, long shardVersion, long index) {
-        return new CachedResult(UNMET, version, index, shardVersion * PLACES + condition);
+    static CachedResult conditionFailed(int conditionIndex, long version, long shardVersion, long index) {
+        return new CachedResult(CONDITION_FAILED, version, index, shardVersion * MAX_CONDITIONS + conditionIndex);
     }
 
     boolean tookEffect() {
         return kind == WRITTEN || kind == COMMITTED;
     }
 
-    Response response(int groupId) {
+    Response toResponse(int groupId) {
         return switch (kind) {
             case WRITTEN -> new Response.Written(number, (int) detail, groupId, index);
             case UNCHANGED -> new Response.Unchanged(number, detail, groupId, index);
             case COMMITTED -> new Response.Committed(number, detail, groupId, index);
-            case UNMET -> new Response.Unmet((int) (detail % PLACES), number, detail / PLACES, groupId, index);
-            case TOO_LARGE -> refused(Limits.validateValueSize(number));
-            case NO_INTEGER -> refused(Txn.NO_INTEGER);
-            case OVERFLOW -> refused(Txn.OVERFLOW);
-            case TOUCHES_TOO_MUCH ->
-                refused("A transaction can read and write %s of values at most, so nothing was written."
+            case CONDITION_FAILED ->
+                new Response.Unmet((int) (detail % MAX_CONDITIONS), number, detail / MAX_CONDITIONS, groupId, index);
+            case VALUE_TOO_LARGE -> badRequest(Limits.validateValueSize(number));
+            case NOT_AN_INTEGER -> badRequest(Txn.NO_INTEGER);
+            case OVERFLOW -> badRequest(Txn.OVERFLOW);
+            case TXN_TOO_LARGE ->
+                badRequest("A transaction can read and write %s of values at most, so nothing was written."
                         .formatted(SizeText.format(Limits.MAX_TXN_ACCESSED_BYTES)));
             default -> throw new IllegalStateException("unknown kind of result " + kind);
         };
     }
 
-    private static Response refused(String message) {
+    private static Response badRequest(String message) {
         return new Response.Refused(Response.Code.BAD_REQUEST, message, 0);
     }
 }

@@ -46,8 +46,8 @@ final class Fingerprints {
     }
 
     /** Returns whether the command can be a retry of the one that produced the stored result. */
-    static boolean isRetry(DeduplicatedCommand command, CachedResult earlier) {
-        return earlier.fingerprint() == NONE ? couldProduce(command, earlier) : earlier.fingerprint() == of(command);
+    static boolean isRetry(DeduplicatedCommand command, CachedResult cached) {
+        return cached.fingerprint() == NONE ? couldProduce(command, cached) : cached.fingerprint() == of(command);
     }
 
     /**
@@ -61,7 +61,7 @@ final class Fingerprints {
             case CachedResult.WRITTEN ->
                 write == null ? !isTxn : write.op() == Op.APPEND || write.value().length == result.detail();
             case CachedResult.UNCHANGED -> write == null ? !isTxn : write.op().hasVersion();
-            case CachedResult.TOO_LARGE -> true;
+            case CachedResult.VALUE_TOO_LARGE -> true;
             default -> isTxn;
         };
     }

@@ -10,7 +10,7 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.LongSupplier;
 import kvctl.node.kv.command.DeduplicatedCommand;
-import kvctl.node.kv.command.MoveCommand;
+import kvctl.node.kv.command.MigrationCommand;
 import kvctl.node.kv.command.RestoreCommand;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.node.kv.command.TickCommand;
@@ -53,10 +53,10 @@ public final class KvMachine implements StateMachine {
      * The maximum number of sessions per shard. It must be the same on all replicas and must never change (HAZARDS
      * R15).
      */
-    public static final int SESSIONS_PER_SHARD = 100_000;
+    public static final int MAX_SESSIONS_PER_SHARD = 100_000;
 
-    private static final String[] TABLES = {"kv", "sessions", "shards", "changes", "touched", "ends"};
-    private static final byte[] NOTHING = new byte[0];
+    private static final String[] TABLE_NAMES = {"kv", "sessions", "shards", "changes", "touched", "ends"};
+    private static final byte[] EMPTY = new byte[0];
 
     private static final Response REQUEST_ID_REUSED = new Response.Refused(
             Response.Code.BAD_REQUEST,
@@ -67,24 +67,24 @@ public final class KvMachine implements StateMachine {
      * A batch ends once it has read this many bytes, because everything that it writes stays in memory until it ends
      * (HAZARDS A1).
      */
-    private static final int BATCH_READ_BYTES = 4 << 20;
+    private static final int MAX_BATCH_READ_BYTES = 4 << 20;
 
     private final int groupId;
     private final GroupTables tables;
     private final GroupTables.Table kv;
-    private final KvRows rows = new KvRows();
-    private final SortedSet<Integer> firstShards;
+    private final KvRowCodec rows = new KvRowCodec();
+    private final SortedSet<Integer> initialShards;
     private final ShardTable shards;
-    private final Sessions sessions;
-    private final MigrationChangeLog changes;
-    private final MigrationApplier moves;
-    private final ChunkSource chunks;
-    private final Keys keys;
+    private final SessionTable sessions;
+    private final MigrationChangeLog changeLog;
+    private final MigrationApplier migrations;
+    private final ChunkReader chunkReader;
+    private final KeyTable keys;
     private final RecentEvents events;
     private final LongSupplier nowMs;
     private long lastApplied;
     private long lastAppliedTerm;
-    private long moveSteps;
+    private long migrationStepCount;
 
     /**
      * The generation of the tables from which the in-memory state was loaded. Installing a snapshot starts a new
@@ -101,8 +101,12 @@ public final class KvMachine implements StateMachine {
      * @param nowMs the node's clock, the same one that the Raft replicas use
      */
     public KvMachine(
-            int groupId, GroupTables tables, SortedSet<Integer> firstShards, RecentEvents events, LongSupplier nowMs) {
-        this(groupId, tables, firstShards, events, nowMs, SESSIONS_PER_SHARD);
+            int groupId,
+            GroupTables tables,
+            SortedSet<Integer> initialShards,
+            RecentEvents events,
+            LongSupplier nowMs) {
+        this(groupId, tables, initialShards, events, nowMs, MAX_SESSIONS_PER_SHARD);
     }
 
     /**
@@ -113,7 +117,7 @@ public final class KvMachine implements StateMachine {
     KvMachine(
             int groupId,
             GroupTables tables,
-            SortedSet<Integer> firstShards,
+            SortedSet<Integer> initialShards,
             RecentEvents events,
             LongSupplier nowMs,
             int sessionsPerShard) {
@@ -121,16 +125,16 @@ public final class KvMachine implements StateMachine {
         this.nowMs = nowMs;
         this.groupId = groupId;
         this.tables = tables;
-        this.firstShards = new TreeSet<>(firstShards);
+        this.initialShards = new TreeSet<>(initialShards);
         kv = tables.table("kv");
         GroupTables.Table sessionTable = tables.table("sessions");
         shards = new ShardTable(tables.table("shards"), rows);
-        sessions = new Sessions(sessionTable, rows, sessionsPerShard);
-        changes = new MigrationChangeLog(tables, rows);
-        keys = new Keys(tables, rows, changes, events);
-        moves = new MigrationApplier(tables, shards, keys, sessions);
-        chunks = new ChunkSource(kv, sessionTable, changes, rows);
-        loadIfReplaced();
+        sessions = new SessionTable(sessionTable, rows, sessionsPerShard);
+        changeLog = new MigrationChangeLog(tables, rows);
+        keys = new KeyTable(tables, rows, changeLog, events);
+        migrations = new MigrationApplier(tables, shards, keys, sessions);
+        chunkReader = new ChunkReader(kv, sessionTable, changeLog, rows);
+        reloadIfReplaced();
     }
 
     /**
@@ -140,7 +144,7 @@ public final class KvMachine implements StateMachine {
      * @throws IllegalArgumentException with a message for the user if the request id is invalid; nothing has been
      *     proposed
      */
-    public static byte[] command(Request.Write write, int shardId) {
+    public static byte[] encodeWrite(Request.Write write, int shardId) {
         return WriteCommand.encode(write, shardId);
     }
 
@@ -150,16 +154,16 @@ public final class KvMachine implements StateMachine {
      *
      * @param configNumber the number of the configuration that moves the shard
      */
-    public static byte[] copy(int shardId, long number, int toGroupId) {
-        return new MoveCommand(MoveCommand.Op.COPY, shardId, number, toGroupId, null).encode();
+    public static byte[] encodeCopy(int shardId, long configNumber, int toGroupId) {
+        return new MigrationCommand(MigrationCommand.Op.COPY, shardId, configNumber, toGroupId, null).encode();
     }
 
     /**
      * Encodes the FREEZE command, after which the group no longer serves the shard. A shard that is COPYING under this
      * configuration number becomes FROZEN (HAZARDS G5).
      */
-    public static byte[] freeze(int shardId, long number) {
-        return new MoveCommand(MoveCommand.Op.FREEZE, shardId, number, 0, null).encode();
+    public static byte[] encodeFreeze(int shardId, long configNumber) {
+        return new MigrationCommand(MigrationCommand.Op.FREEZE, shardId, configNumber, 0, null).encode();
     }
 
     /**
@@ -168,8 +172,10 @@ public final class KvMachine implements StateMachine {
      *
      * @param fromGroupId the source group, or 0 if the shard had no owner
      */
-    public static byte[] install(ShardChunk chunk, int fromGroupId) {
-        return new MoveCommand(MoveCommand.Op.INSTALL, chunk.shardId(), chunk.number(), fromGroupId, chunk).encode();
+    public static byte[] encodeInstall(ShardChunk chunk, int fromGroupId) {
+        return new MigrationCommand(
+                        MigrationCommand.Op.INSTALL, chunk.shardId(), chunk.configNumber(), fromGroupId, chunk)
+                .encode();
     }
 
     /**
@@ -177,50 +183,50 @@ public final class KvMachine implements StateMachine {
      * number. Once all rows are deleted, the shard is GONE. If rows remain, the response is BUSY and the command must
      * be proposed again. It may be proposed only when the target group is known to serve the shard (HAZARDS G9).
      */
-    public static byte[] drop(int shardId, long number) {
-        return new MoveCommand(MoveCommand.Op.DROP, shardId, number, 0, null).encode();
+    public static byte[] encodeDrop(int shardId, long configNumber) {
+        return new MigrationCommand(MigrationCommand.Op.DROP, shardId, configNumber, 0, null).encode();
     }
 
     /** Reloads all in-memory state from the tables if they have been replaced, for example by a snapshot. */
-    private void loadIfReplaced() {
+    private void reloadIfReplaced() {
         if (loadedGeneration == tables.generation()) {
             return;
         }
         loadedGeneration = tables.generation();
-        moveSteps++;
+        migrationStepCount++;
         lastApplied = tables.lastApplied();
         lastAppliedTerm = tables.lastAppliedTerm();
-        sessions.forget();
+        sessions.clearCache();
         shards.load(nowMs.getAsLong());
         if (lastApplied == 0) {
-            shards.begin(firstShards, nowMs.getAsLong());
+            shards.createInitialShards(initialShards, nowMs.getAsLong());
         }
     }
 
     @Override
     public long lastApplied() {
-        loadIfReplaced();
+        reloadIfReplaced();
         return lastApplied;
     }
 
     @Override
     public long lastAppliedTerm() {
-        loadIfReplaced();
+        reloadIfReplaced();
         return lastAppliedTerm;
     }
 
     @Override
     public List<Object> apply(List<Entry> entries) {
-        loadIfReplaced();
+        reloadIfReplaced();
         List<Object> replies = new ArrayList<>(entries.size());
-        long untilBytes = keys.readBytes + BATCH_READ_BYTES;
-        for (int i = 0; i < entries.size() && keys.readBytes < untilBytes; i++) {
+        long readLimit = keys.totalBytesRead + MAX_BATCH_READ_BYTES;
+        for (int i = 0; i < entries.size() && keys.totalBytesRead < readLimit; i++) {
             Entry entry = entries.get(i);
             Invariant.check(entry.index() == lastApplied + 1, "entries follow each other", entry.index(), lastApplied);
             boolean isCommand = entry.kind() == Entry.Kind.COMMAND;
             lastApplied = entry.index();
             lastAppliedTerm = entry.term();
-            replies.add(isCommand ? apply(entry.index(), entry.command()) : null);
+            replies.add(isCommand ? applyCommand(entry.index(), entry.command()) : null);
         }
         sessions.flush();
         shards.flush();
@@ -228,20 +234,20 @@ public final class KvMachine implements StateMachine {
         return replies;
     }
 
-    private Response apply(long index, byte[] command) {
-        if (MoveCommand.is(command)) {
-            moveSteps++;
-            return moves.apply(MoveCommand.decode(command), nowMs.getAsLong());
+    private Response applyCommand(long index, byte[] command) {
+        if (MigrationCommand.matchesOpcode(command)) {
+            migrationStepCount++;
+            return migrations.apply(MigrationCommand.decode(command), nowMs.getAsLong());
         }
-        if (VersionFloorCommand.is(command)) {
+        if (VersionFloorCommand.matchesOpcode(command)) {
             return applyVersionFloor(VersionFloorCommand.decode(command).floor());
         }
-        if (UpgradeCommand.is(command)) {
+        if (UpgradeCommand.matchesOpcode(command)) {
             return upgradeAndWrite(index, DeduplicatedCommand.decode(UpgradeCommand.unwrap(command)));
         }
-        return TickCommand.is(command)
-                ? tick(TickCommand.decode(command))
-                : write(index, DeduplicatedCommand.decode(command));
+        return TickCommand.matchesOpcode(command)
+                ? applyTick(TickCommand.decode(command))
+                : applyWrite(index, DeduplicatedCommand.decode(command));
     }
 
     private Response applyVersionFloor(long floor) {
@@ -250,7 +256,7 @@ public final class KvMachine implements StateMachine {
                 shard.jumpToVersion(Math.max(floor, shard.version + 1));
                 shard.versionFloor = shard.version;
                 shard.isUpgraded = true;
-                shards.touch(shard);
+                shards.markDirty(shard);
             }
         }
         return new Response.Ok();
@@ -258,19 +264,19 @@ public final class KvMachine implements StateMachine {
 
     private Response upgradeAndWrite(long index, DeduplicatedCommand command) {
         Shard shard = shards.find(command.shardId());
-        if (shard.serves()) {
+        if (shard.isServed()) {
             shard.isUpgraded = true;
-            shards.touch(shard);
+            shards.markDirty(shard);
         }
-        return write(index, command);
+        return applyWrite(index, command);
     }
 
-    private Response tick(TickCommand tick) {
+    private Response applyTick(TickCommand tick) {
         Shard shard = shards.find(tick.shardId());
-        if (shard.serves()) {
-            advance(shard, tick.stampMs());
-            keys.sweep(shard, tick.mostRows());
-            shards.touch(shard);
+        if (shard.isServed()) {
+            advanceClock(shard, tick.timestampMs());
+            keys.sweepExpired(shard, tick.maxRows());
+            shards.markDirty(shard);
         }
         return new Response.Ok();
     }
@@ -279,59 +285,60 @@ public final class KvMachine implements StateMachine {
      * Advances the shard clock to the timestamp of a log entry. A leader does not resynchronize with its own
      * timestamps, because it would lose the time that each of them takes to commit.
      */
-    private void advance(Shard shard, long stampMs) {
-        shard.timeMs = Math.max(shard.timeMs, stampMs);
-        if (shard.stampedTerm != lastAppliedTerm) {
-            shard.countFrom(nowMs.getAsLong());
+    private void advanceClock(Shard shard, long timestampMs) {
+        shard.timeMs = Math.max(shard.timeMs, timestampMs);
+        if (shard.timestampTerm != lastAppliedTerm) {
+            shard.resyncClock(nowMs.getAsLong());
         }
     }
 
-    private Response write(long index, DeduplicatedCommand command) {
+    private Response applyWrite(long index, DeduplicatedCommand command) {
         Request.Tag tag = command.tag();
         Shard shard = shards.find(command.shardId());
-        if (!shard.serves()) {
+        if (!shard.isServed()) {
             // This check precedes the session lookup, because a write to the wrong group must not be recorded in a
             // session (HAZARDS E2, G4).
             return wrongGroup(shard);
         }
         boolean isNamed = tag.isNamed();
-        tag = sessions.known(shard, tag);
+        tag = sessions.resolveRequestId(shard, tag);
         Session session = sessions.find(shard, tag);
-        List<SessionId> pushedOut = List.of();
+        List<SessionId> evicted = List.of();
         if (session == null) {
-            if (!tag.isNamed() && Sessions.isExpired(shard, tag)) {
-                return expired(shard, "The session of " + tag.sessionMs());
+            if (!tag.isNamed() && SessionTable.isExpired(shard, tag)) {
+                return sessionExpired(shard, "The session of " + tag.sessionMs());
             }
-            pushedOut = sessions.makeRoom(shard);
-            tag = tag.isNamed() ? sessions.name(shard, tag) : tag;
+            evicted = sessions.evictIfFull(shard);
+            tag = tag.isNamed() ? sessions.registerIdempotencyKey(shard, tag) : tag;
             session = sessions.open(shard, tag);
-        } else if (isNamed && session.earlier(tag.seq()) == null) {
+        } else if (isNamed && session.findResult(tag.seq()) == null) {
             return REQUEST_ID_REUSED;
         } else if (!isNamed && session.isStale(tag.seq())) {
-            return expired(shard, "Write " + tag.seq() + " of its session");
+            return sessionExpired(shard, "Write " + tag.seq() + " of its session");
         } else {
-            CachedResult earlier = session.earlier(tag.seq());
-            if (earlier != null && !Fingerprints.isRetry(command, earlier)) {
+            CachedResult cached = session.findResult(tag.seq());
+            if (cached != null && !Fingerprints.isRetry(command, cached)) {
                 return REQUEST_ID_REUSED;
-            } else if (earlier != null) {
-                return earlier.response(groupId);
+            } else if (cached != null) {
+                return cached.toResponse(groupId);
             }
         }
         CachedResult result = execute(index, command, shard);
-        sessions.keep(session, tag, shard.isUpgraded ? result.withFingerprint(Fingerprints.of(command)) : result);
+        sessions.cacheResult(
+                session, tag, shard.isUpgraded ? result.withFingerprint(Fingerprints.of(command)) : result);
         if (shard.status == ShardState.Status.COPYING) {
             if (result.tookEffect()) {
-                command.keys().forEach(key -> changes.noteKey(shard, key));
+                command.keys().forEach(key -> changeLog.recordKey(shard, key));
             }
-            changes.noteSession(shard, session.id);
+            changeLog.recordSession(shard, session.id);
             if (isNamed) {
-                changes.noteSession(shard, session.id.name());
+                changeLog.recordSession(shard, session.id.idempotencyRowId());
             }
-            pushedOut.forEach(row -> changes.noteSession(shard, row));
+            evicted.forEach(row -> changeLog.recordSession(shard, row));
         }
         shard.writes++;
-        shards.touch(shard);
-        return result.response(groupId);
+        shards.markDirty(shard);
+        return result.toResponse(groupId);
     }
 
     private Response wrongGroup(Shard shard) {
@@ -342,26 +349,26 @@ public final class KvMachine implements StateMachine {
                 0);
     }
 
-    private static Response expired(Shard shard, String what) {
+    private static Response sessionExpired(Shard shard, String subject) {
         return Response.Refused.expired(
-                what + " is no longer known in shard " + shard.id
+                subject + " is no longer known in shard " + shard.id
                         + ": an earlier try may or may not have been applied.",
-                shard.floorMs);
+                shard.sessionFloorMs);
     }
 
     private CachedResult execute(long index, DeduplicatedCommand command, Shard shard) {
         if (command instanceof WriteCommand write) {
             return execute(index, write.write(), shard);
         }
-        if (command.stampMs() > 0) {
-            advance(shard, command.stampMs());
+        if (command.timestampMs() > 0) {
+            advanceClock(shard, command.timestampMs());
         }
-        if (shard.nextEndMs <= shard.timeMs) {
+        if (shard.nextExpiryMs <= shard.timeMs) {
             // This rate deletes expired rows at least as fast as new ones are written.
-            keys.sweep(shard, command.keys().size() + 1);
+            keys.sweepExpired(shard, command.keys().size() + 1);
         }
         return command instanceof TxnCommand txn
-                ? new TxnExecutor(keys, shard, index).run(txn.txn())
+                ? new TxnExecutor(keys, shard, index).execute(txn.txn())
                 : keys.restore(shard, (RestoreCommand) command, index);
     }
 
@@ -371,26 +378,26 @@ public final class KvMachine implements StateMachine {
             keys.put(shard, key, write.value());
             return new CachedResult(CachedResult.WRITTEN, shard.version, index, write.value().length);
         }
-        byte[] old = keys.readToWrite(shard, key);
+        byte[] old = keys.readForUpdate(shard, key);
         long version = shard.versionOf(old);
-        boolean isAsExpected = switch (write.op()) {
+        boolean conditionHolds = switch (write.op()) {
             case CAS -> version == write.expectedVersion();
             case DELETE -> old != null && (write.expectedVersion() == 0 || version == write.expectedVersion());
             default -> true;
         };
-        if (!isAsExpected) {
+        if (!conditionHolds) {
             return new CachedResult(CachedResult.UNCHANGED, version, index, shard.version);
         }
-        boolean appends = write.op() == Op.APPEND;
-        byte[] value = appends ? KvRows.appended(old, write.value()) : write.value();
+        boolean isAppend = write.op() == Op.APPEND;
+        byte[] value = isAppend ? KvRowCodec.appendToValue(old, write.value()) : write.value();
         if (value.length > Limits.MAX_VALUE_BYTES) {
-            return new CachedResult(CachedResult.TOO_LARGE, value.length, index);
+            return new CachedResult(CachedResult.VALUE_TOO_LARGE, value.length, index);
         }
         shard.version++;
         if (write.op() == Op.DELETE) {
             keys.delete(shard, key, old);
         } else {
-            keys.replace(shard, key, old, value, appends ? KvRows.endMs(old) : KvRows.NEVER);
+            keys.replace(shard, key, old, value, isAppend ? KvRowCodec.expiryMs(old) : KvRowCodec.NO_EXPIRY);
         }
         return new CachedResult(CachedResult.WRITTEN, shard.version, index, value.length);
     }
@@ -402,19 +409,19 @@ public final class KvMachine implements StateMachine {
      * @return {@link Response.Value}, {@link Response.NotFound}, or {@link Response.Refused} with WRONG_GROUP if this
      *     group does not serve the shard (HAZARDS G5)
      */
-    public Response get(int shardId, Request.Get asked) {
-        loadIfReplaced();
+    public Response get(int shardId, Request.Get request) {
+        reloadIfReplaced();
         Shard shard = shards.find(shardId);
-        if (!shard.serves()) {
+        if (!shard.isServed()) {
             return wrongGroup(shard);
         }
         shard.reads++;
-        byte[] row = keys.read(shard, Shard.rowKey(shardId, asked.key()));
+        byte[] row = keys.read(shard, Shard.rowKey(shardId, request.key()));
         if (row == null) {
             return new Response.NotFound(shard.version, groupId, lastApplied);
         }
-        long ttlMs = KvRows.ttlMs(row, shard.timeAt(nowMs.getAsLong()));
-        return new Response.Value(KvRows.value(row), shard.versionOf(row), groupId, lastApplied, ttlMs);
+        long ttlMs = KvRowCodec.ttlMs(row, shard.estimateTimeMs(nowMs.getAsLong()));
+        return new Response.Value(KvRowCodec.value(row), shard.versionOf(row), groupId, lastApplied, ttlMs);
     }
 
     /**
@@ -426,31 +433,31 @@ public final class KvMachine implements StateMachine {
      *     the shard (HAZARDS G5)
      */
     public Response scan(Request.Scan scan) {
-        loadIfReplaced();
+        reloadIfReplaced();
         if (scan.limit() < 1) {
             return new Response.Refused(
                     Response.Code.BAD_REQUEST, "A page has at least 1 row, not " + scan.limit() + ".", 0);
         }
         Shard shard = shards.find(scan.shardId());
-        if (!shard.serves()) {
+        if (!shard.isServed()) {
             return wrongGroup(shard);
         }
         shard.reads++;
-        PageReader page = read(shard, scan, Math.min(scan.limit(), Limits.MAX_PAGE_ROWS), false);
+        PageReader page = readPage(shard, scan, Math.min(scan.limit(), Limits.MAX_PAGE_ROWS), false);
         return page.hasMore()
                         && page.count
                                 == 0 // Clients continue after the last row of a page, so an unfinished scan without
                 // rows cannot be returned as a page.
-                ? new Response.Counted(0, page.next, shard.version, groupId, lastApplied)
-                : new Response.Page(page.found, page.hasMore(), shard.version, groupId, lastApplied);
+                ? new Response.Counted(0, page.nextKey, shard.version, groupId, lastApplied)
+                : new Response.Page(page.pageRows, page.hasMore(), shard.version, groupId, lastApplied);
     }
 
-    private PageReader read(Shard shard, Request.Scan scan, int limit, boolean counts) {
+    private PageReader readPage(Shard shard, Request.Scan scan, int limit, boolean countOnly) {
         byte[] prefix = Shard.rowKey(shard.id, scan.prefix());
         byte[] from = Shard.rowKey(shard.id, scan.from());
-        PageReader.Bounds bounds = new PageReader.Bounds(limit, Limits.TARGET_PAGE_BYTES, counts);
-        PageReader page =
-                new PageReader(rows, prefix, bounds, shard.timeMs, shard.timeAt(nowMs.getAsLong()), shard.versionFloor);
+        PageReader.Bounds bounds = new PageReader.Bounds(limit, Limits.TARGET_PAGE_BYTES, countOnly);
+        PageReader page = new PageReader(
+                rows, prefix, bounds, shard.timeMs, shard.estimateTimeMs(nowMs.getAsLong()), shard.versionFloor);
         kv.scan(Arrays.compareUnsigned(from, prefix) < 0 ? prefix : from, page);
         return page;
     }
@@ -463,18 +470,18 @@ public final class KvMachine implements StateMachine {
      * @return {@link Response.Counted}, or {@link Response.Refused} with WRONG_GROUP if this group does not serve the
      *     shard
      */
-    public Response count(Request.Scan scan) {
-        loadIfReplaced();
+    public Response countKeys(Request.Scan scan) {
+        reloadIfReplaced();
         Shard shard = shards.find(scan.shardId());
-        if (!shard.serves()) {
+        if (!shard.isServed()) {
             return wrongGroup(shard);
         }
         shard.reads++;
         if (scan.prefix().length == 0 && scan.from().length == 0) {
-            return new Response.Counted(shard.keys, NOTHING, shard.version, groupId, lastApplied);
+            return new Response.Counted(shard.keyCount, EMPTY, shard.version, groupId, lastApplied);
         }
-        PageReader page = read(shard, scan, Limits.MAX_PAGE_ROWS, true);
-        return new Response.Counted(page.count, page.next, shard.version, groupId, lastApplied);
+        PageReader page = readPage(shard, scan, Limits.MAX_PAGE_ROWS, true);
+        return new Response.Counted(page.count, page.nextKey, shard.version, groupId, lastApplied);
     }
 
     /**
@@ -485,12 +492,12 @@ public final class KvMachine implements StateMachine {
      * @return {@link Response.Events}, or {@link Response.Refused} with CONFLICT if some of the events have been
      *     discarded, or with WRONG_GROUP if the next events are in another group
      */
-    public Response events(Request.Watch watch, long afterVersion) {
-        loadIfReplaced();
-        events.watched();
+    public Response readEvents(Request.Watch watch, long afterVersion) {
+        reloadIfReplaced();
+        events.markWatched();
         Shard shard = shards.find(watch.shardId());
         long after = afterVersion == Request.Watch.NOW ? shard.events.lastVersion() : afterVersion;
-        if (!shard.serves() && (after < shard.events.completeAfter() || after >= shard.events.lastVersion())) {
+        if (!shard.isServed() && (after < shard.events.completeAfter() || after >= shard.events.lastVersion())) {
             return wrongGroup(shard);
         }
         if (after < shard.events.completeAfter()
@@ -498,12 +505,12 @@ public final class KvMachine implements StateMachine {
                 && keys.hasVersion(shard, Shard.rowKey(shard.id, watch.watched()), after)) {
             after = shard.events.completeAfter(); // The key is unchanged, so no discarded event concerned it.
         }
-        return shard.events.answer(watch, after, groupId, lastApplied);
+        return shard.events.readPage(watch, after, groupId, lastApplied);
     }
 
     /** Returns the shard clocks at the current moment, as this replica estimates them. */
     public ShardClocks clocks() {
-        loadIfReplaced();
+        reloadIfReplaced();
         return new ShardClocks(shards, keys, lastAppliedTerm, nowMs.getAsLong());
     }
 
@@ -511,10 +518,10 @@ public final class KvMachine implements StateMachine {
      * Opens a point-in-time view of a shard that can be read later, or returns null if this group does not serve the
      * shard. Must not be called during {@link #apply}.
      */
-    public ShardView view(int shardId) {
-        loadIfReplaced();
+    public ShardView openView(int shardId) {
+        reloadIfReplaced();
         Shard shard = shards.find(shardId);
-        return shard.serves()
+        return shard.isServed()
                 ? new ShardView(tables.openView(), rows, shard, groupId, lastApplied, nowMs.getAsLong())
                 : null;
     }
@@ -523,17 +530,17 @@ public final class KvMachine implements StateMachine {
      * Returns the state of a shard on this replica. A shard that this group never owned is GONE with configuration
      * number 0.
      */
-    public ShardState shard(int shardId) {
-        loadIfReplaced();
-        return shards.find(shardId).state();
+    public ShardState shardState(int shardId) {
+        reloadIfReplaced();
+        return shards.find(shardId).toState();
     }
 
     /** Returns the states of all shards that are not GONE, ordered by shard id. */
-    public List<ShardState> shards() {
-        loadIfReplaced();
+    public List<ShardState> shardStates() {
+        reloadIfReplaced();
         return shards.all().stream()
                 .filter(shard -> shard.status != ShardState.Status.GONE)
-                .map(Shard::state)
+                .map(Shard::toState)
                 .toList();
     }
 
@@ -541,15 +548,15 @@ public final class KvMachine implements StateMachine {
      * Returns a counter that increases whenever the status of a shard may have changed. It restarts when the state
      * machine is opened.
      */
-    public long moveSteps() {
-        loadIfReplaced();
-        return moveSteps;
+    public long migrationStepCount() {
+        reloadIfReplaced();
+        return migrationStepCount;
     }
 
     /** Returns whether this group serves reads and writes for the shard, as of the last applied entry. */
     public boolean serves(int shardId) {
-        loadIfReplaced();
-        return shards.find(shardId).serves();
+        reloadIfReplaced();
+        return shards.find(shardId).isServed();
     }
 
     /**
@@ -557,12 +564,12 @@ public final class KvMachine implements StateMachine {
      * before it is replicated. The result is false if the outcome depends on the stored data, if the shard may be
      * frozen first, if the session has expired, or if the request id may belong to another write.
      */
-    public boolean isSure(Request.Write write, int shardId) {
-        loadIfReplaced();
+    public boolean willTakeEffect(Request.Write write, int shardId) {
+        reloadIfReplaced();
         Shard shard = shards.find(shardId);
         if (shard.status != ShardState.Status.SERVING
                 || write.tag().isNamed()
-                || Sessions.isExpired(shard, write.tag())
+                || SessionTable.isExpired(shard, write.tag())
                 || isRequestIdUsed(shard, write.tag())) {
             return false;
         }
@@ -577,30 +584,30 @@ public final class KvMachine implements StateMachine {
 
     private boolean isRequestIdUsed(Shard shard, Request.Tag tag) {
         Session session = sessions.find(shard, tag);
-        return session != null && (session.isStale(tag.seq()) || session.earlier(tag.seq()) != null);
+        return session != null && (session.isStale(tag.seq()) || session.findResult(tag.seq()) != null);
     }
 
     /** Returns whether the shard has applied an {@link UpgradeCommand} or a {@link VersionFloorCommand}. */
     public boolean isUpgraded(int shardId) {
-        loadIfReplaced();
+        reloadIfReplaced();
         return shards.find(shardId).isUpgraded;
     }
 
     /** Returns whether an upgraded shard has been in this group since the node started. */
     public boolean hasUpgradedShard() {
-        loadIfReplaced();
+        reloadIfReplaced();
         return shards.hasUpgradedShard();
     }
 
     /** Returns whether a {@link VersionFloorCommand} with this floor would change the shard. */
     public boolean needsVersionFloor(int shardId, long floor) {
-        loadIfReplaced();
+        reloadIfReplaced();
         return shards.find(shardId).needsVersionFloor(floor);
     }
 
     /** Returns whether a {@link VersionFloorCommand} with this floor would change any shard. */
     public boolean needsVersionFloor(long floor) {
-        loadIfReplaced();
+        reloadIfReplaced();
         return shards.all().stream().anyMatch(shard -> shard.needsVersionFloor(floor));
     }
 
@@ -615,32 +622,32 @@ public final class KvMachine implements StateMachine {
      * @return the chunk, or null if this replica has not yet applied the COPY command for that configuration, if the
      *     shard is being dropped or has been dropped, or if the cursor comes from an incompatible release
      */
-    public ShardChunk chunk(int shardId, long number, byte[] cursor, int maxBytes) {
-        loadIfReplaced();
+    public ShardChunk readChunk(int shardId, long configNumber, byte[] cursor, int maxBytes) {
+        reloadIfReplaced();
         Shard shard = shards.find(shardId);
-        boolean leaves = shard.status == ShardState.Status.COPYING || shard.status == ShardState.Status.FROZEN;
-        if (!leaves || shard.dropping || shard.number != number) {
+        boolean isOutgoing = shard.status == ShardState.Status.COPYING || shard.status == ShardState.Status.FROZEN;
+        if (!isOutgoing || shard.dropping || shard.configNumber != configNumber) {
             return null;
         }
         try {
-            return chunks.read(shard, Cursor.read(cursor), cursor, maxBytes);
+            return chunkReader.read(shard, MigrationCursor.fromBytes(cursor), cursor, maxBytes);
         } catch (ProtocolException e) {
             return null;
         }
     }
 
     /** Returns the single, final chunk of a shard that had no previous owner and is therefore empty. */
-    public static ShardChunk emptyChunk(int shardId, long number) {
-        return ChunkSource.empty(shardId, number);
+    public static ShardChunk emptyChunk(int shardId, long configNumber) {
+        return ChunkReader.emptyChunk(shardId, configNumber);
     }
 
     /**
      * Returns whether a migration cursor is in the catch-up phase, in which all rows have been copied and only logged
      * changes remain.
      */
-    public static boolean isAmongChanges(byte[] cursor) {
+    public static boolean isCatchUpPhase(byte[] cursor) {
         try {
-            return Cursor.read(cursor).phase() == Cursor.Phase.CHANGES;
+            return MigrationCursor.fromBytes(cursor).phase() == MigrationCursor.Phase.CHANGES;
         } catch (ProtocolException e) {
             return false;
         }
@@ -650,30 +657,30 @@ public final class KvMachine implements StateMachine {
      * Returns the version of the last write that took effect in a shard. This counter migrates with the shard and never
      * decreases.
      */
-    public long version(int shardId) {
-        loadIfReplaced();
+    public long shardVersion(int shardId) {
+        reloadIfReplaced();
         return shards.find(shardId).version;
     }
 
     /** Returns the number of keys in all shards that the group serves. */
-    public long keys() {
-        loadIfReplaced();
+    public long keyCount() {
+        reloadIfReplaced();
         return shards.all().stream()
-                .filter(Shard::serves)
-                .mapToLong(shard -> shard.keys)
+                .filter(Shard::isServed)
+                .mapToLong(shard -> shard.keyCount)
                 .sum();
     }
 
     /** Returns the number of keys in one shard. */
-    public long keys(int shardId) {
-        loadIfReplaced();
-        return shards.find(shardId).keys;
+    public long keyCount(int shardId) {
+        reloadIfReplaced();
+        return shards.find(shardId).keyCount;
     }
 
     /** Returns the total size of the keys and values in one shard, in bytes. */
-    public long bytes(int shardId) {
-        loadIfReplaced();
-        return shards.find(shardId).bytes;
+    public long sizeBytes(int shardId) {
+        reloadIfReplaced();
+        return shards.find(shardId).sizeBytes;
     }
 
     /**
@@ -682,12 +689,12 @@ public final class KvMachine implements StateMachine {
      * comparisons, not for every event-loop iteration.
      */
     public long stateHash() {
-        loadIfReplaced();
+        reloadIfReplaced();
         HashStream64 hash = Hashing.xxh3_64().hashStream();
         hash.putLong(lastApplied).putLong(lastAppliedTerm);
-        for (String name : TABLES) {
+        for (String name : TABLE_NAMES) {
             hash.putString(name);
-            tables.table(name).scan(NOTHING, Integer.MAX_VALUE, (key, row) -> {
+            tables.table(name).scan(EMPTY, Integer.MAX_VALUE, (key, row) -> {
                 hash.putByteArray(key).putByteArray(row);
                 return true;
             });
@@ -695,8 +702,8 @@ public final class KvMachine implements StateMachine {
         return hash.getAsLong();
     }
 
-    int sessionsInMemory() {
-        return sessions.inMemory();
+    int cachedSessionCount() {
+        return sessions.cacheSize();
     }
 
     @Override

@@ -5,7 +5,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
-import kvctl.node.kv.command.MoveCommand;
+import kvctl.node.kv.command.MigrationCommand;
 import kvctl.node.kv.command.ShardChunk;
 import kvctl.protocol.BytesReader;
 import kvctl.protocol.ProtocolException;
@@ -28,19 +28,19 @@ final class MigrationApplier {
      * The maximum number of rows that one DROP command deletes. It also stops at {@link #MAX_DROP_BYTES}, because it
      * has to read the rows that it deletes.
      */
-    private static final int DROP_ROWS = 2000;
+    private static final int MAX_DROP_ROWS = 2000;
 
-    private static final int DROP_BYTES = 8 << 20;
+    private static final int MAX_DROP_BYTES = 8 << 20;
 
     private static final Response OK = new Response.Ok();
 
-    private final Keys keys;
+    private final KeyTable keys;
     private final GroupTables.Table sessionTable;
     private final List<GroupTables.Table> tables;
     private final ShardTable shards;
-    private final Sessions sessions;
+    private final SessionTable sessions;
 
-    MigrationApplier(GroupTables tables, ShardTable shards, Keys keys, Sessions sessions) {
+    MigrationApplier(GroupTables tables, ShardTable shards, KeyTable keys, SessionTable sessions) {
         this.keys = keys;
         this.sessionTable = tables.table("sessions");
         this.tables = Stream.of("kv", "sessions", "changes", "touched", "ends")
@@ -55,92 +55,94 @@ final class MigrationApplier {
      *
      * @param nowMs the time on this node's clock, from which the clock of a newly installed shard continues
      */
-    Response apply(MoveCommand command, long nowMs) {
+    Response apply(MigrationCommand command, long nowMs) {
         Shard shard = shards.find(command.shardId());
         return switch (command.op()) {
-            case COPY -> copy(shard, command);
-            case FREEZE -> freeze(shard, command);
-            case INSTALL -> install(shard, command, nowMs);
-            case DROP -> drop(shard, command);
+            case COPY -> applyCopy(shard, command);
+            case FREEZE -> applyFreeze(shard, command);
+            case INSTALL -> applyInstall(shard, command, nowMs);
+            case DROP -> applyDrop(shard, command);
         };
     }
 
-    private Response copy(Shard shard, MoveCommand copy) {
-        if (shard.status == ShardState.Status.SERVING && copy.number() > shard.number) {
-            shard.become(ShardState.Status.COPYING, copy.number());
+    private Response applyCopy(Shard shard, MigrationCommand copy) {
+        if (shard.status == ShardState.Status.SERVING && copy.configNumber() > shard.configNumber) {
+            shard.transitionTo(ShardState.Status.COPYING, copy.configNumber());
             shard.peerGroupId = copy.peerGroupId();
-            shards.touch(shard);
+            shards.markDirty(shard);
             return OK;
         }
-        boolean again = isIn(shard, ShardState.Status.COPYING, copy) && shard.peerGroupId == copy.peerGroupId();
-        return again ? OK : noEffect(shard, copy);
+        boolean isDuplicate =
+                isInState(shard, ShardState.Status.COPYING, copy) && shard.peerGroupId == copy.peerGroupId();
+        return isDuplicate ? OK : conflict(shard, copy);
     }
 
-    private Response freeze(Shard shard, MoveCommand freeze) {
-        if (isIn(shard, ShardState.Status.COPYING, freeze)) {
+    private Response applyFreeze(Shard shard, MigrationCommand freeze) {
+        if (isInState(shard, ShardState.Status.COPYING, freeze)) {
             shard.status = ShardState.Status.FROZEN;
-            shards.touch(shard);
+            shards.markDirty(shard);
             return OK;
         }
-        return isIn(shard, ShardState.Status.FROZEN, freeze) ? OK : noEffect(shard, freeze);
+        return isInState(shard, ShardState.Status.FROZEN, freeze) ? OK : conflict(shard, freeze);
     }
 
-    private Response install(Shard shard, MoveCommand install, long nowMs) {
+    private Response applyInstall(Shard shard, MigrationCommand install, long nowMs) {
         ShardChunk chunk = install.chunk();
-        boolean begins =
-                shard.status == ShardState.Status.GONE && shard.number < chunk.number() && chunk.before().length == 0;
-        boolean goesOn =
-                isIn(shard, ShardState.Status.RECEIVING, install) && Arrays.equals(shard.cursor, chunk.before());
-        if (!begins && !goesOn) {
-            return isIn(shard, ShardState.Status.SERVING, install) ? OK : noEffect(shard, install);
+        boolean isFirstChunk = shard.status == ShardState.Status.GONE
+                && shard.configNumber < chunk.configNumber()
+                && chunk.startCursor().length == 0;
+        boolean isNextChunk = isInState(shard, ShardState.Status.RECEIVING, install)
+                && Arrays.equals(shard.cursor, chunk.startCursor());
+        if (!isFirstChunk && !isNextChunk) {
+            return isInState(shard, ShardState.Status.SERVING, install) ? OK : conflict(shard, install);
         }
-        if (begins) {
-            shard.become(ShardState.Status.RECEIVING, chunk.number());
+        if (isFirstChunk) {
+            shard.transitionTo(ShardState.Status.RECEIVING, chunk.configNumber());
             shard.peerGroupId = install.peerGroupId();
-            sessions.forget(shard);
+            sessions.clearCache(shard);
         }
-        take(shard, chunk);
-        shard.cursor = chunk.after();
+        installChunk(shard, chunk);
+        shard.cursor = chunk.endCursor();
         shard.copiedBytes = chunk.copiedBytes();
         shard.totalBytes = chunk.totalBytes();
-        if (chunk.last()) {
-            shard.become(ShardState.Status.SERVING, chunk.number());
-            shard.countFrom(nowMs);
+        if (chunk.isLast()) {
+            shard.transitionTo(ShardState.Status.SERVING, chunk.configNumber());
+            shard.resyncClock(nowMs);
         }
-        shards.touch(shard);
+        shards.markDirty(shard);
         return OK;
     }
 
-    private void take(Shard shard, ShardChunk chunk) {
-        boolean[] counted = {false};
+    private void installChunk(Shard shard, ShardChunk chunk) {
+        boolean[] hasCounters = {false};
         try {
-            ChunkRows.read(chunk.rows(), new ChunkRows.Taker() {
+            ChunkCodec.read(chunk.rows(), new ChunkCodec.RecordVisitor() {
                 @Override
-                public void key(byte[] plainKey, byte[] row) {
-                    keys.take(shard, Shard.rowKey(shard.id, plainKey), row);
+                public void visitKey(byte[] plainKey, byte[] row) {
+                    keys.installRow(shard, Shard.rowKey(shard.id, plainKey), row);
                 }
 
                 @Override
-                public void session(byte[] plainKey, byte[] row) {
-                    put(sessionTable, Shard.rowKey(shard.id, plainKey), row);
+                public void visitSession(byte[] plainKey, byte[] row) {
+                    putOrDelete(sessionTable, Shard.rowKey(shard.id, plainKey), row);
                 }
 
                 @Override
-                public void counts(BytesReader counts) throws ProtocolException {
-                    shard.readCounts(counts);
-                    shard.events = new RecentEvents.OfShard(shard.version);
-                    counted[0] = true;
+                public void visitCounters(BytesReader counters) throws ProtocolException {
+                    shard.readCounters(counters);
+                    shard.events = new RecentEvents.ShardEvents(shard.version);
+                    hasCounters[0] = true;
                 }
 
                 @Override
-                public void time(long timeMs, RecentEvents.Tail events) {
+                public void visitTime(long timeMs, RecentEvents.Tail events) {
                     shard.timeMs = timeMs;
-                    shard.events = new RecentEvents.OfShard(events.completeAfter());
-                    events.events().forEach(event -> keys.tell(shard, event));
+                    shard.events = new RecentEvents.ShardEvents(events.completeAfter());
+                    events.events().forEach(event -> keys.publishEvent(shard, event));
                 }
 
                 @Override
-                public void upgraded(long versionFloor) {
+                public void visitVersionFloor(long versionFloor) {
                     shard.isUpgraded = true;
                     shard.versionFloor = versionFloor;
                 }
@@ -148,10 +150,11 @@ final class MigrationApplier {
         } catch (ProtocolException e) {
             throw new IllegalStateException("an entry holds no chunk of this version: " + e.getMessage(), e);
         }
-        Invariant.check(counted[0] == chunk.last(), "the last chunk brings the counts", shard.id, chunk.number());
+        Invariant.check(
+                hasCounters[0] == chunk.isLast(), "the last chunk brings the counts", shard.id, chunk.configNumber());
     }
 
-    private static void put(GroupTables.Table table, byte[] key, byte[] row) {
+    private static void putOrDelete(GroupTables.Table table, byte[] key, byte[] row) {
         if (row == null) {
             table.delete(key);
         } else {
@@ -159,27 +162,27 @@ final class MigrationApplier {
         }
     }
 
-    private Response drop(Shard shard, MoveCommand drop) {
-        if (isIn(shard, ShardState.Status.GONE, drop)) {
+    private Response applyDrop(Shard shard, MigrationCommand drop) {
+        if (isInState(shard, ShardState.Status.GONE, drop)) {
             return OK;
         }
-        if (!isIn(shard, ShardState.Status.FROZEN, drop)) {
-            return noEffect(shard, drop);
+        if (!isInState(shard, ShardState.Status.FROZEN, drop)) {
+            return conflict(shard, drop);
         }
         if (!shard.dropping) {
             // Flush the sessions first, so that the rows left for the next DROP do not depend on batch boundaries
             // (HAZARDS R15).
             sessions.flush();
-            sessions.forget(shard);
+            sessions.clearCache(shard);
             shard.dropping = true;
         }
-        shards.touch(shard);
-        if (!deleteSome(shard)) {
+        shards.markDirty(shard);
+        if (!deleteRowBatch(shard)) {
             return new Response.Refused(
                     Response.Code.BUSY, "Shard " + shard.id + " has more rows to delete: drop it again.", 0);
         }
-        shard.become(ShardState.Status.GONE, drop.number());
-        shard.clearCounts();
+        shard.transitionTo(ShardState.Status.GONE, drop.configNumber());
+        shard.clearCounters();
         return OK;
     }
 
@@ -188,13 +191,13 @@ final class MigrationApplier {
      *
      * @return true if no rows remain
      */
-    private boolean deleteSome(Shard shard) {
+    private boolean deleteRowBatch(Shard shard) {
         List<byte[]> found = new ArrayList<>();
         long[] bytes = {0};
         for (GroupTables.Table table : tables) {
             int before = found.size();
-            table.scan(shard.key(), (key, row) -> {
-                if (!shard.owns(key) || found.size() == DROP_ROWS || bytes[0] >= DROP_BYTES) {
+            table.scan(shard.keyPrefix(), (key, row) -> {
+                if (!shard.ownsKey(key) || found.size() == MAX_DROP_ROWS || bytes[0] >= MAX_DROP_BYTES) {
                     return false;
                 }
                 found.add(key);
@@ -203,21 +206,21 @@ final class MigrationApplier {
             });
             found.subList(before, found.size()).forEach(table::delete);
         }
-        return found.size() < DROP_ROWS && bytes[0] < DROP_BYTES;
+        return found.size() < MAX_DROP_ROWS && bytes[0] < MAX_DROP_BYTES;
     }
 
-    private static boolean isIn(Shard shard, ShardState.Status status, MoveCommand command) {
-        return shard.status == status && shard.number == command.number();
+    private static boolean isInState(Shard shard, ShardState.Status status, MigrationCommand command) {
+        return shard.status == status && shard.configNumber == command.configNumber();
     }
 
-    private static Response noEffect(Shard shard, MoveCommand command) {
+    private static Response conflict(Shard shard, MigrationCommand command) {
         String message = "No %s of shard %d under configuration %d: it is %s under %d."
                 .formatted(
                         command.op().name().toLowerCase(Locale.ROOT),
                         shard.id,
-                        command.number(),
+                        command.configNumber(),
                         shard.status.name().toLowerCase(Locale.ROOT),
-                        shard.number);
+                        shard.configNumber);
         return new Response.Refused(Response.Code.CONFLICT, message, 0);
     }
 }

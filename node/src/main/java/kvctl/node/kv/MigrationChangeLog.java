@@ -23,8 +23,8 @@ final class MigrationChangeLog {
     private static final int ROW_KEY_BYTES = 10;
 
     private final GroupTables.Table table;
-    private final GroupTables.Table touched;
-    private final KvRows rows;
+    private final GroupTables.Table numberIndex;
+    private final KvRowCodec rows;
 
     /**
      * The most recent modification of a row.
@@ -34,49 +34,49 @@ final class MigrationChangeLog {
      */
     record Change(long number, boolean isSession, byte[] rowKey) {}
 
-    MigrationChangeLog(GroupTables tables, KvRows rows) {
+    MigrationChangeLog(GroupTables tables, KvRowCodec rows) {
         this.table = tables.table("changes");
-        this.touched = tables.table("touched");
+        this.numberIndex = tables.table("touched");
         this.rows = rows;
     }
 
-    void noteKey(Shard shard, byte[] plainKey) {
-        note(shard, false, Shard.rowKey(shard.id, plainKey));
+    void recordKey(Shard shard, byte[] plainKey) {
+        recordChange(shard, false, Shard.rowKey(shard.id, plainKey));
     }
 
-    void noteSession(Shard shard, SessionId session) {
-        note(shard, true, session.key());
+    void recordSession(Shard shard, SessionId session) {
+        recordChange(shard, true, session.rowKey());
     }
 
-    private void note(Shard shard, boolean isSession, byte[] rowKey) {
-        byte[] name = name(isSession, rowKey);
-        byte[] before = touched.get(name);
-        if (before != null) {
-            table.delete(key(shard, number(name, before)));
+    private void recordChange(Shard shard, boolean isSession, byte[] rowKey) {
+        byte[] indexKey = indexKey(isSession, rowKey);
+        byte[] indexRow = numberIndex.get(indexKey);
+        if (indexRow != null) {
+            table.delete(changeKey(shard, readChangeNumber(indexKey, indexRow)));
         }
-        shard.changes++;
-        rows.begin().varint(shard.changes);
-        touched.put(name, rows.sealed(name));
-        BytesWriter out = rows.begin();
+        shard.lastChangeNumber++;
+        rows.startRow().varint(shard.lastChangeNumber);
+        numberIndex.put(indexKey, rows.finishRow(indexKey));
+        BytesWriter out = rows.startRow();
         out.bool(isSession);
         out.bytes(rowKey);
-        byte[] key = key(shard, shard.changes);
-        table.put(key, rows.sealed(key));
+        byte[] key = changeKey(shard, shard.lastChangeNumber);
+        table.put(key, rows.finishRow(key));
     }
 
     /**
      * Returns the changes after the given change number, up to about {@code maxBytes}. At least one change is returned
      * if any exists.
      */
-    List<Change> behind(Shard shard, long number, int maxBytes) {
+    List<Change> changesAfter(Shard shard, long number, int maxBytes) {
         List<Change> found = new ArrayList<>();
         int[] bytes = {0};
-        if (number < shard.changes) {
-            table.scan(key(shard, number + 1), (key, row) -> {
-                if (!shard.owns(key)) {
+        if (number < shard.lastChangeNumber) {
+            table.scan(changeKey(shard, number + 1), (key, row) -> {
+                if (!shard.ownsKey(key)) {
                     return false;
                 }
-                found.add(read(key, row));
+                found.add(readChange(key, row));
                 bytes[0] += key.length + row.length;
                 return bytes[0] < maxBytes;
             });
@@ -84,9 +84,9 @@ final class MigrationChangeLog {
         return found;
     }
 
-    private static byte[] key(Shard shard, long number) {
+    private static byte[] changeKey(Shard shard, long number) {
         return ByteBuffer.allocate(ROW_KEY_BYTES)
-                .put(shard.key())
+                .put(shard.keyPrefix())
                 .putLong(number)
                 .array();
     }
@@ -95,24 +95,24 @@ final class MigrationChangeLog {
      * Returns the key under which a row's change number is indexed. Like all table keys of a shard, it starts with the
      * shard prefix.
      */
-    private static byte[] name(boolean isSession, byte[] rowKey) {
-        byte[] name = Arrays.copyOf(rowKey, rowKey.length + 1);
-        name[rowKey.length] = (byte) (isSession ? 1 : 0);
-        return name;
+    private static byte[] indexKey(boolean isSession, byte[] rowKey) {
+        byte[] indexKey = Arrays.copyOf(rowKey, rowKey.length + 1);
+        indexKey[rowKey.length] = (byte) (isSession ? 1 : 0);
+        return indexKey;
     }
 
-    private long number(byte[] name, byte[] row) {
+    private long readChangeNumber(byte[] indexKey, byte[] row) {
         try {
-            return rows.open(name, row).varint();
+            return rows.openReader(indexKey, row).varint();
         } catch (ProtocolException e) {
             throw new IllegalStateException("the row of what was touched has another form: " + e.getMessage(), e);
         }
     }
 
-    private Change read(byte[] key, byte[] row) {
+    private Change readChange(byte[] key, byte[] row) {
         try {
-            BytesReader in = rows.open(key, row);
-            Change change = new Change(ByteBuffer.wrap(key).getLong(Shard.KEY_BYTES), in.bool(), in.bytes());
+            BytesReader in = rows.openReader(key, row);
+            Change change = new Change(ByteBuffer.wrap(key).getLong(Shard.PREFIX_BYTES), in.bool(), in.bytes());
             in.end();
             return change;
         } catch (ProtocolException e) {

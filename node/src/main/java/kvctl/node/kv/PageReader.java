@@ -12,25 +12,25 @@ import kvctl.storage.RowVisitor;
  * row that reaches its row or byte limit. Expired keys are skipped.
  */
 final class PageReader implements RowVisitor {
-    private static final byte[] NOTHING = new byte[0];
+    private static final byte[] EMPTY = new byte[0];
 
     /** The fixed cost that is charged for skipping an expired row, in addition to the row's size. */
-    private static final int ENDED_ROW_BYTES = 200;
+    private static final int SKIPPED_ROW_OVERHEAD_BYTES = 200;
 
-    final List<Response.Row> found = new ArrayList<>();
+    final List<Response.Row> pageRows = new ArrayList<>();
     int count;
 
     /** The key at which the next page starts, or empty if there are no more keys. */
-    byte[] next = NOTHING;
+    byte[] nextKey = EMPTY;
 
-    private final KvRows rows;
+    private final KvRowCodec rows;
     private final byte[] prefix;
     private final Bounds bounds;
-    private final long endedMs;
+    private final long expiryCutoffMs;
     private final long timeMs;
     private final long versionFloor;
     private long bytes;
-    private long passedBytes;
+    private long skippedBytes;
 
     /**
      * The limits of one scan page.
@@ -38,7 +38,7 @@ final class PageReader implements RowVisitor {
      * @param maxSkippedBytes the maximum size of the expired rows that may be skipped
      * @param countOnly whether rows are only counted and not collected
      */
-    record Bounds(int rows, long endedBytes, boolean counts) {}
+    record Bounds(int maxRows, long maxSkippedBytes, boolean countOnly) {}
 
     /**
      * Creates a reader for one scan page.
@@ -47,11 +47,11 @@ final class PageReader implements RowVisitor {
      * @param expiryCutoffMs keys whose expiry time is at or before this time are skipped
      * @param timeMs the shard time from which remaining TTLs are calculated
      */
-    PageReader(KvRows rows, byte[] prefix, Bounds bounds, long endedMs, long timeMs, long versionFloor) {
+    PageReader(KvRowCodec rows, byte[] prefix, Bounds bounds, long expiryCutoffMs, long timeMs, long versionFloor) {
         this.rows = rows;
         this.prefix = prefix;
         this.bounds = bounds;
-        this.endedMs = endedMs;
+        this.expiryCutoffMs = expiryCutoffMs;
         this.timeMs = timeMs;
         this.versionFloor = versionFloor;
     }
@@ -61,26 +61,29 @@ final class PageReader implements RowVisitor {
         if (!startsWith(key, prefix)) {
             return false;
         }
-        if (count == bounds.rows || bytes >= Limits.TARGET_PAGE_BYTES || passedBytes >= bounds.endedBytes) {
-            next = Arrays.copyOfRange(key, Shard.KEY_BYTES, key.length);
+        if (count == bounds.maxRows || bytes >= Limits.TARGET_PAGE_BYTES || skippedBytes >= bounds.maxSkippedBytes) {
+            nextKey = Arrays.copyOfRange(key, Shard.PREFIX_BYTES, key.length);
             return false;
         }
-        if (KvRows.endMs(rows.checked(key, row)) <= endedMs) {
-            passedBytes += ENDED_ROW_BYTES + row.length;
+        if (KvRowCodec.expiryMs(rows.verify(key, row)) <= expiryCutoffMs) {
+            skippedBytes += SKIPPED_ROW_OVERHEAD_BYTES + row.length;
             return true;
         }
         count++;
-        bytes += KvRows.sizeBytes(key, row.length);
-        if (!bounds.counts) {
-            byte[] plainKey = Arrays.copyOfRange(key, Shard.KEY_BYTES, key.length);
-            found.add(new Response.Row(
-                    plainKey, KvRows.value(row), KvRows.version(row, versionFloor), KvRows.ttlMs(row, timeMs)));
+        bytes += KvRowCodec.sizeBytes(key, row.length);
+        if (!bounds.countOnly) {
+            byte[] plainKey = Arrays.copyOfRange(key, Shard.PREFIX_BYTES, key.length);
+            pageRows.add(new Response.Row(
+                    plainKey,
+                    KvRowCodec.value(row),
+                    KvRowCodec.version(row, versionFloor),
+                    KvRowCodec.ttlMs(row, timeMs)));
         }
         return true;
     }
 
     boolean hasMore() {
-        return next.length > 0;
+        return nextKey.length > 0;
     }
 
     private static boolean startsWith(byte[] key, byte[] prefix) {

@@ -18,13 +18,13 @@ import kvctl.protocol.Response;
  */
 public final class RecentEvents {
     /** The estimated memory use of an event, excluding its key and value. */
-    private static final int EVENT_BYTES = 96;
+    private static final int EVENT_OVERHEAD_BYTES = 96;
 
     /** The factor by which the buffer's capacity grows once a client has started a watch on this node. */
-    private static final int WATCHED_TIMES = 4;
+    private static final int WATCHED_CAPACITY_FACTOR = 4;
 
-    private final ArrayDeque<Kept> all = new ArrayDeque<>();
-    private final long usualBytes;
+    private final ArrayDeque<BufferedEvent> allEvents = new ArrayDeque<>();
+    private final long baseCapacityBytes;
     private boolean isWatched;
     private long bytes;
 
@@ -34,14 +34,15 @@ public final class RecentEvents {
      * @param rowKey the key, including the shard prefix
      * @param row an array that contains the value, starting at {@code valueOffset}
      */
-    private record Kept(OfShard shard, KeyEvent.Kind kind, byte[] rowKey, byte[] row, int valueAt, long version) {
-        int bytes() {
-            return EVENT_BYTES + rowKey.length + row.length;
+    private record BufferedEvent(
+            ShardEvents shard, KeyEvent.Kind kind, byte[] rowKey, byte[] row, int valueOffset, long version) {
+        int sizeBytes() {
+            return EVENT_OVERHEAD_BYTES + rowKey.length + row.length;
         }
 
-        KeyEvent event() {
-            byte[] key = Arrays.copyOfRange(rowKey, Shard.KEY_BYTES, rowKey.length);
-            return new KeyEvent(kind, key, Arrays.copyOfRange(row, valueAt, row.length), version);
+        KeyEvent toKeyEvent() {
+            byte[] key = Arrays.copyOfRange(rowKey, Shard.PREFIX_BYTES, rowKey.length);
+            return new KeyEvent(kind, key, Arrays.copyOfRange(row, valueOffset, row.length), version);
         }
     }
 
@@ -57,34 +58,34 @@ public final class RecentEvents {
      *
      * @param baseCapacityBytes the capacity until the first watch is started
      */
-    public RecentEvents(long usualBytes) {
-        this.usualBytes = usualBytes;
+    public RecentEvents(long baseCapacityBytes) {
+        this.baseCapacityBytes = baseCapacityBytes;
     }
 
     /**
      * Records an event, and evicts the node's oldest events if the buffer is over capacity. The newest event is always
      * retained, however large it is.
      */
-    void add(Shard shard, KeyEvent.Kind kind, byte[] rowKey, byte[] row, int valueAt, long version) {
-        Kept kept = new Kept(shard.events, kind, rowKey, row, valueAt, version);
-        shard.events.kept.add(kept);
+    void add(Shard shard, KeyEvent.Kind kind, byte[] rowKey, byte[] row, int valueOffset, long version) {
+        BufferedEvent buffered = new BufferedEvent(shard.events, kind, rowKey, row, valueOffset, version);
+        shard.events.buffered.add(buffered);
         shard.events.lastVersion = version;
-        all.add(kept);
-        bytes += kept.bytes();
-        while (bytes > (isWatched ? WATCHED_TIMES : 1) * usualBytes && all.size() > 1) {
-            Kept oldest = all.remove();
-            bytes -= oldest.bytes();
-            oldest.shard.completeAfter = oldest.shard.kept.remove().version;
+        allEvents.add(buffered);
+        bytes += buffered.sizeBytes();
+        while (bytes > (isWatched ? WATCHED_CAPACITY_FACTOR : 1) * baseCapacityBytes && allEvents.size() > 1) {
+            BufferedEvent oldest = allEvents.remove();
+            bytes -= oldest.sizeBytes();
+            oldest.shard.completeAfter = oldest.shard.buffered.remove().version;
         }
     }
 
-    void watched() {
+    void markWatched() {
         isWatched = true;
     }
 
     /** The buffered watch events of one shard. */
-    static final class OfShard {
-        private final ArrayDeque<Kept> kept = new ArrayDeque<>(0);
+    static final class ShardEvents {
+        private final ArrayDeque<BufferedEvent> buffered = new ArrayDeque<>(0);
 
         /** All events with a version higher than this one are buffered. */
         private long completeAfter;
@@ -95,7 +96,7 @@ public final class RecentEvents {
          * Creates an empty buffer for a shard that reached this version without producing events on this node, that is,
          * through a restart, a snapshot, a migration or a restore.
          */
-        OfShard(long version) {
+        ShardEvents(long version) {
             completeAfter = version;
             lastVersion = version;
         }
@@ -112,7 +113,7 @@ public final class RecentEvents {
          * Returns about one page of the events after {@code version} that match the watch, or a CONFLICT rejection if
          * that version is outside the buffered range.
          */
-        Response answer(Request.Watch watch, long version, int groupId, long index) {
+        Response readPage(Request.Watch watch, long version, int groupId, long index) {
             if (version < completeAfter || version > lastVersion) {
                 String problem = version > lastVersion
                         ? "has only come to version %d, so version %d is of another cluster, or of this one before a restore"
@@ -124,16 +125,16 @@ public final class RecentEvents {
                 return new Response.Refused(Response.Code.CONFLICT, message, 0);
             }
             List<KeyEvent> events = new ArrayList<>();
-            long found = 0;
+            long pageBytes = 0;
             long upTo = version;
-            for (Kept each : newest(version, Long.MAX_VALUE)) {
-                if (found >= Limits.TARGET_PAGE_BYTES && each.version != upTo) {
+            for (BufferedEvent each : newestEvents(version, Long.MAX_VALUE)) {
+                if (pageBytes >= Limits.TARGET_PAGE_BYTES && each.version != upTo) {
                     break;
                 }
                 upTo = each.version;
-                if (watch.scope().covers(watch.watched(), each.kind, each.rowKey, Shard.KEY_BYTES)) {
-                    events.add(each.event());
-                    found += each.bytes();
+                if (watch.scope().covers(watch.watched(), each.kind, each.rowKey, Shard.PREFIX_BYTES)) {
+                    events.add(each.toKeyEvent());
+                    pageBytes += each.sizeBytes();
                 }
             }
             return new Response.Events(events, upTo, groupId, index);
@@ -143,26 +144,26 @@ public final class RecentEvents {
          * Returns the newest events that fit into {@code maxBytes}, to be sent to the group to which the shard
          * migrates.
          */
-        Tail tail(int mostBytes) {
-            ArrayDeque<Kept> tail = newest(completeAfter, mostBytes);
+        Tail tail(int maxBytes) {
+            ArrayDeque<BufferedEvent> tail = newestEvents(completeAfter, maxBytes);
             // If the tail was truncated, its oldest version may be missing some events, so that version is left out.
-            boolean isAll = tail.size() == kept.size();
-            long after = isAll ? completeAfter : tail.isEmpty() ? lastVersion : tail.element().version;
+            boolean isComplete = tail.size() == buffered.size();
+            long after = isComplete ? completeAfter : tail.isEmpty() ? lastVersion : tail.element().version;
             return new Tail(
                     tail.stream()
                             .filter(each -> each.version > after)
-                            .map(Kept::event)
+                            .map(BufferedEvent::toKeyEvent)
                             .toList(),
                     after);
         }
 
-        private ArrayDeque<Kept> newest(long afterVersion, long mostBytes) {
-            ArrayDeque<Kept> newest = new ArrayDeque<>();
-            long left = mostBytes;
-            for (Iterator<Kept> back = kept.descendingIterator(); back.hasNext(); ) {
-                Kept each = back.next();
-                left -= each.bytes();
-                if (each.version <= afterVersion || left < 0) {
+        private ArrayDeque<BufferedEvent> newestEvents(long afterVersion, long maxBytes) {
+            ArrayDeque<BufferedEvent> newest = new ArrayDeque<>();
+            long remainingBytes = maxBytes;
+            for (Iterator<BufferedEvent> iterator = buffered.descendingIterator(); iterator.hasNext(); ) {
+                BufferedEvent each = iterator.next();
+                remainingBytes -= each.sizeBytes();
+                if (each.version <= afterVersion || remainingBytes < 0) {
                     break;
                 }
                 newest.addFirst(each);

@@ -13,7 +13,7 @@ import kvctl.protocol.ProtocolException;
  * results are held in sorted parallel arrays, because there are many of them and they are searched on every write.
  */
 final class Session {
-    private static final int FIRST_CAPACITY = 4;
+    private static final int INITIAL_CAPACITY = 4;
 
     /** The flag that is set in the stored kind byte of a result that is followed by a fingerprint. */
     private static final int HAS_FINGERPRINT = 0x80;
@@ -23,13 +23,13 @@ final class Session {
     /** Whether the session has changes that have not been written to its row yet. */
     boolean dirty;
 
-    private long answeredBelow;
-    private long[] seqs = new long[FIRST_CAPACITY];
-    private long[] numbers = new long[FIRST_CAPACITY];
-    private long[] indexes = new long[FIRST_CAPACITY];
-    private long[] details = new long[FIRST_CAPACITY];
-    private int[] fingerprints = new int[FIRST_CAPACITY];
-    private byte[] kinds = new byte[FIRST_CAPACITY];
+    private long ackedBelow;
+    private long[] seqs = new long[INITIAL_CAPACITY];
+    private long[] numbers = new long[INITIAL_CAPACITY];
+    private long[] indexes = new long[INITIAL_CAPACITY];
+    private long[] details = new long[INITIAL_CAPACITY];
+    private int[] fingerprints = new int[INITIAL_CAPACITY];
+    private byte[] kinds = new byte[INITIAL_CAPACITY];
     private int from;
     private int to;
 
@@ -47,69 +47,71 @@ final class Session {
      * cached, so it must not be executed (HAZARDS E4).
      */
     boolean isStale(long seq) {
-        return seq < answeredBelow;
+        return seq < ackedBelow;
     }
 
     /** Returns the cached result of an earlier attempt with this sequence number, or null if there is none. */
-    CachedResult earlier(long seq) {
-        int at = Arrays.binarySearch(seqs, from, to, seq);
-        return at < 0 ? null : new CachedResult(kinds[at], numbers[at], indexes[at], details[at], fingerprints[at]);
+    CachedResult findResult(long seq) {
+        int slot = Arrays.binarySearch(seqs, from, to, seq);
+        return slot < 0
+                ? null
+                : new CachedResult(kinds[slot], numbers[slot], indexes[slot], details[slot], fingerprints[slot]);
     }
 
     /**
      * Caches the result of a write that was just executed, and discards the results that the client has acknowledged or
      * that fall out of the window.
      */
-    void keep(long seq, long tagAnsweredBelow, CachedResult result) {
-        answeredBelow = Math.max(answeredBelow, Math.max(tagAnsweredBelow, seq - Limits.MAX_SESSION_IN_FLIGHT + 1));
-        while (from < to && seqs[from] < answeredBelow) {
+    void cacheResult(long seq, long clientAckedBelow, CachedResult result) {
+        ackedBelow = Math.max(ackedBelow, Math.max(clientAckedBelow, seq - Limits.MAX_SESSION_IN_FLIGHT + 1));
+        while (from < to && seqs[from] < ackedBelow) {
             from++;
         }
-        makeRoom();
-        int at = -1 - Arrays.binarySearch(seqs, from, to, seq);
-        System.arraycopy(seqs, at, seqs, at + 1, to - at);
-        System.arraycopy(numbers, at, numbers, at + 1, to - at);
-        System.arraycopy(indexes, at, indexes, at + 1, to - at);
-        System.arraycopy(details, at, details, at + 1, to - at);
-        System.arraycopy(fingerprints, at, fingerprints, at + 1, to - at);
-        System.arraycopy(kinds, at, kinds, at + 1, to - at);
-        set(at, seq, result);
+        ensureCapacity();
+        int slot = -1 - Arrays.binarySearch(seqs, from, to, seq);
+        System.arraycopy(seqs, slot, seqs, slot + 1, to - slot);
+        System.arraycopy(numbers, slot, numbers, slot + 1, to - slot);
+        System.arraycopy(indexes, slot, indexes, slot + 1, to - slot);
+        System.arraycopy(details, slot, details, slot + 1, to - slot);
+        System.arraycopy(fingerprints, slot, fingerprints, slot + 1, to - slot);
+        System.arraycopy(kinds, slot, kinds, slot + 1, to - slot);
+        setSlot(slot, seq, result);
         to++;
     }
 
-    private void set(int at, long seq, CachedResult result) {
-        seqs[at] = seq;
-        numbers[at] = result.number();
-        indexes[at] = result.index();
-        details[at] = result.detail();
-        fingerprints[at] = result.fingerprint();
-        kinds[at] = (byte) result.kind();
+    private void setSlot(int slot, long seq, CachedResult result) {
+        seqs[slot] = seq;
+        numbers[slot] = result.number();
+        indexes[slot] = result.index();
+        details[slot] = result.detail();
+        fingerprints[slot] = result.fingerprint();
+        kinds[slot] = (byte) result.kind();
     }
 
     /**
      * Ensures that the arrays have a free slot at the end. If at least half of the slots are free at the front, the
      * entries are moved there; otherwise the arrays are doubled.
      */
-    private void makeRoom() {
+    private void ensureCapacity() {
         if (to < seqs.length) {
             return;
         }
         int capacity = from >= seqs.length / 2 ? seqs.length : 2 * seqs.length;
-        seqs = moved(seqs, capacity);
-        numbers = moved(numbers, capacity);
-        indexes = moved(indexes, capacity);
-        long[] movedDetails = new long[capacity];
-        System.arraycopy(details, from, movedDetails, 0, to - from);
-        details = movedDetails;
+        seqs = copyToFront(seqs, capacity);
+        numbers = copyToFront(numbers, capacity);
+        indexes = copyToFront(indexes, capacity);
+        long[] newDetails = new long[capacity];
+        System.arraycopy(details, from, newDetails, 0, to - from);
+        details = newDetails;
         fingerprints = Arrays.copyOfRange(fingerprints, from, from + capacity);
-        byte[] movedKinds = new byte[capacity];
-        System.arraycopy(kinds, from, movedKinds, 0, to - from);
-        kinds = movedKinds;
+        byte[] newKinds = new byte[capacity];
+        System.arraycopy(kinds, from, newKinds, 0, to - from);
+        kinds = newKinds;
         to -= from;
         from = 0;
     }
 
-    private long[] moved(long[] source, int capacity) {
+    private long[] copyToFront(long[] source, int capacity) {
         long[] target = new long[capacity];
         System.arraycopy(source, from, target, 0, to - from);
         return target;
@@ -120,10 +122,10 @@ final class Session {
      * relative to {@code ackedBelow}, kind, number, log index, detail and optional fingerprint.
      */
     void write(BytesWriter out) {
-        out.varint(answeredBelow);
+        out.varint(ackedBelow);
         out.varint(to - from);
         for (int i = from; i < to; i++) {
-            out.varint(seqs[i] - answeredBelow);
+            out.varint(seqs[i] - ackedBelow);
             boolean hasFingerprint = fingerprints[i] != Fingerprints.NONE;
             out.u8(hasFingerprint ? kinds[i] | HAS_FINGERPRINT : kinds[i]);
             out.varint(numbers[i]);
@@ -137,9 +139,9 @@ final class Session {
 
     static Session read(SessionId id, BytesReader in) throws ProtocolException {
         Session session = new Session(id);
-        session.answeredBelow = in.varint();
+        session.ackedBelow = in.varint();
         int size = in.count(5);
-        int capacity = Math.max(FIRST_CAPACITY, size);
+        int capacity = Math.max(INITIAL_CAPACITY, size);
         session.seqs = new long[capacity];
         session.numbers = new long[capacity];
         session.indexes = new long[capacity];
@@ -147,10 +149,10 @@ final class Session {
         session.fingerprints = new int[capacity];
         session.kinds = new byte[capacity];
         for (int i = 0; i < size; i++) {
-            long seq = session.answeredBelow + in.varint();
+            long seq = session.ackedBelow + in.varint();
             int kind = in.u8();
             CachedResult result = new CachedResult(kind & ~HAS_FINGERPRINT, in.varint(), in.varint(), in.varint());
-            session.set(i, seq, (kind & HAS_FINGERPRINT) == 0 ? result : result.withFingerprint(in.u32()));
+            session.setSlot(i, seq, (kind & HAS_FINGERPRINT) == 0 ? result : result.withFingerprint(in.u32()));
         }
         session.to = size;
         in.end();

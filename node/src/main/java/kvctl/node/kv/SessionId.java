@@ -18,12 +18,12 @@ record SessionId(int shardId, long sessionMs, long sessionRandom) {
      * Returns the id of the row that maps an idempotency key to this session's start time. That row exists only if the
      * session belongs to a write with an idempotency key, and it sorts before all sessions.
      */
-    SessionId name() {
+    SessionId idempotencyRowId() {
         return new SessionId(shardId, 0, sessionRandom);
     }
 
     /** Returns the key of the session's row. Within a shard, these keys sort in eviction order. */
-    byte[] key() {
+    byte[] rowKey() {
         return ByteBuffer.allocate(KEY_BYTES)
                 .putShort((short) shardId)
                 .putLong(sessionMs)
@@ -31,7 +31,7 @@ record SessionId(int shardId, long sessionMs, long sessionRandom) {
                 .array();
     }
 
-    static SessionId ofKey(byte[] key) {
+    static SessionId fromRowKey(byte[] key) {
         ByteBuffer in = ByteBuffer.wrap(key);
         return new SessionId(in.getShort() & 0xffff, in.getLong(), in.getLong());
     }

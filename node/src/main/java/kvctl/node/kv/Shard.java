@@ -7,7 +7,7 @@ import kvctl.protocol.ProtocolException;
 /** The mutable metadata of a shard, that is, everything except its keys and sessions. It is stored in one small row. */
 final class Shard {
     /** The length of the shard id that prefixes every table key of a shard. */
-    static final int KEY_BYTES = 2;
+    static final int PREFIX_BYTES = 2;
 
     /** The first byte of the shard's row, which identifies its format. Each new format gets a new number. */
     private static final int FORMAT = 1;
@@ -22,7 +22,7 @@ final class Shard {
     private static final int FORMAT_UPGRADED = 3;
 
     private static final ShardState.Status[] STATUSES = ShardState.Status.values();
-    private static final byte[] NOTHING = new byte[0];
+    private static final byte[] EMPTY = new byte[0];
 
     final int id;
 
@@ -38,20 +38,20 @@ final class Shard {
     ShardState.Status status = ShardState.Status.GONE;
 
     /** The number of the configuration that put the shard into its current status. */
-    long number;
+    long configNumber;
 
     /** The other group of the migration in progress, or 0 if there is none. */
     int peerGroupId;
 
     /** The position at which the next chunk must start while the shard is being received. */
-    byte[] cursor = NOTHING;
+    byte[] cursor = EMPTY;
 
     long copiedBytes;
 
     long totalBytes;
 
     /** The number of the last change that was recorded in the migration change log since copying started. */
-    long changes;
+    long lastChangeNumber;
 
     /** Whether the rows of the frozen shard are being deleted, which means that it can no longer be copied. */
     boolean dropping;
@@ -65,20 +65,20 @@ final class Shard {
     /** The version that the last checkpoint restore gave to all keys; 0 if there was none. Rows still hold their older versions. */
     long versionFloor;
 
-    long keys;
+    long keyCount;
 
     /** The total size of all keys and values, in bytes. */
-    long bytes;
+    long sizeBytes;
 
-    long sessions;
+    long sessionCount;
 
     /**
      * The session floor: the highest session id that has been evicted, or (0, 0) if none has. An unknown session at or
      * below the floor may have written before.
      */
-    long floorMs;
+    long sessionFloorMs;
 
-    long floorRandom;
+    long sessionFloorRandom;
 
     /**
      * The shard clock: the latest timestamp applied from the log, or 0 if there was none. Keys expire according to this
@@ -87,39 +87,39 @@ final class Shard {
     long timeMs;
 
     /** A lower bound on the expiry times of the stored keys. All rows with an earlier expiry time have been deleted. */
-    long nextEndMs = KvRows.NEVER;
+    long nextExpiryMs = KvRowCodec.NO_EXPIRY;
 
     /**
      * The expiry index key at which the last sweep stopped, or null if an index entry may precede it. Not persisted.
      */
-    byte[] nextEndKey;
+    byte[] nextExpiryKey;
 
     /** A lower bound on how far the shard clock is ahead of this node's clock. Not persisted. */
-    long aheadMs;
+    long clockOffsetMs;
 
     /** The Raft term in which this replica, as leader, issued timestamps for the shard. Not persisted. */
-    long stampedTerm;
+    long timestampTerm;
 
     /** The shard's recent watch events. Not persisted. */
-    RecentEvents.OfShard events = new RecentEvents.OfShard(0);
+    RecentEvents.ShardEvents events = new RecentEvents.ShardEvents(0);
 
     Shard(int id) {
         this.id = id;
     }
 
     /** Returns whether this group serves reads and writes for the shard (HAZARDS G4). */
-    boolean serves() {
+    boolean isServed() {
         return status == ShardState.Status.SERVING || status == ShardState.Status.COPYING;
     }
 
     /** Returns the version of a key as clients see it, or 0 for a null row. */
     long versionOf(byte[] row) {
-        return KvRows.version(row, versionFloor);
+        return KvRowCodec.version(row, versionFloor);
     }
 
     /** Returns whether the shard is served here and has not applied this version floor yet. */
     boolean needsVersionFloor(long floor) {
-        return serves() && versionFloor < floor;
+        return isServed() && versionFloor < floor;
     }
 
     /**
@@ -128,104 +128,104 @@ final class Shard {
      */
     void jumpToVersion(long newVersion) {
         version = newVersion;
-        events = new RecentEvents.OfShard(newVersion);
+        events = new RecentEvents.ShardEvents(newVersion);
     }
 
     /** Returns whether the shard may contain a key with a TTL. */
-    boolean hasEnds() {
-        return nextEndMs != KvRows.NEVER;
+    boolean hasExpiringKeys() {
+        return nextExpiryMs != KvRowCodec.NO_EXPIRY;
     }
 
     /**
      * Returns whether the shard has used timestamps or TTLs. Only then do its row and its chunks include the clock,
      * which older releases cannot decode.
      */
-    boolean isTimed() {
-        return timeMs > 0 || hasEnds();
+    boolean usesClock() {
+        return timeMs > 0 || hasExpiringKeys();
     }
 
     /**
      * Restarts this replica's estimate of the shard clock from the last applied timestamp. That timestamp was issued in
      * the past, so the estimate is never ahead of the real shard time (HAZARDS T2).
      */
-    void countFrom(long nowMs) {
-        aheadMs = timeMs - nowMs;
-        stampedTerm = 0;
+    void resyncClock(long nowMs) {
+        clockOffsetMs = timeMs - nowMs;
+        timestampTerm = 0;
     }
 
     /** Returns this replica's estimate of the shard clock at the given time on the node's clock. */
-    long timeAt(long nowMs) {
-        return Math.max(timeMs, nowMs + aheadMs);
+    long estimateTimeMs(long nowMs) {
+        return Math.max(timeMs, nowMs + clockOffsetMs);
     }
 
     /**
      * Returns the expiry time of a key that is written now with the given TTL. A TTL of 0 means that the key does not
      * expire.
      */
-    long endAfter(long ttlMs) {
-        return ttlMs == 0 ? KvRows.NEVER : timeMs + ttlMs;
+    long expiryForTtl(long ttlMs) {
+        return ttlMs == 0 ? KvRowCodec.NO_EXPIRY : timeMs + ttlMs;
     }
 
     /** Sets the shard's status and configuration number, and clears all migration progress. */
-    void become(ShardState.Status newStatus, long newNumber) {
+    void transitionTo(ShardState.Status newStatus, long newConfigNumber) {
         status = newStatus;
-        number = newNumber;
+        configNumber = newConfigNumber;
         peerGroupId = 0;
-        cursor = NOTHING;
+        cursor = EMPTY;
         copiedBytes = 0;
         totalBytes = 0;
-        changes = 0;
+        lastChangeNumber = 0;
         dropping = false;
     }
 
-    ShardState state() {
-        boolean leaves = status == ShardState.Status.COPYING || status == ShardState.Status.FROZEN;
+    ShardState toState() {
+        boolean isOutgoing = status == ShardState.Status.COPYING || status == ShardState.Status.FROZEN;
         return new ShardState(
                 id,
                 status,
-                number,
+                configNumber,
                 peerGroupId,
                 cursor,
-                keys,
-                bytes,
+                keyCount,
+                sizeBytes,
                 reads,
                 writes,
                 copiedBytes,
-                leaves ? bytes : totalBytes);
+                isOutgoing ? sizeBytes : totalBytes);
     }
 
-    byte[] key() {
-        return rowKey(id, NOTHING);
+    byte[] keyPrefix() {
+        return rowKey(id, EMPTY);
     }
 
     /** Returns the table key for a key in a shard, which is the key prefixed with the shard id. */
     static byte[] rowKey(int shardId, byte[] plainKey) {
-        byte[] rowKey = new byte[KEY_BYTES + plainKey.length];
+        byte[] rowKey = new byte[PREFIX_BYTES + plainKey.length];
         rowKey[0] = (byte) (shardId >>> 8);
         rowKey[1] = (byte) shardId;
-        System.arraycopy(plainKey, 0, rowKey, KEY_BYTES, plainKey.length);
+        System.arraycopy(plainKey, 0, rowKey, PREFIX_BYTES, plainKey.length);
         return rowKey;
     }
 
     /** Returns whether a table key has this shard's prefix. */
-    boolean owns(byte[] rowKey) {
+    boolean ownsKey(byte[] rowKey) {
         return rowKey[0] == (byte) (id >>> 8) && rowKey[1] == (byte) id;
     }
 
     void write(BytesWriter out) {
-        out.u8(isUpgraded ? FORMAT_UPGRADED : isTimed() ? FORMAT_WITH_TIME : FORMAT);
+        out.u8(isUpgraded ? FORMAT_UPGRADED : usesClock() ? FORMAT_WITH_TIME : FORMAT);
         out.u8(status.ordinal());
-        out.varint(number);
+        out.varint(configNumber);
         out.varint(peerGroupId);
         out.bytes(cursor);
         out.varint(copiedBytes);
         out.varint(totalBytes);
-        out.varint(changes);
+        out.varint(lastChangeNumber);
         out.bool(dropping);
-        writeCounts(out);
-        if (isUpgraded || isTimed()) {
+        writeCounters(out);
+        if (isUpgraded || usesClock()) {
             out.varint(timeMs);
-            out.varint(nextEndMs);
+            out.varint(nextExpiryMs);
         }
         if (isUpgraded) {
             out.varint(versionFloor);
@@ -239,17 +239,17 @@ final class Shard {
             throw new ProtocolException("it was written by another version");
         }
         shard.status = STATUSES[in.varint(STATUSES.length - 1)];
-        shard.number = in.varint();
+        shard.configNumber = in.varint();
         shard.peerGroupId = in.varint(Integer.MAX_VALUE);
         shard.cursor = in.bytes();
         shard.copiedBytes = in.varint();
         shard.totalBytes = in.varint();
-        shard.changes = in.varint();
+        shard.lastChangeNumber = in.varint();
         shard.dropping = in.bool();
-        shard.readCounts(in);
+        shard.readCounters(in);
         if (format >= FORMAT_WITH_TIME) {
             shard.timeMs = in.varint();
-            shard.nextEndMs = in.varint();
+            shard.nextExpiryMs = in.varint();
         }
         if (format == FORMAT_UPGRADED) {
             shard.isUpgraded = true;
@@ -260,34 +260,34 @@ final class Shard {
     }
 
     /** Encodes the counters and the session floor, which migrate with the shard (HAZARDS E7). */
-    void writeCounts(BytesWriter out) {
+    void writeCounters(BytesWriter out) {
         out.varint(version);
-        out.varint(keys);
-        out.varint(bytes);
-        out.varint(sessions);
-        out.varint(floorMs);
-        out.u64(floorRandom);
+        out.varint(keyCount);
+        out.varint(sizeBytes);
+        out.varint(sessionCount);
+        out.varint(sessionFloorMs);
+        out.u64(sessionFloorRandom);
     }
 
-    void readCounts(BytesReader in) throws ProtocolException {
+    void readCounters(BytesReader in) throws ProtocolException {
         version = in.varint();
-        keys = in.varint();
-        bytes = in.varint();
-        sessions = in.varint();
-        floorMs = in.varint();
-        floorRandom = in.u64();
+        keyCount = in.varint();
+        sizeBytes = in.varint();
+        sessionCount = in.varint();
+        sessionFloorMs = in.varint();
+        sessionFloorRandom = in.u64();
     }
 
-    void clearCounts() {
+    void clearCounters() {
         version = 0;
         isUpgraded = false;
         versionFloor = 0;
-        keys = 0;
-        bytes = 0;
-        sessions = 0;
-        floorMs = 0;
-        floorRandom = 0;
+        keyCount = 0;
+        sizeBytes = 0;
+        sessionCount = 0;
+        sessionFloorMs = 0;
+        sessionFloorRandom = 0;
         timeMs = 0;
-        nextEndMs = KvRows.NEVER;
+        nextExpiryMs = KvRowCodec.NO_EXPIRY;
     }
 }

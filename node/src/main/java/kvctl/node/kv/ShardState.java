@@ -18,7 +18,7 @@ package kvctl.node.kv;
 public record ShardState(
         int shardId,
         Status status,
-        long number,
+        long configNumber,
         int peerGroupId,
         byte[] cursor,
         long keys,

@@ -14,35 +14,35 @@ import kvctl.storage.GroupTables;
  * shards are written at the end of each batch.
  */
 final class ShardTable {
-    private static final byte[] NOTHING = new byte[0];
+    private static final byte[] EMPTY = new byte[0];
 
     private final GroupTables.Table table;
-    private final KvRows rows;
+    private final KvRowCodec rows;
     private final SortedMap<Integer, Shard> shards = new TreeMap<>();
-    private final SortedMap<Integer, Shard> withEnds = new TreeMap<>();
+    private final SortedMap<Integer, Shard> withExpiringKeys = new TreeMap<>();
     private final List<Shard> dirty = new ArrayList<>();
     private boolean hasUpgradedShard;
 
-    ShardTable(GroupTables.Table table, KvRows rows) {
+    ShardTable(GroupTables.Table table, KvRowCodec rows) {
         this.table = table;
         this.rows = rows;
     }
 
     /** Reloads all shards from the table. Called at startup and whenever the table has been replaced. */
     void load(long nowMs) {
-        SortedMap<Integer, Shard> before = new TreeMap<>(shards);
+        SortedMap<Integer, Shard> previous = new TreeMap<>(shards);
         dirty.clear();
         shards.clear();
-        withEnds.clear();
-        table.scan(NOTHING, (key, row) -> {
+        withExpiringKeys.clear();
+        table.scan(EMPTY, (key, row) -> {
             try {
-                Shard shard = Shard.read(key, rows.open(key, row));
-                Shard old = before.get(shard.id);
+                Shard shard = Shard.read(key, rows.openReader(key, row));
+                Shard old = previous.get(shard.id);
                 shard.writes = old == null ? 0 : old.writes;
-                shard.countFrom(nowMs);
-                shard.events = new RecentEvents.OfShard(shard.version);
+                shard.resyncClock(nowMs);
+                shard.events = new RecentEvents.ShardEvents(shard.version);
                 shards.put(shard.id, shard);
-                sort(shard);
+                updateIndexes(shard);
             } catch (ProtocolException e) {
                 throw new IllegalStateException("the row of a shard has another form: " + e.getMessage(), e);
             }
@@ -51,12 +51,12 @@ final class ShardTable {
     }
 
     /** Creates the shards that a new group owns in configuration 1. Their rows are written with the first batch. */
-    void begin(SortedSet<Integer> firstShards, long nowMs) {
-        for (int id : firstShards) {
+    void createInitialShards(SortedSet<Integer> initialShards, long nowMs) {
+        for (int id : initialShards) {
             Shard shard = new Shard(id);
-            shard.become(ShardState.Status.SERVING, 1);
-            shard.countFrom(nowMs);
-            touch(shard);
+            shard.transitionTo(ShardState.Status.SERVING, 1);
+            shard.resyncClock(nowMs);
+            markDirty(shard);
         }
     }
 
@@ -74,8 +74,8 @@ final class ShardTable {
     }
 
     /** Returns the served shards that have keys with a TTL, as of the last batch. */
-    Collection<Shard> withEnds() {
-        return withEnds.values();
+    Collection<Shard> withExpiringKeys() {
+        return withExpiringKeys.values();
     }
 
     /** Returns whether an upgraded shard has been in this group since the node started. */
@@ -83,17 +83,17 @@ final class ShardTable {
         return hasUpgradedShard;
     }
 
-    private void sort(Shard shard) {
+    private void updateIndexes(Shard shard) {
         hasUpgradedShard |= shard.isUpgraded;
-        if (shard.hasEnds() && shard.serves()) {
-            withEnds.put(shard.id, shard);
-        } else if (!withEnds.isEmpty()) {
-            withEnds.remove(shard.id);
+        if (shard.hasExpiringKeys() && shard.isServed()) {
+            withExpiringKeys.put(shard.id, shard);
+        } else if (!withExpiringKeys.isEmpty()) {
+            withExpiringKeys.remove(shard.id);
         }
     }
 
     /** Marks a shard as modified, so that its row is written at the end of the batch. */
-    void touch(Shard shard) {
+    void markDirty(Shard shard) {
         if (!shard.dirty) {
             shard.dirty = true;
             dirty.add(shard);
@@ -103,11 +103,11 @@ final class ShardTable {
 
     void flush() {
         for (Shard shard : dirty) {
-            shard.write(rows.begin());
-            byte[] key = shard.key();
-            table.put(key, rows.sealed(key));
+            shard.write(rows.startRow());
+            byte[] key = shard.keyPrefix();
+            table.put(key, rows.finishRow(key));
             shard.dirty = false;
-            sort(shard);
+            updateIndexes(shard);
         }
         dirty.clear();
     }

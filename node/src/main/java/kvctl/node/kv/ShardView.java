@@ -9,19 +9,20 @@ import kvctl.storage.TablesView;
  * resources, so it should be closed promptly.
  */
 public final class ShardView implements AutoCloseable {
-    private static final byte[] NOTHING = new byte[0];
+    private static final byte[] EMPTY = new byte[0];
 
     /** Expired keys are never deleted from a point-in-time view, so a page must be able to skip any number of them. */
-    private static final PageReader.Bounds PAGE = new PageReader.Bounds(Limits.MAX_PAGE_ROWS, Long.MAX_VALUE, false);
+    private static final PageReader.Bounds PAGE_BOUNDS =
+            new PageReader.Bounds(Limits.MAX_PAGE_ROWS, Long.MAX_VALUE, false);
 
     private final TablesView tables;
-    private final KvRows rows;
+    private final KvRowCodec rows;
     private final int shardId;
     private final long version;
     private final long versionFloor;
     private final int groupId;
     private final long index;
-    private final long endedMs;
+    private final long expiryCutoffMs;
     private final long timeMs;
 
     /**
@@ -29,9 +30,9 @@ public final class ShardView implements AutoCloseable {
      *
      * @param index the log index of the last entry that the view includes
      */
-    ShardView(TablesView tables, KvRows rows, Shard shard, int groupId, long index, long nowMs) {
-        this.endedMs = shard.timeMs;
-        this.timeMs = shard.timeAt(nowMs);
+    ShardView(TablesView tables, KvRowCodec rows, Shard shard, int groupId, long index, long nowMs) {
+        this.expiryCutoffMs = shard.timeMs;
+        this.timeMs = shard.estimateTimeMs(nowMs);
         this.tables = tables;
         this.rows = rows;
         this.shardId = shard.id;
@@ -46,10 +47,11 @@ public final class ShardView implements AutoCloseable {
      *
      * @param from the first key to return (inclusive), or empty to start at the beginning
      */
-    public Response.Page read(byte[] from) {
-        PageReader page = new PageReader(rows, Shard.rowKey(shardId, NOTHING), PAGE, endedMs, timeMs, versionFloor);
+    public Response.Page readPage(byte[] from) {
+        PageReader page =
+                new PageReader(rows, Shard.rowKey(shardId, EMPTY), PAGE_BOUNDS, expiryCutoffMs, timeMs, versionFloor);
         tables.scan("kv", Shard.rowKey(shardId, from), page);
-        return new Response.Page(page.found, page.hasMore(), version, groupId, index);
+        return new Response.Page(page.pageRows, page.hasMore(), version, groupId, index);
     }
 
     @Override

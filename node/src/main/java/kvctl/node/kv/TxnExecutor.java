@@ -16,32 +16,32 @@ import kvctl.protocol.Txn;
  * if all of them succeed (HAZARDS T4).
  */
 final class TxnExecutor {
-    private static final byte[] NOTHING = new byte[0];
+    private static final byte[] EMPTY = new byte[0];
 
-    private final Keys keys;
+    private final KeyTable keys;
     private final Shard shard;
     private final long index;
-    private final Map<ByteBuffer, Key> touched = new LinkedHashMap<>();
+    private final Map<ByteBuffer, BufferedKey> accessedKeys = new LinkedHashMap<>();
     private final List<Txn.Write> messages = new ArrayList<>();
-    private long touchedBytes;
-    private long sum;
+    private long accessedBytes;
+    private long lastIncrementResult;
 
     /** The buffered state of a key, including the effects of the transaction's writes so far. */
-    private static final class Key {
+    private static final class BufferedKey {
         final byte[] rowKey;
         final byte[] oldRow;
 
         /** The current value, or null if the key does not exist. */
         byte[] value;
 
-        long endMs;
+        long expiryMs;
         boolean isWritten;
 
-        Key(byte[] rowKey, byte[] oldRow) {
+        BufferedKey(byte[] rowKey, byte[] oldRow) {
             this.rowKey = rowKey;
             this.oldRow = oldRow;
-            this.value = oldRow == null ? null : KvRows.value(oldRow);
-            this.endMs = KvRows.endMs(oldRow);
+            this.value = oldRow == null ? null : KvRowCodec.value(oldRow);
+            this.expiryMs = KvRowCodec.expiryMs(oldRow);
         }
 
         boolean isChanged() {
@@ -54,49 +54,49 @@ final class TxnExecutor {
      *
      * @param index the log index of the transaction's entry
      */
-    TxnExecutor(Keys keys, Shard shard, long index) {
+    TxnExecutor(KeyTable keys, Shard shard, long index) {
         this.keys = keys;
         this.shard = shard;
         this.index = index;
     }
 
-    CachedResult run(Txn txn) {
+    CachedResult execute(Txn txn) {
         for (int i = 0; i < txn.conditions().size(); i++) {
             Txn.Condition condition = txn.conditions().get(i);
-            Key key = key(condition.key());
-            if (!holds(condition, key)) {
-                return CachedResult.unmet(i, shard.versionOf(key.oldRow), shard.version, index);
-            } else if (touchedBytes > Limits.MAX_TXN_ACCESSED_BYTES) {
-                return refused(CachedResult.TOUCHES_TOO_MUCH);
+            BufferedKey key = loadKey(condition.key());
+            if (!conditionHolds(condition, key)) {
+                return CachedResult.conditionFailed(i, shard.versionOf(key.oldRow), shard.version, index);
+            } else if (accessedBytes > Limits.MAX_TXN_ACCESSED_BYTES) {
+                return reject(CachedResult.TXN_TOO_LARGE);
             }
         }
         for (Txn.Write write : txn.writes()) {
-            CachedResult refusal = write(write);
-            if (refusal != null || touchedBytes > Limits.MAX_TXN_ACCESSED_BYTES) {
-                return refusal == null ? refused(CachedResult.TOUCHES_TOO_MUCH) : refusal;
+            CachedResult rejection = bufferWrite(write);
+            if (rejection != null || accessedBytes > Limits.MAX_TXN_ACCESSED_BYTES) {
+                return rejection == null ? reject(CachedResult.TXN_TOO_LARGE) : rejection;
             }
         }
         commit();
-        return new CachedResult(CachedResult.COMMITTED, committedVersion(txn), index, sum);
+        return new CachedResult(CachedResult.COMMITTED, committedVersion(txn), index, lastIncrementResult);
     }
 
     /** Returns the version to report. After a TTL update that changed nothing, the shard's version may belong to another key. */
     private long committedVersion(Txn txn) {
-        Key key = shard.isUpgraded && txn.isTtlUpdate() ? key(txn.firstKey()) : null;
+        BufferedKey key = shard.isUpgraded && txn.isTtlUpdate() ? loadKey(txn.firstKey()) : null;
         return key != null && key.oldRow != null && !key.isChanged() ? shard.versionOf(key.oldRow) : shard.version;
     }
 
-    private Key key(byte[] plainKey) {
-        return touched.computeIfAbsent(ByteBuffer.wrap(plainKey), unknown -> {
+    private BufferedKey loadKey(byte[] plainKey) {
+        return accessedKeys.computeIfAbsent(ByteBuffer.wrap(plainKey), ignored -> {
             byte[] rowKey = Shard.rowKey(shard.id, plainKey);
-            Key key = new Key(rowKey, keys.readToWrite(shard, rowKey));
-            touchedBytes += key.value == null ? 0 : key.value.length;
+            BufferedKey key = new BufferedKey(rowKey, keys.readForUpdate(shard, rowKey));
+            accessedBytes += key.value == null ? 0 : key.value.length;
             return key;
         });
     }
 
-    private boolean holds(Txn.Condition condition, Key key) {
-        long ttlMs = key.endMs == KvRows.NEVER ? Long.MAX_VALUE : key.endMs - shard.timeMs;
+    private boolean conditionHolds(Txn.Condition condition, BufferedKey key) {
+        long ttlMs = key.expiryMs == KvRowCodec.NO_EXPIRY ? Long.MAX_VALUE : key.expiryMs - shard.timeMs;
         return switch (condition.test()) {
             case VERSION_IS -> shard.versionOf(key.oldRow) == condition.number();
             case VERSION_IS_NOT -> shard.versionOf(key.oldRow) != condition.number();
@@ -112,76 +112,82 @@ final class TxnExecutor {
      *
      * @return null if the write succeeded, otherwise the result that rejects the transaction
      */
-    private CachedResult write(Txn.Write write) {
+    private CachedResult bufferWrite(Txn.Write write) {
         if (write.action() == Txn.Action.PUBLISH) {
             messages.add(write);
-            touchedBytes += write.value().length;
+            accessedBytes += write.value().length;
             return null;
         }
-        Key key = key(write.key());
+        BufferedKey key = loadKey(write.key());
         return switch (write.action()) {
             case PUT ->
-                set(key, write.value(), write.number() == Txn.KEEP_TTL ? key.endMs : shard.endAfter(write.number()));
+                setValue(
+                        key,
+                        write.value(),
+                        write.number() == Txn.KEEP_TTL ? key.expiryMs : shard.expiryForTtl(write.number()));
             case APPEND -> append(key, write.value());
-            case DELETE -> set(key, null, KvRows.NEVER);
-            case INCR -> add(key, write.number());
-            case EXPIRE -> expire(key, shard.endAfter(write.number()));
+            case DELETE -> setValue(key, null, KvRowCodec.NO_EXPIRY);
+            case INCR -> increment(key, write.number());
+            case EXPIRE -> setExpiry(key, shard.expiryForTtl(write.number()));
             case PUBLISH -> throw new IllegalArgumentException("a message has no key");
         };
     }
 
-    private CachedResult set(Key key, byte[] value, long endMs) {
+    private CachedResult setValue(BufferedKey key, byte[] value, long expiryMs) {
         key.value = value;
-        key.endMs = endMs;
+        key.expiryMs = expiryMs;
         key.isWritten = true;
-        touchedBytes += value == null ? 0 : value.length;
+        accessedBytes += value == null ? 0 : value.length;
         return null;
     }
 
-    private CachedResult expire(Key key, long endMs) {
-        return key.value == null || key.endMs == endMs ? null : set(key, key.value, endMs);
+    private CachedResult setExpiry(BufferedKey key, long expiryMs) {
+        return key.value == null || key.expiryMs == expiryMs ? null : setValue(key, key.value, expiryMs);
     }
 
-    private CachedResult append(Key key, byte[] more) {
-        byte[] before = key.value == null ? NOTHING : key.value;
-        int length = before.length + more.length;
+    private CachedResult append(BufferedKey key, byte[] suffix) {
+        byte[] oldValue = key.value == null ? EMPTY : key.value;
+        int length = oldValue.length + suffix.length;
         if (length > Limits.MAX_VALUE_BYTES) {
-            return new CachedResult(CachedResult.TOO_LARGE, length, index);
+            return new CachedResult(CachedResult.VALUE_TOO_LARGE, length, index);
         }
-        return set(key, ByteBuffer.allocate(length).put(before).put(more).array(), key.endMs);
+        return setValue(
+                key, ByteBuffer.allocate(length).put(oldValue).put(suffix).array(), key.expiryMs);
     }
 
-    private CachedResult add(Key key, long by) {
-        Long before = key.value == null ? Long.valueOf(0) : Txn.integer(key.value);
-        if (before == null) {
-            return refused(CachedResult.NO_INTEGER);
+    private CachedResult increment(BufferedKey key, long delta) {
+        Long oldValue = key.value == null ? Long.valueOf(0) : Txn.integer(key.value);
+        if (oldValue == null) {
+            return reject(CachedResult.NOT_AN_INTEGER);
         }
         try {
-            sum = Math.addExact(before, by);
+            lastIncrementResult = Math.addExact(oldValue, delta);
         } catch (ArithmeticException e) {
-            return refused(CachedResult.OVERFLOW);
+            return reject(CachedResult.OVERFLOW);
         }
-        return set(key, Long.toString(sum).getBytes(StandardCharsets.US_ASCII), key.endMs);
+        return setValue(key, Long.toString(lastIncrementResult).getBytes(StandardCharsets.US_ASCII), key.expiryMs);
     }
 
-    private CachedResult refused(int kind) {
+    private CachedResult reject(int kind) {
         return new CachedResult(kind, 0, index);
     }
 
     private void commit() {
-        List<Key> changed = touched.values().stream().filter(Key::isChanged).toList();
+        List<BufferedKey> changed =
+                accessedKeys.values().stream().filter(BufferedKey::isChanged).toList();
         if (!changed.isEmpty() || !messages.isEmpty()) {
             shard.version++;
         }
-        for (Key key : changed) {
+        for (BufferedKey key : changed) {
             if (key.value == null) {
                 keys.delete(shard, key.rowKey, key.oldRow);
             } else {
-                keys.replace(shard, key.rowKey, key.oldRow, key.value, key.endMs);
+                keys.replace(shard, key.rowKey, key.oldRow, key.value, key.expiryMs);
             }
         }
         for (Txn.Write message : messages) {
-            keys.tell(shard, new KeyEvent(KeyEvent.Kind.MESSAGE, message.key(), message.value(), shard.version));
+            keys.publishEvent(
+                    shard, new KeyEvent(KeyEvent.Kind.MESSAGE, message.key(), message.value(), shard.version));
         }
     }
 }

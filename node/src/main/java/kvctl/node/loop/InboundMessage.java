@@ -12,15 +12,15 @@ import kvctl.raft.Message;
  * @param controlMessage the control message, or null if this is a Raft message
  * @param bytes the size on the wire, which counts against the inbox's limit
  */
-public record InboundMessage(int from, int groupId, Message message, ControlMessage note, int bytes) {
+public record InboundMessage(int from, int groupId, Message message, ControlMessage controlMessage, int bytes) {
     /**
      * Returns whether the message belongs in the inbox's log queue, because it is large or must not overtake a large
      * message.
      */
     boolean isBulk() {
-        return note == null
+        return controlMessage == null
                 ? isOrdered(message)
-                : note instanceof ControlMessage.Piece || note instanceof ControlMessage.MapNews;
+                : controlMessage instanceof ControlMessage.Piece || controlMessage instanceof ControlMessage.MapNews;
     }
 
     /**
@@ -31,7 +31,7 @@ public record InboundMessage(int from, int groupId, Message message, ControlMess
     }
 
     /** Returns whether a healthy peer always replies to this message, whatever its content. */
-    public static boolean isAnswered(Message message) {
+    public static boolean expectsReply(Message message) {
         return message instanceof Message.AppendEntries
                 || message instanceof Message.PreVote
                 || message instanceof Message.RequestVote;

@@ -24,36 +24,36 @@ import kvctl.node.core.PendingRequest;
  */
 public final class Inbox {
     /** The maximum number of client requests that one event-loop iteration processes. */
-    static final int TURN_REQUESTS = 1024;
+    static final int MAX_BATCH_REQUESTS = 1024;
 
-    static final long TURN_BYTES = 4 << 20;
+    static final long MAX_BATCH_BYTES = 4 << 20;
 
-    private final int maxControl;
+    private final int maxControlMessages;
     private final long maxLogBytes;
     private final int maxRequests;
     private final long maxRequestBytes;
 
     private final ReentrantLock lock = new ReentrantLock();
-    private final Condition filled = lock.newCondition();
-    private final ArrayDeque<InboundMessage> control = new ArrayDeque<>();
-    private final ArrayDeque<InboundMessage> log = new ArrayDeque<>();
+    private final Condition notEmpty = lock.newCondition();
+    private final ArrayDeque<InboundMessage> controlQueue = new ArrayDeque<>();
+    private final ArrayDeque<InboundMessage> logQueue = new ArrayDeque<>();
     private final ArrayDeque<PendingRequest> requests = new ArrayDeque<>();
     private long logBytes;
     private long requestBytes;
-    private Executor atLast = Runnable::run;
+    private Executor wakeUpExecutor = Runnable::run;
     private Runnable onRequest = () -> {};
 
     /** True while the event loop is sleeping and no input has scheduled a wake-up yet. */
-    private boolean waiting;
+    private boolean isLoopWaiting;
 
-    private boolean woken;
+    private boolean isWakeRequested;
 
     /**
      * Creates an inbox with limits on the number of control messages, the bytes in the log queue, and the number and
      * total bytes of queued requests.
      */
-    public Inbox(int maxControl, long maxLogBytes, int maxRequests, long maxRequestBytes) {
-        this.maxControl = maxControl;
+    public Inbox(int maxControlMessages, long maxLogBytes, int maxRequests, long maxRequestBytes) {
+        this.maxControlMessages = maxControlMessages;
         this.maxLogBytes = maxLogBytes;
         this.maxRequests = maxRequests;
         this.maxRequestBytes = maxRequestBytes;
@@ -66,8 +66,8 @@ public final class Inbox {
      * @param executor runs the wake-up task after all currently available input has been queued; it is called on the
      *     producer's thread
      */
-    public Inbox wokenBy(Executor last) {
-        atLast = last;
+    public Inbox withWakeUpExecutor(Executor executor) {
+        wakeUpExecutor = executor;
         return this;
     }
 
@@ -76,45 +76,45 @@ public final class Inbox {
      *
      * @param listener runs when a request is added while no other request is queued
      */
-    public Inbox telling(Runnable arrived) {
-        onRequest = arrived;
+    public Inbox withRequestListener(Runnable listener) {
+        onRequest = listener;
         return this;
     }
 
     /** Queues the messages of one frame. Messages over the limit are dropped, and Raft retransmits them. */
-    public void offer(List<InboundMessage> mails) {
+    public void offer(List<InboundMessage> messages) {
         lock.lock();
         try {
-            for (InboundMessage mail : mails) {
-                if (!mail.isBulk()) {
-                    if (control.size() < maxControl) {
-                        control.add(mail);
+            for (InboundMessage message : messages) {
+                if (!message.isBulk()) {
+                    if (controlQueue.size() < maxControlMessages) {
+                        controlQueue.add(message);
                     }
                 } else if (logBytes < maxLogBytes) {
-                    log.add(mail);
-                    logBytes += mail.bytes();
+                    logQueue.add(message);
+                    logBytes += message.bytes();
                 }
             }
-            announce();
+            scheduleWakeUp();
         } finally {
             lock.unlock();
         }
     }
 
-    private void announce() {
-        if (waiting) {
-            waiting = false;
-            atLast.execute(this::signal);
-        } else if (requests.size() >= TURN_REQUESTS || logBytes + requestBytes >= TURN_BYTES) {
+    private void scheduleWakeUp() {
+        if (isLoopWaiting) {
+            isLoopWaiting = false;
+            wakeUpExecutor.execute(this::signal);
+        } else if (requests.size() >= MAX_BATCH_REQUESTS || logBytes + requestBytes >= MAX_BATCH_BYTES) {
             // The batch is full, so wake the loop now: small urgent messages need not wait for the rest of the burst.
-            filled.signal();
+            notEmpty.signal();
         }
     }
 
     private void signal() {
         lock.lock();
         try {
-            filled.signal();
+            notEmpty.signal();
         } finally {
             lock.unlock();
         }
@@ -132,7 +132,7 @@ public final class Inbox {
             if (requests.size() == 1) {
                 onRequest.run();
             }
-            announce();
+            scheduleWakeUp();
             return true;
         } finally {
             lock.unlock();
@@ -140,7 +140,7 @@ public final class Inbox {
     }
 
     /** Returns the number of queued client requests. */
-    public int requests() {
+    public int queuedRequestCount() {
         lock.lock();
         try {
             return requests.size();
@@ -150,12 +150,12 @@ public final class Inbox {
     }
 
     /** Discards the queued messages from the given nodes, which have since been partitioned from this node. */
-    public void forget(IntPredicate nodes) {
+    public void discardMessagesFrom(IntPredicate nodes) {
         lock.lock();
         try {
-            control.removeIf(mail -> nodes.test(mail.from()));
-            log.removeIf(mail -> nodes.test(mail.from()));
-            logBytes = log.stream().mapToLong(InboundMessage::bytes).sum();
+            controlQueue.removeIf(message -> nodes.test(message.from()));
+            logQueue.removeIf(message -> nodes.test(message.from()));
+            logBytes = logQueue.stream().mapToLong(InboundMessage::bytes).sum();
         } finally {
             lock.unlock();
         }
@@ -165,8 +165,8 @@ public final class Inbox {
     public void wake() {
         lock.lock();
         try {
-            woken = true;
-            filled.signal();
+            isWakeRequested = true;
+            notEmpty.signal();
         } finally {
             lock.unlock();
         }
@@ -176,16 +176,16 @@ public final class Inbox {
     void await(long timeoutMs) {
         lock.lock();
         try {
-            long leftNanos = TimeUnit.MILLISECONDS.toNanos(timeoutMs);
-            waiting = control.isEmpty() && log.isEmpty() && requests.isEmpty();
-            while (waiting && !woken && leftNanos > 0) {
-                leftNanos = filled.awaitNanos(leftNanos);
+            long remainingNanos = TimeUnit.MILLISECONDS.toNanos(timeoutMs);
+            isLoopWaiting = controlQueue.isEmpty() && logQueue.isEmpty() && requests.isEmpty();
+            while (isLoopWaiting && !isWakeRequested && remainingNanos > 0) {
+                remainingNanos = notEmpty.awaitNanos(remainingNanos);
             }
-            woken = false;
+            isWakeRequested = false;
         } catch (InterruptedException e) {
             // The loop must not run with its interrupt flag set, because that would close the storage's file channel
             // (HAZARDS D3). The exception has cleared the flag, so the only effect is an early iteration.
-            woken = false;
+            isWakeRequested = false;
         } finally {
             lock.unlock();
         }
@@ -195,24 +195,24 @@ public final class Inbox {
      * Moves one batch to the given lists: all control messages, then log messages up to about {@code maxBytes}, then
      * requests up to {@code maxCount} and about {@code maxBytes}.
      */
-    public void drain(List<InboundMessage> mails, List<PendingRequest> taken, int maxCount, long maxBytes) {
+    public void drain(List<InboundMessage> messages, List<PendingRequest> batch, int maxCount, long maxBytes) {
         lock.lock();
         try {
-            mails.addAll(control);
-            control.clear();
-            long left = maxBytes;
-            while (left > 0 && !log.isEmpty()) {
-                InboundMessage mail = log.poll();
-                logBytes -= mail.bytes();
-                left -= mail.bytes();
-                mails.add(mail);
+            messages.addAll(controlQueue);
+            controlQueue.clear();
+            long remainingBytes = maxBytes;
+            while (remainingBytes > 0 && !logQueue.isEmpty()) {
+                InboundMessage message = logQueue.poll();
+                logBytes -= message.bytes();
+                remainingBytes -= message.bytes();
+                messages.add(message);
             }
-            left = maxBytes;
-            while (left > 0 && taken.size() < maxCount && !requests.isEmpty()) {
+            remainingBytes = maxBytes;
+            while (remainingBytes > 0 && batch.size() < maxCount && !requests.isEmpty()) {
                 PendingRequest pending = requests.poll();
                 requestBytes -= pending.bytes();
-                left -= pending.bytes();
-                taken.add(pending);
+                remainingBytes -= pending.bytes();
+                batch.add(pending);
             }
         } finally {
             lock.unlock();

@@ -22,10 +22,10 @@ public final class NodeEventLog implements Outbox {
      * The number of the last event. It starts at the wall-clock time in ms, so numbers keep increasing across restarts
      * as long as there is less than one event per millisecond.
      */
-    private long number;
+    private long lastNumber;
 
     private final LongSupplier wallMs;
-    private boolean votes;
+    private boolean hasVoteActivity;
 
     /**
      * Creates an empty event log.
@@ -34,7 +34,7 @@ public final class NodeEventLog implements Outbox {
      */
     public NodeEventLog(LongSupplier wallMs) {
         this.wallMs = wallMs;
-        this.number = wallMs.getAsLong();
+        this.lastNumber = wallMs.getAsLong();
     }
 
     @Override
@@ -42,11 +42,11 @@ public final class NodeEventLog implements Outbox {
         if (message instanceof Message.AppendEntries || message instanceof Message.AppendEntriesReply) {
             return; // Fast path: almost all messages are of these two types.
         }
-        hear(message);
+        observeMessage(message);
         if (message instanceof Message.RequestVoteReply reply) {
-            answered(groupId, to, reply.voteGranted(), reply.term());
+            recordVote(groupId, to, reply.voteGranted(), reply.term());
         } else if (message instanceof Message.PreVoteReply reply && !reply.voteGranted()) {
-            answered(groupId, to, false, reply.term());
+            recordVote(groupId, to, false, reply.term());
         } else if (message instanceof Message.TimeoutNow) {
             add("hands-over", groupId, message.term(), to, 0, "");
         }
@@ -56,14 +56,14 @@ public final class NodeEventLog implements Outbox {
      * Records a granted or denied vote. Consecutive denials for the same candidate are recorded once, because a
      * candidate that gets no vote keeps retrying.
      */
-    private void answered(int groupId, int to, boolean granted, long term) {
+    private void recordVote(int groupId, int to, boolean granted, long term) {
         NodeSight.Event last = events.peekLast();
-        boolean again = last != null
+        boolean isRepeat = last != null
                 && !granted
                 && last.kind().equals("refuses")
                 && last.groupId() == groupId
                 && last.peerId() == to;
-        if (!again) {
+        if (!isRepeat) {
             add(granted ? "votes" : "refuses", groupId, term, to, 0, "");
         }
     }
@@ -73,36 +73,36 @@ public final class NodeEventLog implements Outbox {
      *
      * @param nowMs the current time on the replica clock
      */
-    public void changed(RaftStatus before, RaftStatus now, long nowMs) {
-        int self = now.nodeId();
-        boolean another = now.currentTerm() > before.currentTerm();
-        boolean led = before.role() == RaftStatus.Role.LEADER;
-        boolean leads = now.role() == RaftStatus.Role.LEADER;
-        boolean stands = another && now.votedFor() == self;
-        if (led && (another || !leads)) {
-            boolean removed = !now.members().hasVoterOn(self);
-            String why = removed ? "removed" : another && !stands ? "newer-term" : "no-majority";
-            add("steps-down", now.groupId(), before.currentTerm(), 0, 0, why);
+    public void recordStateChange(RaftStatus before, RaftStatus current, long nowMs) {
+        int self = current.nodeId();
+        boolean isNewTerm = current.currentTerm() > before.currentTerm();
+        boolean wasLeader = before.role() == RaftStatus.Role.LEADER;
+        boolean isLeader = current.role() == RaftStatus.Role.LEADER;
+        boolean startedElection = isNewTerm && current.votedFor() == self;
+        if (wasLeader && (isNewTerm || !isLeader)) {
+            boolean removed = !current.members().hasVoterOn(self);
+            String reason = removed ? "removed" : isNewTerm && !startedElection ? "newer-term" : "no-majority";
+            add("steps-down", current.groupId(), before.currentTerm(), 0, 0, reason);
         }
-        boolean gaveUp = stands || now.role() != RaftStatus.Role.FOLLOWER;
+        boolean abandonedLeader = startedElection || current.role() != RaftStatus.Role.FOLLOWER;
         // An election before the deadline is a leadership transfer, not a sign of an unresponsive leader.
-        if (gaveUp && !led && before.leaderId() != 0 && nowMs >= before.electionDeadlineMs()) {
+        if (abandonedLeader && !wasLeader && before.leaderId() != 0 && nowMs >= before.electionDeadlineMs()) {
             long silentMs = nowMs - before.electionDeadlineMs() + before.electionTimeoutMs();
-            add("silence", now.groupId(), before.currentTerm(), before.leaderId(), silentMs, "");
+            add("silence", current.groupId(), before.currentTerm(), before.leaderId(), silentMs, "");
         }
-        if (stands) {
-            add("stands", now.groupId(), now.currentTerm(), 0, 0, "");
+        if (startedElection) {
+            add("stands", current.groupId(), current.currentTerm(), 0, 0, "");
         }
-        if (leads && (another || !led)) {
-            add("leads", now.groupId(), now.currentTerm(), 0, 0, "");
-        } else if (!leads && now.leaderId() != 0 && (another || now.leaderId() != before.leaderId())) {
-            add("follows", now.groupId(), now.currentTerm(), now.leaderId(), 0, "");
+        if (isLeader && (isNewTerm || !wasLeader)) {
+            add("leads", current.groupId(), current.currentTerm(), 0, 0, "");
+        } else if (!isLeader && current.leaderId() != 0 && (isNewTerm || current.leaderId() != before.leaderId())) {
+            add("follows", current.groupId(), current.currentTerm(), current.leaderId(), 0, "");
         }
     }
 
     /** Sets the vote activity flag if this incoming or outgoing message is a vote request or a vote reply. */
-    void hear(Message message) {
-        votes |= message instanceof Message.PreVote
+    void observeMessage(Message message) {
+        hasVoteActivity |= message instanceof Message.PreVote
                 || message instanceof Message.PreVoteReply
                 || message instanceof Message.RequestVote
                 || message instanceof Message.RequestVoteReply;
@@ -112,24 +112,26 @@ public final class NodeEventLog implements Outbox {
      * Returns whether any vote messages were seen since the last call, and clears the flag. Replica states are
      * especially likely to have changed in that case.
      */
-    boolean takeVotes() {
-        boolean taken = votes;
-        votes = false;
-        return taken;
+    boolean pollVoteActivity() {
+        boolean result = hasVoteActivity;
+        hasVoteActivity = false;
+        return result;
     }
 
     /**
      * Records the injected faults that were added or removed. Each string is the fault's id, a space, and its
      * specification.
      */
-    public void faults(Collection<String> before, Collection<String> now) {
-        List<String> ids = now.stream().map(NodeEventLog::id).toList();
-        now.stream().filter(fault -> !before.contains(fault)).forEach(fault -> add("fault", 0, 0, 0, 0, fault));
+    public void recordFaultChanges(Collection<String> before, Collection<String> current) {
+        List<String> ids = current.stream().map(NodeEventLog::faultId).toList();
+        current.stream().filter(fault -> !before.contains(fault)).forEach(fault -> add("fault", 0, 0, 0, 0, fault));
         // A fault that was replaced under the same id, such as slow motion with a new factor, does not count as healed.
-        before.stream().filter(fault -> !ids.contains(id(fault))).forEach(fault -> add("healed", 0, 0, 0, 0, fault));
+        before.stream()
+                .filter(fault -> !ids.contains(faultId(fault)))
+                .forEach(fault -> add("healed", 0, 0, 0, 0, fault));
     }
 
-    private static String id(String fault) {
+    private static String faultId(String fault) {
         return fault.split(" ", 2)[0];
     }
 
@@ -141,11 +143,11 @@ public final class NodeEventLog implements Outbox {
         if (events.size() == Limits.MAX_DIAGNOSTIC_EVENTS) {
             events.remove();
         }
-        events.add(new NodeSight.Event(++number, wallMs.getAsLong(), kind, groupId, term, peerId, value, text));
+        events.add(new NodeSight.Event(++lastNumber, wallMs.getAsLong(), kind, groupId, term, peerId, value, text));
     }
 
     /** Returns the events whose number is greater than {@code lastSeen}, oldest first. */
-    public List<NodeSight.Event> after(long known) {
-        return events.stream().filter(event -> event.number() > known).toList();
+    public List<NodeSight.Event> eventsAfter(long lastSeen) {
+        return events.stream().filter(event -> event.number() > lastSeen).toList();
     }
 }

@@ -6,10 +6,10 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.core.Core;
+import kvctl.node.core.NodeCore;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.core.ReplicaClock;
-import kvctl.node.fault.Faults;
+import kvctl.node.fault.FaultRegistry;
 import kvctl.protocol.NodeSight;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
 public final class NodeLoop {
     private static final Logger LOG = LoggerFactory.getLogger(NodeLoop.class);
 
-    private static final long LONGEST_SLEEP_MS = 1000;
+    private static final long MAX_SLEEP_MS = 1000;
 
     private static final long TIMER_GRID_MS = 20;
 
@@ -38,31 +38,31 @@ public final class NodeLoop {
      * The delay before a leader announces a new commit index if no later entry carries it to the followers. A client's
      * next write usually arrives sooner.
      */
-    private static final long TELL_COMMITS_MS = 3;
+    private static final long COMMIT_ANNOUNCE_DELAY_MS = 3;
 
-    private static final long WATCH_EVERY_MS = 20;
-    private static final long MAINTAIN_EVERY_MS = 1000;
-    private static final long HAND_OVER_MS = 500;
+    private static final long STATE_POLL_INTERVAL_MS = 20;
+    private static final long MAINTENANCE_INTERVAL_MS = 1000;
+    private static final long LEADERSHIP_TRANSFER_TIMEOUT_MS = 500;
 
     private final Inbox inbox;
-    private final Core core;
+    private final NodeCore core;
     private final Storage storage;
-    private final Links links;
-    private final Consumer<Throwable> fatal;
+    private final Outputs outputs;
+    private final Consumer<Throwable> fatalErrorHandler;
     private final Thread thread;
-    private final CountDownLatch ended = new CountDownLatch(1);
+    private final CountDownLatch terminated = new CountDownLatch(1);
 
-    private final List<InboundMessage> mails = new ArrayList<>();
+    private final List<InboundMessage> messages = new ArrayList<>();
     private final List<PendingRequest> requests = new ArrayList<>();
-    private final NodeEventLog diary = new NodeEventLog(System::currentTimeMillis);
-    private final RequestTracer ways;
-    private final Transitions transitions;
-    private long watchedMs = Long.MIN_VALUE / 2;
-    private long turnedMs;
-    private long tellAtMs = Long.MAX_VALUE;
-    private long maintainedMs = Long.MIN_VALUE / 2;
+    private final NodeEventLog eventLog = new NodeEventLog(System::currentTimeMillis);
+    private final RequestTracer tracer;
+    private final StateChangeLogger stateLogger;
+    private long lastStatePollMs = Long.MIN_VALUE / 2;
+    private long lastIterationMs;
+    private long announceAtMs = Long.MAX_VALUE;
+    private long lastMaintenanceMs = Long.MIN_VALUE / 2;
     private final long phaseMs = RealClock.nowMs();
-    private final Faults faults;
+    private final FaultRegistry faults;
     private final ReplicaClock clock;
     private volatile boolean stopping;
 
@@ -73,7 +73,7 @@ public final class NodeLoop {
      * @param flushResponses flushes the buffered responses to clients
      * @param metrics the metrics that the loop updates
      */
-    public record Links(Runnable messages, Runnable answers, Metrics metrics) {}
+    public record Outputs(Runnable flushMessages, Runnable flushResponses, NodeMetrics metrics) {}
 
     /**
      * Creates the event loop without starting its thread.
@@ -81,18 +81,24 @@ public final class NodeLoop {
      * @param faults supplies injected clock faults and receives link probes
      * @param fatalErrorHandler receives any exception that terminates the loop; nothing has been closed at that point
      */
-    public NodeLoop(Inbox inbox, Core core, Storage storage, Links links, Faults faults, Consumer<Throwable> fatal) {
+    public NodeLoop(
+            Inbox inbox,
+            NodeCore core,
+            Storage storage,
+            Outputs outputs,
+            FaultRegistry faults,
+            Consumer<Throwable> fatalErrorHandler) {
         this.inbox = inbox;
         this.core = core;
         this.storage = storage;
-        this.links = links;
+        this.outputs = outputs;
         this.faults = faults;
-        this.transitions =
-                new Transitions(core, storage.usage().storageMedium(), faults::texts, links.metrics(), diary);
-        core.show(diary);
-        this.ways = new RequestTracer(core);
-        this.clock = new ReplicaClock(RealClock.nowMs(), System.currentTimeMillis(), faults::clock);
-        this.fatal = fatal;
+        this.stateLogger = new StateChangeLogger(
+                core, storage.usage().storageMedium(), faults::descriptions, outputs.metrics(), eventLog);
+        core.setMessageObserver(eventLog);
+        this.tracer = new RequestTracer(core);
+        this.clock = new ReplicaClock(RealClock.nowMs(), System.currentTimeMillis(), faults::applyClockSkew);
+        this.fatalErrorHandler = fatalErrorHandler;
         this.thread = new Thread(this::run);
     }
 
@@ -111,9 +117,9 @@ public final class NodeLoop {
     }
 
     /** Waits for the event loop to exit, and returns false if it does not exit within the timeout. */
-    public boolean awaitEnd(long timeoutMs) {
+    public boolean awaitTermination(long timeoutMs) {
         try {
-            return ended.await(timeoutMs, TimeUnit.MILLISECONDS);
+            return terminated.await(timeoutMs, TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return false;
@@ -123,114 +129,118 @@ public final class NodeLoop {
     private void run() {
         try {
             // Record the initial state, or an election in the first iteration would not be seen as a change.
-            transitions.look(clock.read(RealClock.nowMs(), 0));
-            turnedMs = RealClock.nowMs();
+            stateLogger.logChanges(clock.read(RealClock.nowMs(), 0));
+            lastIterationMs = RealClock.nowMs();
             while (!stopping) {
-                turn();
+                runIteration();
             }
-            leave();
+            shutDownGracefully();
         } catch (Throwable e) {
-            fatal.accept(e);
+            fatalErrorHandler.accept(e);
         } finally {
-            ended.countDown();
+            terminated.countDown();
         }
     }
 
-    private void turn() {
+    private void runIteration() {
         long before = clock.read(RealClock.nowMs(), 0);
-        tellAtMs = core.hasUntoldCommits() ? Math.min(tellAtMs, before + TELL_COMMITS_MS) : Long.MAX_VALUE;
-        long dueMs = Math.min(core.nextDeadlineMs(), tellAtMs);
-        long wakeMs = Math.min(onGrid(core.nextTimerMs()), dueMs < core.nextTimerMs() ? dueMs : Long.MAX_VALUE);
-        long sleepMs = dueMs <= before ? 0 : Math.min(wakeMs - before, LONGEST_SLEEP_MS);
+        announceAtMs = core.hasUnannouncedCommits()
+                ? Math.min(announceAtMs, before + COMMIT_ANNOUNCE_DELAY_MS)
+                : Long.MAX_VALUE;
+        long dueMs = Math.min(core.nextDeadlineMs(), announceAtMs);
+        long wakeMs =
+                Math.min(alignToTimerGrid(core.nextTimerMs()), dueMs < core.nextTimerMs() ? dueMs : Long.MAX_VALUE);
+        long sleepMs = dueMs <= before ? 0 : Math.min(wakeMs - before, MAX_SLEEP_MS);
         if (sleepMs > 0) {
             inbox.await(sleepMs);
         }
-        inbox.drain(mails, requests, Inbox.TURN_REQUESTS, Inbox.TURN_BYTES);
+        inbox.drain(messages, requests, Inbox.MAX_BATCH_REQUESTS, Inbox.MAX_BATCH_BYTES);
         // Read the clock only after draining the inbox. The process may have been paused before the drain, and must not
         // serve the new requests with a time from before the pause (C7).
         long realMs = RealClock.nowMs();
         long now = clock.read(realMs, sleepMs);
-        long lateMs = realMs - turnedMs - Math.max(0, sleepMs);
-        turnedMs = realMs;
-        if (lateMs > ReplicaClock.LONGEST_STEP_MS) {
-            links.metrics().pauses().add(TimeUnit.MILLISECONDS.toNanos(lateMs));
+        long lateMs = realMs - lastIterationMs - Math.max(0, sleepMs);
+        lastIterationMs = realMs;
+        if (lateMs > ReplicaClock.MAX_STEP_MS) {
+            outputs.metrics().loopStalls().add(TimeUnit.MILLISECONDS.toNanos(lateMs));
         }
-        clock.compare(realMs, System.currentTimeMillis());
+        clock.checkWallClockDrift(realMs, System.currentTimeMillis());
         long skippedMs = clock.takeSkippedMs();
         if (skippedMs > 0) {
-            core.skip(skippedMs);
+            core.reportSkippedTime(skippedMs);
         }
-        mails.forEach(mail -> take(mail, now));
-        ways.after(RequestTracer.Part.HEARD);
-        requests.forEach(pending -> take(pending, realMs, now));
-        mails.clear();
+        messages.forEach(inbound -> handleMessage(inbound, now));
+        tracer.afterPhase(RequestTracer.Phase.RECEIVED);
+        requests.forEach(pending -> handleRequest(pending, realMs, now));
+        messages.clear();
         requests.clear();
 
-        if (now >= tellAtMs) {
-            core.tellCommits(now);
+        if (now >= announceAtMs) {
+            core.announceCommits(now);
         }
         core.prepare(now);
-        links.messages().run();
-        ways.after(RequestTracer.Part.SENT);
+        outputs.flushMessages().run();
+        tracer.afterPhase(RequestTracer.Phase.SENT);
         save();
-        ways.after(RequestTracer.Part.SAVED);
+        tracer.afterPhase(RequestTracer.Phase.SAVED);
         core.finish(clock.read(RealClock.nowMs(), 0));
-        ways.after(RequestTracer.Part.APPLIED);
-        links.messages().run();
-        ways.after(RequestTracer.Part.ANSWERED);
-        links.answers().run();
-        if (diary.takeVotes() || realMs - watchedMs >= WATCH_EVERY_MS) {
+        tracer.afterPhase(RequestTracer.Phase.APPLIED);
+        outputs.flushMessages().run();
+        tracer.afterPhase(RequestTracer.Phase.RESPONDED);
+        outputs.flushResponses().run();
+        if (eventLog.pollVoteActivity() || realMs - lastStatePollMs >= STATE_POLL_INTERVAL_MS) {
             // Uses real time, because observers are not subject to slow motion.
-            watchedMs = realMs;
-            if (transitions.look(now)) {
+            lastStatePollMs = realMs;
+            if (stateLogger.logChanges(now)) {
                 core.refreshMap();
             }
         }
-        if (now - maintainedMs >= MAINTAIN_EVERY_MS) {
-            maintainedMs = now;
-            core.maintain(now);
+        if (now - lastMaintenanceMs >= MAINTENANCE_INTERVAL_MS) {
+            lastMaintenanceMs = now;
+            core.runMaintenance(now);
         }
     }
 
-    private void take(InboundMessage mail, long nowMs) {
-        if (mail.note() == null) {
-            if (mail.message() instanceof Message.InstallSnapshot chunk && chunk.done()) {
-                links.metrics().happened(Metrics.Event.SNAPSHOT_RECEIVED);
+    private void handleMessage(InboundMessage inbound, long nowMs) {
+        if (inbound.controlMessage() == null) {
+            if (inbound.message() instanceof Message.InstallSnapshot chunk && chunk.done()) {
+                outputs.metrics().recordEvent(NodeMetrics.Event.SNAPSHOT_RECEIVED);
             }
-            diary.hear(mail.message());
-            core.receive(mail.groupId(), mail.from(), mail.message(), nowMs);
-        } else if (mail.note() instanceof ControlMessage.Probe probe) {
-            faults.probeArrived(mail.from(), probe.number());
+            eventLog.observeMessage(inbound.message());
+            core.receive(inbound.groupId(), inbound.from(), inbound.message(), nowMs);
+        } else if (inbound.controlMessage() instanceof ControlMessage.Probe probe) {
+            faults.recordProbeArrival(inbound.from(), probe.number());
         } else {
-            core.receive(mail.from(), mail.note(), nowMs);
+            core.receive(inbound.from(), inbound.controlMessage(), nowMs);
         }
     }
 
-    private void take(PendingRequest pending, long realMs, long nowMs) {
-        boolean isWatched =
+    private void handleRequest(PendingRequest pending, long realMs, long nowMs) {
+        boolean isDiagnostic =
                 pending.request() instanceof Request.GetSight || pending.request() instanceof Request.GetWay;
-        if (isWatched && pending.isDoorFull()) {
-            pending.answer(PendingRequest.DOOR_FULL);
-        } else if (pending.request() instanceof Request.GetSight asked) {
-            pending.answer(new Response.SightReply(sight(asked.after(), nowMs)));
-        } else if (pending.request() instanceof Request.GetWay asked) {
-            pending.answer(new Response.WayReply(ways.of(asked.wayId())));
-        } else if (pending.wayId() != 0) {
-            ways.take(pending, realMs, nowMs);
+        if (isDiagnostic && pending.isSinkFull()) {
+            pending.respond(PendingRequest.SLOW_CLIENT_REJECTION);
+        } else if (pending.request() instanceof Request.GetSight query) {
+            pending.respond(new Response.SightReply(buildDiagnostics(query.after(), nowMs)));
+        } else if (pending.request() instanceof Request.GetWay query) {
+            pending.respond(new Response.WayReply(tracer.findTrace(query.wayId())));
+        } else if (pending.traceId() != 0) {
+            tracer.handleRequest(pending, realMs, nowMs);
         } else {
-            core.take(pending, realMs, nowMs);
+            core.handleRequest(pending, realMs, nowMs);
         }
     }
 
-    private NodeSight sight(long after, long nowMs) {
-        return new NodeSight(core.nodeId(), System.currentTimeMillis(), core.sight(nowMs), diary.after(after));
+    private NodeSight buildDiagnostics(long after, long nowMs) {
+        return new NodeSight(
+                core.nodeId(), System.currentTimeMillis(), core.replicaDiagnostics(nowMs), eventLog.eventsAfter(after));
     }
 
     private void save() {
-        if (core.hasSaves()) {
+        if (core.hasUnsavedState()) {
             long beforeNs = System.nanoTime();
             core.save();
-            links.metrics().commits().add(System.nanoTime() - beforeNs);
+            outputs.metrics().commitLatency().add(System.nanoTime() - beforeNs);
         }
     }
 
@@ -239,21 +249,21 @@ public final class NodeLoop {
      * and one frame per peer. Otherwise an idle node would wake up once per group. The phase of the grid differs
      * between nodes.
      */
-    private long onGrid(long dueMs) {
+    private long alignToTimerGrid(long dueMs) {
         return dueMs > Long.MAX_VALUE - TIMER_GRID_MS ? dueMs : dueMs + Math.floorMod(phaseMs - dueMs, TIMER_GRID_MS);
     }
 
-    private void leave() {
-        List<Integer> led = core.handOver(clock.read(RealClock.nowMs(), 0));
-        long until = RealClock.nowMs() + HAND_OVER_MS;
-        while (RealClock.nowMs() < until && led.stream().anyMatch(core::leads)) {
-            turn();
+    private void shutDownGracefully() {
+        List<Integer> transferring = core.transferLeaderships(clock.read(RealClock.nowMs(), 0));
+        long deadlineMs = RealClock.nowMs() + LEADERSHIP_TRANSFER_TIMEOUT_MS;
+        while (RealClock.nowMs() < deadlineMs && transferring.stream().anyMatch(core::isLeader)) {
+            runIteration();
         }
         core.stop();
-        inbox.drain(mails, requests, Integer.MAX_VALUE, Long.MAX_VALUE);
-        requests.forEach(core::refuseAtStop);
-        links.messages().run();
-        links.answers().run();
+        inbox.drain(messages, requests, Integer.MAX_VALUE, Long.MAX_VALUE);
+        requests.forEach(core::rejectOnShutdown);
+        outputs.flushMessages().run();
+        outputs.flushResponses().run();
         storage.close();
         LOG.info("stopped");
     }

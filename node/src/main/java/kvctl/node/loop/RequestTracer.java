@@ -4,7 +4,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
-import kvctl.node.core.Core;
+import kvctl.node.core.NodeCore;
 import kvctl.node.core.PendingRequest;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -18,9 +18,9 @@ import kvctl.raft.RaftStatus;
  */
 final class RequestTracer {
     /** The phases of an event-loop iteration. The tracer inspects the Raft state at the end of each phase. */
-    enum Part {
+    enum Phase {
         /** The messages from other nodes have been processed. */
-        HEARD,
+        RECEIVED,
         /** The messages that need not wait for the disk write have been sent. */
         SENT,
         /** The log entries of this iteration are durable. */
@@ -28,59 +28,59 @@ final class RequestTracer {
         /** Committed entries have been applied, and their responses have been created. */
         APPLIED,
         /** The responses are about to be flushed to clients. */
-        ANSWERED
+        RESPONDED
     }
 
     /** The number of most recent traces that are retained. */
-    private static final int MOST = 64;
+    private static final int MAX_RETAINED_TRACES = 64;
 
     /**
      * The maximum duration of a trace. A trace continues after the response, while slow followers are still replicating
      * the entry.
      */
-    private static final long LONGEST_NS = 60_000_000_000L;
+    private static final long MAX_TRACE_DURATION_NS = 60_000_000_000L;
 
-    private final Core core;
-    private final ArrayDeque<Watched> known = new ArrayDeque<>();
-    private final List<Watched> open = new ArrayList<>();
+    private final NodeCore core;
+    private final ArrayDeque<TracedRequest> retained = new ArrayDeque<>();
+    private final List<TracedRequest> active = new ArrayList<>();
 
-    RequestTracer(Core core) {
+    RequestTracer(NodeCore core) {
         this.core = core;
     }
 
     /** Passes the request to the core and starts tracing it, unless it is a write that is rejected immediately. */
-    void take(PendingRequest pending, long realMs, long nowMs) {
+    void handleRequest(PendingRequest pending, long realMs, long nowMs) {
         Request request = pending.request();
-        boolean writes = request instanceof Request.Write;
-        Watched watched = new Watched(pending, core.groupOf(request.key()));
-        watched.note("taken", 0, System.nanoTime());
-        core.take(pending.through(watched), realMs, nowMs);
-        if (watched.door == null && writes || !core.groups().contains(watched.groupId)) {
+        boolean isWrite = request instanceof Request.Write;
+        TracedRequest traced = new TracedRequest(pending, core.groupOf(request.key()));
+        traced.addStep("taken", 0, System.nanoTime());
+        core.handleRequest(pending.withSink(traced), realMs, nowMs);
+        if (traced.sink == null && isWrite || !core.groups().contains(traced.groupId)) {
             return;
         }
-        if (known.size() == MOST) {
-            open.remove(known.remove());
+        if (retained.size() == MAX_RETAINED_TRACES) {
+            active.remove(retained.remove());
         }
-        RaftStatus status = core.status(watched.groupId);
-        watched.index = writes ? status.lastLogIndex() : 0;
-        watched.term = status.currentTerm();
-        known.add(watched);
-        open.add(watched);
+        RaftStatus status = core.status(traced.groupId);
+        traced.index = isWrite ? status.lastLogIndex() : 0;
+        traced.term = status.currentTerm();
+        retained.add(traced);
+        active.add(traced);
     }
 
-    void after(Part part) {
-        if (!open.isEmpty()) {
+    void afterPhase(Phase phase) {
+        if (!active.isEmpty()) {
             long nowNs = System.nanoTime();
-            open.removeIf(each ->
-                    !core.groups().contains(each.groupId) || each.isOver(part, core.status(each.groupId), nowNs));
+            active.removeIf(each -> !core.groups().contains(each.groupId)
+                    || each.recordProgress(phase, core.status(each.groupId), nowNs));
         }
     }
 
     /** Returns the trace of the most recent request with this trace id, or {@link Way#UNKNOWN} if none is retained. */
-    Way of(long wayId) {
-        for (Iterator<Watched> newest = known.descendingIterator(); newest.hasNext(); ) {
-            Watched each = newest.next();
-            if (each.wayId == wayId) {
+    Way findTrace(long traceId) {
+        for (Iterator<TracedRequest> iterator = retained.descendingIterator(); iterator.hasNext(); ) {
+            TracedRequest each = iterator.next();
+            if (each.traceId == traceId) {
                 return new Way(each.groupId, each.index, each.term, each.steps);
             }
         }
@@ -88,10 +88,10 @@ final class RequestTracer {
     }
 
     /** The trace of one request. It also wraps the request's response sink in order to detect the response. */
-    private static final class Watched implements PendingRequest.ResponseSink {
-        private final long wayId;
+    private static final class TracedRequest implements PendingRequest.ResponseSink {
+        private final long traceId;
         private final int groupId;
-        private final long sinceNs;
+        private final long startNs;
         private final List<Way.Step> steps = new ArrayList<>();
 
         /** The log index of the request's entry, or 0 if the request is a read. */
@@ -100,111 +100,112 @@ final class RequestTracer {
         private long term;
 
         /** The original response sink, or null once the response has been delivered. */
-        private PendingRequest.ResponseSink door;
+        private PendingRequest.ResponseSink sink;
 
-        private boolean hasLeft;
-        private long heardNs;
+        private boolean isResponseSent;
+        private long lastReceiveNs;
         private long savedNs;
 
-        Watched(PendingRequest pending, int groupId) {
-            this.door = pending.door();
-            this.wayId = pending.wayId();
+        TracedRequest(PendingRequest pending, int groupId) {
+            this.sink = pending.sink();
+            this.traceId = pending.traceId();
             this.groupId = groupId;
-            this.sinceNs = pending.sinceNs();
+            this.startNs = pending.receivedNs();
         }
 
         @Override
-        public void answer(PendingRequest pending, Response response) {
-            door.answer(pending, response);
-            door = null;
+        public void respond(PendingRequest pending, Response response) {
+            sink.respond(pending, response);
+            sink = null;
         }
 
         @Override
         public boolean isFull() {
-            return door.isFull();
+            return sink.isFull();
         }
 
-        private void note(String kind, int nodeId, long nowNs) {
-            steps.add(new Way.Step(kind, nodeId, Math.max(0, nowNs - sinceNs) / 1_000));
+        private void addStep(String kind, int nodeId, long nowNs) {
+            steps.add(new Way.Step(kind, nodeId, Math.max(0, nowNs - startNs) / 1_000));
         }
 
-        private boolean knows(String kind, int nodeId) {
+        private boolean hasStep(String kind, int nodeId) {
             return steps.stream().anyMatch(step -> step.kind().equals(kind) && step.nodeId() == nodeId);
         }
 
-        private void noteFirst(String kind, int nodeId, long nowNs) {
-            if (!knows(kind, nodeId)) {
-                note(kind, nodeId, nowNs);
+        private void addStepOnce(String kind, int nodeId, long nowNs) {
+            if (!hasStep(kind, nodeId)) {
+                addStep(kind, nodeId, nowNs);
             }
         }
 
         /** Records the steps that the request completed in this phase, and returns true once the trace is finished. */
-        boolean isOver(Part part, RaftStatus status, long nowNs) {
-            boolean answered = door == null && !hasLeft;
-            boolean leads = status.role() == RaftStatus.Role.LEADER && status.currentTerm() == term;
-            switch (part) {
-                case HEARD -> {
-                    heardNs = nowNs;
-                    if (index != 0 && leads) {
-                        heard(status, nowNs);
+        boolean recordProgress(Phase phase, RaftStatus status, long nowNs) {
+            boolean hasNewResponse = sink == null && !isResponseSent;
+            boolean isLeader = status.role() == RaftStatus.Role.LEADER && status.currentTerm() == term;
+            switch (phase) {
+                case RECEIVED -> {
+                    lastReceiveNs = nowNs;
+                    if (index != 0 && isLeader) {
+                        recordReplication(status, nowNs);
                     }
                 }
                 case SENT -> {
-                    boolean leaves = status.peers().stream().anyMatch(peer -> index == 0 || peer.nextIndex() > index);
-                    if (door != null && leaves) {
-                        noteFirst("sent", 0, nowNs);
+                    boolean isSent = status.peers().stream().anyMatch(peer -> index == 0 || peer.nextIndex() > index);
+                    if (sink != null && isSent) {
+                        addStepOnce("sent", 0, nowNs);
                     }
                 }
                 case SAVED -> {
                     savedNs = nowNs;
                     if (index != 0) {
-                        noteFirst("saved", 0, nowNs);
+                        addStepOnce("saved", 0, nowNs);
                     }
                 }
                 case APPLIED -> {
-                    if (answered) {
-                        applied(status, nowNs);
+                    if (hasNewResponse) {
+                        recordApply(status, nowNs);
                     }
                 }
-                case ANSWERED -> {
-                    if (answered) {
-                        note(index == 0 || leads || knows("applied", 0) ? "answered" : "steps-down", 0, nowNs);
-                        hasLeft = true;
+                case RESPONDED -> {
+                    if (hasNewResponse) {
+                        addStep(index == 0 || isLeader || hasStep("applied", 0) ? "answered" : "steps-down", 0, nowNs);
+                        isResponseSent = true;
                     }
-                    return hasLeft && isComplete(status, leads) || nowNs - sinceNs > LONGEST_NS;
+                    return isResponseSent && isComplete(status, isLeader) || nowNs - startNs > MAX_TRACE_DURATION_NS;
                 }
             }
             return false;
         }
 
-        private void heard(RaftStatus status, long nowNs) {
+        private void recordReplication(RaftStatus status, long nowNs) {
             for (RaftStatus.Peer peer : status.peers()) {
                 if (peer.matchIndex() >= index) {
-                    noteFirst("has", peer.nodeId(), nowNs);
+                    addStepOnce("has", peer.nodeId(), nowNs);
                 }
             }
             if (status.commitIndex() >= index) {
-                noteFirst("committed", 0, nowNs);
+                addStepOnce("committed", 0, nowNs);
             }
         }
 
-        private void applied(RaftStatus status, long nowNs) {
+        private void recordApply(RaftStatus status, long nowNs) {
             if (index == 0) {
-                if (knows("sent", 0) && heardNs != 0) {
-                    note("confirmed", 0, heardNs);
+                if (hasStep("sent", 0) && lastReceiveNs != 0) {
+                    addStep("confirmed", 0, lastReceiveNs);
                 }
-                note("read", 0, nowNs);
+                addStep("read", 0, nowNs);
             } else if (status.lastApplied() >= index) {
                 // If not recorded yet, the leader's own disk write completed the quorum.
-                noteFirst("committed", 0, savedNs);
-                note("applied", 0, nowNs);
+                addStepOnce("committed", 0, savedNs);
+                addStep("applied", 0, nowNs);
             }
         }
 
-        private boolean isComplete(RaftStatus status, boolean leads) {
+        private boolean isComplete(RaftStatus status, boolean isLeader) {
             return index == 0
-                    || !leads
-                    || knows("committed", 0) && status.peers().stream().allMatch(peer -> knows("has", peer.nodeId()));
+                    || !isLeader
+                    || hasStep("committed", 0)
+                            && status.peers().stream().allMatch(peer -> hasStep("has", peer.nodeId()));
         }
     }
 }

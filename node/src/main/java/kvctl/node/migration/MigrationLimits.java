@@ -14,6 +14,6 @@ package kvctl.node.migration;
  *     window in which the backlog did not shrink
  */
 public record MigrationLimits(
-        int shardsAtATime, int pieceBytes, int freezeAtChanges, int hopelessPieces, int hopelessChanges) {
+        int maxConcurrentShards, int chunkBytes, int freezeAtChanges, int stallWindowChunks, int maxStalledChanges) {
     public static final MigrationLimits DEFAULT = new MigrationLimits(2, 64 << 10, 64, 50, 2000);
 }

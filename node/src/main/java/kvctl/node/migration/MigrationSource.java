@@ -21,54 +21,54 @@ import kvctl.raft.MultiRaft;
  */
 final class MigrationSource {
     private final int nodeId;
-    private final MultiRaft turn;
+    private final MultiRaft raft;
     private final SortedMap<Integer, KvMachine> machines;
     private final Supplier<ShardMap> map;
-    private final ControlSender notes;
-    private final ProposalTracker steps;
-    private final Map<Step, Progress> progress = new TreeMap<>();
+    private final ControlSender sender;
+    private final ProposalTracker proposals;
+    private final Map<Step, CatchUpProgress> progress = new TreeMap<>();
 
     /** Tracks, on the source group's leader, how quickly a shard's backlog of uncopied changes shrinks. */
-    private static final class Progress {
-        int pieces;
-        int leftBefore = Integer.MAX_VALUE;
-        int rounds;
+    private static final class CatchUpProgress {
+        int chunksInWindow;
+        int previousBacklog = Integer.MAX_VALUE;
+        int stalledWindows;
 
         /**
          * Counts a chunk, and returns true if the backlog has not halved during the last window of chunks and is small
          * enough to freeze the shard anyway. The size limit keeps doubling while the backlog does not shrink, so every
          * migration eventually finishes.
          */
-        boolean isHopeless(int changesLeft, MigrationLimits pace) {
-            if (++pieces < pace.hopelessPieces()) {
+        boolean checkStalled(int changesLeft, MigrationLimits limits) {
+            if (++chunksInWindow < limits.stallWindowChunks()) {
                 return false;
             }
-            rounds += changesLeft >= leftBefore ? 1 : 0;
-            long bound = (long) pace.hopelessChanges() << Math.min(rounds, 20);
-            boolean hopeless = changesLeft >= leftBefore / 2 && changesLeft <= bound;
-            pieces = 0;
-            leftBefore = changesLeft;
-            return hopeless;
+            stalledWindows += changesLeft >= previousBacklog ? 1 : 0;
+            long bound = (long) limits.maxStalledChanges() << Math.min(stalledWindows, 20);
+            boolean stalled = changesLeft >= previousBacklog / 2 && changesLeft <= bound;
+            chunksInWindow = 0;
+            previousBacklog = changesLeft;
+            return stalled;
         }
     }
 
     MigrationSource(
             int nodeId,
-            MultiRaft turn,
+            MultiRaft raft,
             SortedMap<Integer, KvMachine> machines,
             Supplier<ShardMap> map,
-            ControlSender notes,
-            ProposalTracker steps) {
+            ControlSender sender,
+            ProposalTracker proposals) {
         this.nodeId = nodeId;
-        this.turn = turn;
+        this.raft = raft;
         this.machines = machines;
         this.map = map;
-        this.notes = notes;
-        this.steps = steps;
+        this.sender = sender;
+        this.proposals = proposals;
     }
 
-    private boolean leads(int groupId) {
-        return turn.leaderId(groupId) == nodeId;
+    private boolean isLeaderOf(int groupId) {
+        return raft.leaderId(groupId) == nodeId;
     }
 
     /**
@@ -78,28 +78,31 @@ final class MigrationSource {
      *     it to its leader
      * @return the response if the requester is this node, or null if the response was sent over the network
      */
-    ControlMessage.Piece take(int from, ControlMessage.Pull pull) {
+    ControlMessage.Piece handlePull(int from, ControlMessage.Pull pull) {
         KvMachine machine = machines.get(pull.fromGroupId());
         ShardChunk chunk = null;
         boolean frozen = false;
-        int leaderId = turn.leaderId(pull.fromGroupId());
+        int leaderId = raft.leaderId(pull.fromGroupId());
         if (machine != null) {
-            ShardState state = machine.shard(pull.shardId());
-            frozen = state.status() == ShardState.Status.FROZEN && state.number() == pull.number();
-            chunk = machine.chunk(
-                    pull.shardId(), pull.number(), pull.cursor(), steps.pace().pieceBytes());
+            ShardState state = machine.shardState(pull.shardId());
+            frozen = state.status() == ShardState.Status.FROZEN && state.configNumber() == pull.number();
+            chunk = machine.readChunk(
+                    pull.shardId(),
+                    pull.number(),
+                    pull.cursor(),
+                    proposals.limits().chunkBytes());
             if (leaderId == nodeId) {
-                drive(pull, state, chunk);
+                proposeNextStep(pull, state, chunk);
             } else if (leaderId != 0 && leaderId != from && from == pull.askerId() && !frozen) {
-                tellLeader(leaderId, pull, chunk);
+                forwardToLeader(leaderId, pull, chunk);
             }
         }
-        ControlMessage.Piece piece =
+        ControlMessage.Piece response =
                 new ControlMessage.Piece(pull.shardId(), pull.number(), pull.toGroupId(), leaderId, frozen, chunk);
         if (pull.askerId() == nodeId) {
-            return piece;
+            return response;
         }
-        notes.send(pull.askerId(), piece);
+        sender.send(pull.askerId(), response);
         return null;
     }
 
@@ -107,35 +110,38 @@ final class MigrationSource {
      * Forwards a pull request to the source group's leader if the leader may have to act on it. Only the leader can
      * start the copy and freeze the shard, and the requester may be unable to reach it.
      */
-    private void tellLeader(int leaderId, ControlMessage.Pull pull, ShardChunk chunk) {
-        if (isFruitless(chunk) || KvMachine.isAmongChanges(pull.cursor())) {
-            notes.send(leaderId, pull);
+    private void forwardToLeader(int leaderId, ControlMessage.Pull pull, ShardChunk chunk) {
+        if (makesNoProgress(chunk) || KvMachine.isCatchUpPhase(pull.cursor())) {
+            sender.send(leaderId, pull);
         }
     }
 
     /** Returns whether a chunk is missing, or neither advances the cursor nor completes the shard. */
-    static boolean isFruitless(ShardChunk chunk) {
-        return chunk == null || !chunk.last() && java.util.Arrays.equals(chunk.before(), chunk.after());
+    static boolean makesNoProgress(ShardChunk chunk) {
+        return chunk == null || !chunk.isLast() && java.util.Arrays.equals(chunk.startCursor(), chunk.endCursor());
     }
 
     /**
      * Proposes the COPY or FREEZE command if one is due. Neither is proposed while migrations are paused, because that
      * could leave a shard that no group serves.
      */
-    private void drive(ControlMessage.Pull pull, ShardState state, ShardChunk chunk) {
+    private void proposeNextStep(ControlMessage.Pull pull, ShardState state, ShardChunk chunk) {
         Step step = new Step(pull.fromGroupId(), pull.shardId(), pull.number());
         if (map.get().steering().paused()) {
             return;
         }
-        if (state.status() == ShardState.Status.SERVING && state.number() < pull.number()) {
-            if (steps.isDue(step)) {
-                steps.propose(
-                        step, KvMachine.copy(pull.shardId(), pull.number(), pull.toGroupId()), () -> answerAgain(pull));
+        if (state.status() == ShardState.Status.SERVING && state.configNumber() < pull.number()) {
+            if (proposals.tryStartAttempt(step)) {
+                proposals.propose(
+                        step,
+                        KvMachine.encodeCopy(pull.shardId(), pull.number(), pull.toGroupId()),
+                        () -> respondAgain(pull));
             }
-        } else if (state.status() == ShardState.Status.COPYING && isTimeToFreeze(step, pull, chunk)) {
-            if (steps.isDue(step)) {
-                stamp(step);
-                steps.propose(step, KvMachine.freeze(pull.shardId(), pull.number()), () -> answerAgain(pull));
+        } else if (state.status() == ShardState.Status.COPYING && shouldFreeze(step, pull, chunk)) {
+            if (proposals.tryStartAttempt(step)) {
+                proposeTick(step);
+                proposals.propose(
+                        step, KvMachine.encodeFreeze(pull.shardId(), pull.number()), () -> respondAgain(pull));
             }
         }
     }
@@ -144,10 +150,10 @@ final class MigrationSource {
      * Proposes a clock tick before the shard is frozen. A shard migrates with its last timestamp, so without the tick
      * its TTLs would be extended by the time since that timestamp.
      */
-    private void stamp(Step step) {
+    private void proposeTick(Step step) {
         ShardClocks clocks = machines.get(step.groupId()).clocks();
-        if (clocks.isTimed(step.shardId()) && turn.isLeaderReady(step.groupId())) {
-            steps.propose(step, clocks.tick(step.shardId(), 1), () -> {});
+        if (clocks.usesClock(step.shardId()) && raft.isLeaderReady(step.groupId())) {
+            proposals.propose(step, clocks.encodeTick(step.shardId(), 1), () -> {});
         }
     }
 
@@ -155,22 +161,22 @@ final class MigrationSource {
      * Returns whether the shard should be frozen now. All initial rows must have arrived first: a cursor in the
      * catch-up phase proves that the target group has committed them, so it is also able to commit the rest.
      */
-    private boolean isTimeToFreeze(Step step, ControlMessage.Pull pull, ShardChunk chunk) {
-        if (chunk == null || !KvMachine.isAmongChanges(pull.cursor())) {
+    private boolean shouldFreeze(Step step, ControlMessage.Pull pull, ShardChunk chunk) {
+        if (chunk == null || !KvMachine.isCatchUpPhase(pull.cursor())) {
             return false;
         }
-        boolean hopeless =
-                progress.computeIfAbsent(step, s -> new Progress()).isHopeless(chunk.changesLeft(), steps.pace());
-        return chunk.changesLeft() <= steps.pace().freezeAtChanges() || hopeless;
+        boolean stalled = progress.computeIfAbsent(step, s -> new CatchUpProgress())
+                .checkStalled(chunk.changesLeft(), proposals.limits());
+        return chunk.changesLeft() <= proposals.limits().freezeAtChanges() || stalled;
     }
 
     /**
      * Responds to a pull request again after a migration step was applied, so that the requester does not have to wait
      * for its next retry.
      */
-    private void answerAgain(ControlMessage.Pull pull) {
+    private void respondAgain(ControlMessage.Pull pull) {
         if (pull.askerId() != nodeId) {
-            take(pull.askerId(), pull);
+            handlePull(pull.askerId(), pull);
         }
     }
 
@@ -178,20 +184,20 @@ final class MigrationSource {
      * Proposes to delete each frozen shard that another group serves, according to a shard map that is at least as new
      * as the configuration for which the shard was frozen (HAZARDS G9).
      */
-    void drop(int groupId, KvMachine machine, ShardMap current) {
-        for (ShardState state : machine.shards()) {
-            boolean gone = state.status() == ShardState.Status.FROZEN
-                    && current.number() >= state.number()
+    void dropMigratedShards(int groupId, KvMachine machine, ShardMap current) {
+        for (ShardState state : machine.shardStates()) {
+            boolean migrated = state.status() == ShardState.Status.FROZEN
+                    && current.number() >= state.configNumber()
                     && current.shardGroups()[state.shardId()] != groupId;
-            Step step = new Step(groupId, state.shardId(), state.number());
-            if (gone && steps.isDue(step)) {
-                steps.propose(step, KvMachine.drop(state.shardId(), state.number()), () -> {});
+            Step step = new Step(groupId, state.shardId(), state.configNumber());
+            if (migrated && proposals.tryStartAttempt(step)) {
+                proposals.propose(step, KvMachine.encodeDrop(state.shardId(), state.configNumber()), () -> {});
             }
         }
     }
 
     /** Discards the progress records of finished migrations and of groups that this node no longer leads. */
-    void forget(ShardMap current) {
-        progress.keySet().removeIf(step -> step.number() != current.number() || !leads(step.groupId()));
+    void discardObsoleteState(ShardMap current) {
+        progress.keySet().removeIf(step -> step.configNumber() != current.number() || !isLeaderOf(step.groupId()));
     }
 }

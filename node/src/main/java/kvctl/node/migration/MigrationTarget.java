@@ -20,69 +20,69 @@ import kvctl.raft.MultiRaft;
  * a time and installs each through the group's log.
  */
 final class MigrationTarget {
-    private static final long ANSWER_MS = 300;
-    private static final long SOON_MS = 5;
+    private static final long RESPONSE_TIMEOUT_MS = 300;
+    private static final long POLL_INTERVAL_MS = 5;
 
     /**
      * After this many consecutive responses without progress, the next pull request goes to another node of the source
      * group.
      */
-    private static final int FRUITLESS = 10;
+    private static final int MAX_EMPTY_RESPONSES = 10;
 
     private final int nodeId;
-    private final MultiRaft turn;
-    private final DiskWatermarks room;
-    private final ProposalTracker steps;
-    private final Map<Step, Pulling> pullings = new TreeMap<>();
-    private final Map<Integer, Long> allowedAtMs = new TreeMap<>();
+    private final MultiRaft raft;
+    private final DiskWatermarks diskWatermarks;
+    private final ProposalTracker proposals;
+    private final Map<Step, Transfer> transfers = new TreeMap<>();
+    private final Map<Integer, Long> throttledUntilMs = new TreeMap<>();
     private ShardMap.Steering steering = ShardMap.Steering.FREE;
 
     /**
      * The in-memory state of a shard that is being received. A new leader needs none of it to continue the migration.
      */
-    private static final class Pulling {
-        int source;
-        int silent; // The source node that most recently failed to respond.
-        boolean asked;
-        int fruitless;
+    private static final class Transfer {
+        int sourceNodeId;
+        int unresponsiveNodeId; // The source node that most recently failed to respond.
+        boolean awaitingResponse;
+        int emptyResponses;
         boolean installing;
         long nextMs;
-        String waitsFor = "";
+        String waitReason = "";
     }
 
-    MigrationTarget(int nodeId, MultiRaft turn, DiskWatermarks room, ProposalTracker steps) {
+    MigrationTarget(int nodeId, MultiRaft raft, DiskWatermarks diskWatermarks, ProposalTracker proposals) {
         this.nodeId = nodeId;
-        this.turn = turn;
-        this.room = room;
-        this.steps = steps;
+        this.raft = raft;
+        this.diskWatermarks = diskWatermarks;
+        this.proposals = proposals;
     }
 
     /**
      * Returns a description of what the shard's migration is waiting for, or null if the shard is not being received.
      */
-    String waitsFor(Step step) {
-        Pulling pulling = pullings.get(step);
-        return pulling == null ? null : pulling.waitsFor;
+    String waitReason(Step step) {
+        Transfer transfer = transfers.get(step);
+        return transfer == null ? null : transfer.waitReason;
     }
 
     /**
      * Discards the state of finished migrations and of groups that this node no longer leads. Also resets the throttle
      * delays if the pause or throttle settings have changed.
      */
-    void forget(ShardMap current) {
-        pullings.keySet().removeIf(step -> step.number() != current.number() || !leads(step.groupId()));
+    void discardObsoleteState(ShardMap current) {
+        transfers.keySet().removeIf(step -> step.configNumber() != current.number() || !isLeaderOf(step.groupId()));
         if (!steering.equals(current.steering())) {
             steering = current.steering();
-            allowedAtMs.clear();
+            throttledUntilMs.clear();
         }
     }
 
-    void arrived(Step step) {
-        pullings.remove(step);
+    void finishTransfer(Step step) {
+        transfers.remove(step);
     }
 
-    private boolean leads(int groupId) {
-        return turn.leaderId(groupId) == nodeId;
+    private boolean isLeaderOf(int groupId) {
+        return raft.leaderId(groupId) == nodeId;
     }
 
     /**
@@ -93,75 +93,81 @@ final class MigrationTarget {
      * @return the pull request if it must be handled locally, because this node also hosts a replica of the source
      *     group; otherwise null
      */
-    ControlMessage.Pull receive(
-            int groupId, ShardState state, ShardMap current, Map<Integer, Integer> taken, ControlSender notes) {
+    ControlMessage.Pull pullNextChunk(
+            int groupId,
+            ShardState state,
+            ShardMap current,
+            Map<Integer, Integer> activeBySource,
+            ControlSender sender) {
         Step step = new Step(groupId, state.shardId(), current.number());
         boolean isNew = state.status() == ShardState.Status.GONE;
         if (!isNew && state.status() != ShardState.Status.RECEIVING) {
-            pullings.computeIfAbsent(step, s -> new Pulling()).waitsFor = "the deletion of its old data";
-            steps.wakeBy(steps.nowMs() + ProposalTracker.AGAIN_MS);
+            transfers.computeIfAbsent(step, s -> new Transfer()).waitReason = "the deletion of its old data";
+            proposals.scheduleWakeUp(proposals.nowMs() + ProposalTracker.RETRY_DELAY_MS);
             return null;
         }
         int from = current.shardGroups()[state.shardId()];
         if (isNew
                 && (steering.paused()
-                        || taken.getOrDefault(from, 0) >= steps.pace().shardsAtATime())) {
+                        || activeBySource.getOrDefault(from, 0)
+                                >= proposals.limits().maxConcurrentShards())) {
             return null;
         }
-        taken.merge(from, 1, Integer::sum);
-        Pulling pulling = pullings.computeIfAbsent(step, s -> new Pulling());
-        if (pulling.installing) {
+        activeBySource.merge(from, 1, Integer::sum);
+        Transfer transfer = transfers.computeIfAbsent(step, s -> new Transfer());
+        if (transfer.installing) {
             return null;
         }
-        if (pulling.nextMs > steps.nowMs()) {
-            steps.wakeBy(pulling.nextMs);
+        if (transfer.nextMs > proposals.nowMs()) {
+            proposals.scheduleWakeUp(transfer.nextMs);
             return null;
         }
         if (from == ShardMap.NO_GROUP) {
-            install(step, pulling, KvMachine.emptyChunk(state.shardId(), current.number()), from);
+            proposeInstall(step, transfer, KvMachine.emptyChunk(state.shardId(), current.number()), from);
             return null;
         }
-        String full = room.fullNode(current, groupId, KvMachine.isAmongChanges(state.cursor()), id -> true);
-        if (full != null) {
-            pulling.waitsFor = "the disk of " + full + ", which is nearly full";
-            pulling.nextMs = steps.nowMs() + ANSWER_MS;
-            steps.wakeBy(pulling.nextMs);
+        String fullNode =
+                diskWatermarks.findFullNode(current, groupId, KvMachine.isCatchUpPhase(state.cursor()), id -> true);
+        if (fullNode != null) {
+            transfer.waitReason = "the disk of " + fullNode + ", which is nearly full";
+            transfer.nextMs = proposals.nowMs() + RESPONSE_TIMEOUT_MS;
+            proposals.scheduleWakeUp(transfer.nextMs);
             return null;
         }
-        long allowedMs = allowedAtMs.getOrDefault(groupId, 0L);
-        if (allowedMs > steps.nowMs() && !KvMachine.isAmongChanges(state.cursor())) {
-            pulling.waitsFor = "the throttle";
-            steps.wakeBy(allowedMs);
+        long allowedMs = throttledUntilMs.getOrDefault(groupId, 0L);
+        if (allowedMs > proposals.nowMs() && !KvMachine.isCatchUpPhase(state.cursor())) {
+            transfer.waitReason = "the throttle";
+            proposals.scheduleWakeUp(allowedMs);
             return null;
         }
         ShardMap.Group source = current.group(from);
         ControlMessage.Pull pull =
                 new ControlMessage.Pull(state.shardId(), current.number(), from, groupId, nodeId, state.cursor());
-        ask(pulling, source);
-        if (pulling.source != nodeId) {
-            notes.send(pulling.source, pull);
+        prepareRequest(transfer, source);
+        if (transfer.sourceNodeId != nodeId) {
+            sender.send(transfer.sourceNodeId, pull);
             return null;
         }
         return pull;
     }
 
-    private void ask(Pulling pulling, ShardMap.Group source) {
-        int known = turn.leaderId(source.groupId());
-        if (pulling.source == 0) {
-            pulling.source = known != 0 ? known : source.nodeIds().get(0);
-        } else if (pulling.asked) {
-            pulling.waitsFor = "an answer from " + source.name();
-            pulling.silent = pulling.source;
-            pulling.source = next(source.nodeIds(), pulling.source);
-        } else if (pulling.fruitless > 0 && pulling.fruitless % FRUITLESS == 0) {
-            pulling.source = next(source.nodeIds(), pulling.source);
+    private void prepareRequest(Transfer transfer, ShardMap.Group source) {
+        int leaderId = raft.leaderId(source.groupId());
+        if (transfer.sourceNodeId == 0) {
+            transfer.sourceNodeId = leaderId != 0 ? leaderId : source.nodeIds().get(0);
+        } else if (transfer.awaitingResponse) {
+            transfer.waitReason = "an answer from " + source.name();
+            transfer.unresponsiveNodeId = transfer.sourceNodeId;
+            transfer.sourceNodeId = nextNode(source.nodeIds(), transfer.sourceNodeId);
+        } else if (transfer.emptyResponses > 0 && transfer.emptyResponses % MAX_EMPTY_RESPONSES == 0) {
+            transfer.sourceNodeId = nextNode(source.nodeIds(), transfer.sourceNodeId);
         }
-        pulling.asked = true;
-        pulling.nextMs = steps.nowMs() + ANSWER_MS;
-        steps.wakeBy(pulling.nextMs);
+        transfer.awaitingResponse = true;
+        transfer.nextMs = proposals.nowMs() + RESPONSE_TIMEOUT_MS;
+        proposals.scheduleWakeUp(transfer.nextMs);
     }
 
-    private static int next(List<Integer> nodeIds, int after) {
+    private static int nextNode(List<Integer> nodeIds, int after) {
         return nodeIds.get((nodeIds.indexOf(after) + 1) % nodeIds.size());
     }
 
@@ -169,70 +175,73 @@ final class MigrationTarget {
      * Handles the response to a pull request. The chunk is installed if it starts at the shard's cursor, and discarded
      * otherwise.
      */
-    void take(ControlMessage.Piece piece, KvMachine machine, ShardMap current) {
-        Step step = new Step(piece.toGroupId(), piece.shardId(), piece.number());
-        Pulling pulling = pullings.get(step);
-        if (pulling == null || pulling.installing || machine == null || !leads(step.groupId())) {
+    void handleChunk(ControlMessage.Piece response, KvMachine machine, ShardMap current) {
+        Step step = new Step(response.toGroupId(), response.shardId(), response.number());
+        Transfer transfer = transfers.get(step);
+        if (transfer == null || transfer.installing || machine == null || !isLeaderOf(step.groupId())) {
             return;
         }
-        pulling.asked = false;
-        ShardChunk chunk = piece.chunk();
-        if (MigrationSource.isFruitless(chunk)) {
-            fruitless(pulling, piece);
+        transfer.awaitingResponse = false;
+        ShardChunk chunk = response.chunk();
+        if (MigrationSource.makesNoProgress(chunk)) {
+            handleEmptyResponse(transfer, response);
             return;
         }
-        if (steering.paused() && !piece.frozen()) {
+        if (steering.paused() && !response.frozen()) {
             // While migrations are paused, only frozen shards continue, because no group would serve them otherwise.
-            pulling.nextMs = steps.nowMs() + ANSWER_MS;
-            steps.wakeBy(pulling.nextMs);
+            transfer.nextMs = proposals.nowMs() + RESPONSE_TIMEOUT_MS;
+            proposals.scheduleWakeUp(transfer.nextMs);
             return;
         }
-        if (Arrays.equals(machine.shard(step.shardId()).cursor(), chunk.before())) {
-            pulling.fruitless = 0;
-            owe(step.groupId(), chunk);
-            install(step, pulling, chunk, current.shardGroups()[step.shardId()]);
+        if (Arrays.equals(machine.shardState(step.shardId()).cursor(), chunk.startCursor())) {
+            transfer.emptyResponses = 0;
+            chargeThrottle(step.groupId(), chunk);
+            proposeInstall(step, transfer, chunk, current.shardGroups()[step.shardId()]);
         }
     }
 
-    private void fruitless(Pulling pulling, ControlMessage.Piece piece) {
-        pulling.fruitless++;
-        boolean isElsewhere = piece.leaderId() != 0 && piece.leaderId() != pulling.source;
-        if (isElsewhere && piece.leaderId() != pulling.silent && pulling.fruitless % FRUITLESS != 0) {
-            pulling.source = piece.leaderId();
+    private void handleEmptyResponse(Transfer transfer, ControlMessage.Piece response) {
+        transfer.emptyResponses++;
+        boolean leaderIsElsewhere = response.leaderId() != 0 && response.leaderId() != transfer.sourceNodeId;
+        if (leaderIsElsewhere
+                && response.leaderId() != transfer.unresponsiveNodeId
+                && transfer.emptyResponses % MAX_EMPTY_RESPONSES != 0) {
+            transfer.sourceNodeId = response.leaderId();
         }
-        pulling.waitsFor = piece.chunk() == null ? "the source to begin" : "the source to freeze it";
-        pulling.nextMs = steps.nowMs() + (steering.paused() ? ANSWER_MS : SOON_MS);
-        steps.wakeBy(pulling.nextMs);
+        transfer.waitReason = response.chunk() == null ? "the source to begin" : "the source to freeze it";
+        transfer.nextMs = proposals.nowMs() + (steering.paused() ? RESPONSE_TIMEOUT_MS : POLL_INTERVAL_MS);
+        proposals.scheduleWakeUp(transfer.nextMs);
     }
 
     /**
      * Delays the group's next pull request according to the throttle. Only the initial rows are throttled; throttled
      * changes could accumulate faster than they are copied.
      */
-    private void owe(int groupId, ShardChunk chunk) {
-        boolean rows = chunk.changesLeft() == Integer.MAX_VALUE;
-        if (rows && steering.bytesPerS() > 0) {
+    private void chargeThrottle(int groupId, ShardChunk chunk) {
+        boolean isInitialCopy = chunk.changesLeft() == Integer.MAX_VALUE;
+        if (isInitialCopy && steering.bytesPerS() > 0) {
             long waitMs = chunk.rows().length * 1000L / steering.bytesPerS();
-            allowedAtMs.merge(groupId, steps.nowMs() + waitMs, (before, first) -> Math.max(before + waitMs, first));
+            throttledUntilMs.merge(
+                    groupId, proposals.nowMs() + waitMs, (before, first) -> Math.max(before + waitMs, first));
         }
     }
 
-    private void install(Step step, Pulling pulling, ShardChunk chunk, int fromGroupId) {
-        pulling.installing = true;
-        pulling.waitsFor = "";
-        turn.propose(step.groupId(), KvMachine.install(chunk, fromGroupId), new CompletionCallback() {
+    private void proposeInstall(Step step, Transfer transfer, ShardChunk chunk, int fromGroupId) {
+        transfer.installing = true;
+        transfer.waitReason = "";
+        raft.propose(step.groupId(), KvMachine.encodeInstall(chunk, fromGroupId), new CompletionCallback() {
             @Override
             public void onSuccess(long index, Object reply) {
-                pulling.installing = false;
-                pulling.nextMs = steps.nowMs();
-                steps.wakeBy(steps.nowMs());
+                transfer.installing = false;
+                transfer.nextMs = proposals.nowMs();
+                proposals.scheduleWakeUp(proposals.nowMs());
             }
 
             @Override
-            public void onFailure(Failure why) {
-                pulling.installing = false;
-                pulling.nextMs = steps.nowMs() + ProposalTracker.AGAIN_MS;
-                steps.wakeBy(pulling.nextMs);
+            public void onFailure(Failure failure) {
+                transfer.installing = false;
+                transfer.nextMs = proposals.nowMs() + ProposalTracker.RETRY_DELAY_MS;
+                proposals.scheduleWakeUp(transfer.nextMs);
             }
         });
     }

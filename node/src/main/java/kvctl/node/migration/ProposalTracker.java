@@ -11,31 +11,31 @@ import kvctl.raft.MultiRaft;
  */
 final class ProposalTracker {
     /** The time after which a proposed step may be proposed again, in milliseconds. */
-    static final long AGAIN_MS = 100;
+    static final long RETRY_DELAY_MS = 100;
 
-    private final MultiRaft turn;
-    private final MigrationLimits pace;
-    private final Map<Step, Long> proposed = new TreeMap<>();
-    private long nextMs = Long.MAX_VALUE;
+    private final MultiRaft raft;
+    private final MigrationLimits limits;
+    private final Map<Step, Long> retryAtMs = new TreeMap<>();
+    private long nextWakeUpMs = Long.MAX_VALUE;
     private long nowMs;
 
     /** Identifies a migration step by its group, shard and configuration number. */
-    record Step(int groupId, int shardId, long number) implements Comparable<Step> {
+    record Step(int groupId, int shardId, long configNumber) implements Comparable<Step> {
         @Override
         public int compareTo(Step other) {
             int byGroup = Integer.compare(groupId, other.groupId);
             int byShard = Integer.compare(shardId, other.shardId);
-            return byGroup != 0 ? byGroup : byShard != 0 ? byShard : Long.compare(number, other.number);
+            return byGroup != 0 ? byGroup : byShard != 0 ? byShard : Long.compare(configNumber, other.configNumber);
         }
     }
 
-    ProposalTracker(MultiRaft turn, MigrationLimits pace) {
-        this.turn = turn;
-        this.pace = pace;
+    ProposalTracker(MultiRaft raft, MigrationLimits limits) {
+        this.raft = raft;
+        this.limits = limits;
     }
 
-    MigrationLimits pace() {
-        return pace;
+    MigrationLimits limits() {
+        return limits;
     }
 
     long nowMs() {
@@ -43,7 +43,7 @@ final class ProposalTracker {
     }
 
     /** Sets the current time. */
-    void at(long now) {
+    void setTime(long now) {
         nowMs = now;
     }
 
@@ -51,30 +51,30 @@ final class ProposalTracker {
      * Starts a pass over all pending work: discards the proposals whose retry delay has elapsed and recomputes the next
      * wake-up time.
      */
-    void begin() {
-        nextMs = Long.MAX_VALUE;
-        proposed.values().removeIf(untilMs -> untilMs <= nowMs);
-        proposed.values().forEach(this::wakeBy);
+    void startPass() {
+        nextWakeUpMs = Long.MAX_VALUE;
+        retryAtMs.values().removeIf(untilMs -> untilMs <= nowMs);
+        retryAtMs.values().forEach(this::scheduleWakeUp);
     }
 
-    long nextMs() {
-        return nextMs;
+    long nextWakeUpMs() {
+        return nextWakeUpMs;
     }
 
-    void wakeBy(long atMs) {
-        nextMs = Math.min(nextMs, atMs);
+    void scheduleWakeUp(long atMs) {
+        nextWakeUpMs = Math.min(nextWakeUpMs, atMs);
     }
 
     /**
      * Records an attempt at the step and returns true, unless the step was already attempted within the retry delay.
      */
-    boolean isDue(Step step) {
-        Long untilMs = proposed.get(step);
+    boolean tryStartAttempt(Step step) {
+        Long untilMs = retryAtMs.get(step);
         if (untilMs != null && untilMs > nowMs) {
             return false;
         }
-        proposed.put(step, nowMs + AGAIN_MS);
-        wakeBy(nowMs + AGAIN_MS);
+        retryAtMs.put(step, nowMs + RETRY_DELAY_MS);
+        scheduleWakeUp(nowMs + RETRY_DELAY_MS);
         return true;
     }
 
@@ -83,17 +83,17 @@ final class ProposalTracker {
      *
      * @param onApplied runs once the entry has been applied
      */
-    void propose(Step step, byte[] command, Runnable then) {
-        turn.propose(step.groupId(), command, new CompletionCallback() {
+    void propose(Step step, byte[] command, Runnable onApplied) {
+        raft.propose(step.groupId(), command, new CompletionCallback() {
             @Override
             public void onSuccess(long index, Object reply) {
-                proposed.remove(step);
-                wakeBy(nowMs);
-                then.run();
+                retryAtMs.remove(step);
+                scheduleWakeUp(nowMs);
+                onApplied.run();
             }
 
             @Override
-            public void onFailure(Failure why) {
+            public void onFailure(Failure failure) {
                 // Nothing to do: after the retry delay, the group's leader at that time proposes the step again.
             }
         });

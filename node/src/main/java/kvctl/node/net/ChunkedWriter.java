@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
  * also carries Raft's heartbeats, for as long as the client keeps up.
  */
 final class ChunkedWriter extends ChannelOutboundHandlerAdapter {
-    private static final int MAX_CHUNKS_PER_RUN = 16;
+    private static final int MAX_CHUNKS_PER_BATCH = 16;
     private static final int WRITABILITY_INDEX = 1;
 
     private record PendingWrite(Object message, ChannelPromise promise) {}
@@ -34,7 +34,7 @@ final class ChunkedWriter extends ChannelOutboundHandlerAdapter {
         queue.add(new PendingWrite(message, promise));
         if (!isWriting) {
             setWriting(ctx, true);
-            scheduleRun(ctx);
+            scheduleWrites(ctx);
         }
     }
 
@@ -42,19 +42,19 @@ final class ChunkedWriter extends ChannelOutboundHandlerAdapter {
      * Schedules the next batch of writes. It uses {@code schedule}, because a task passed to {@code execute} would run
      * before the event loop polls its sockets again.
      */
-    private void scheduleRun(ChannelHandlerContext ctx) {
-        ctx.executor().schedule(() -> run(ctx), 0, TimeUnit.MILLISECONDS);
+    private void scheduleWrites(ChannelHandlerContext ctx) {
+        ctx.executor().schedule(() -> writeQueued(ctx), 0, TimeUnit.MILLISECONDS);
     }
 
-    private void run(ChannelHandlerContext ctx) {
+    private void writeQueued(ChannelHandlerContext ctx) {
         int chunks = 0;
-        while (chunks < MAX_CHUNKS_PER_RUN && !queue.isEmpty()) {
+        while (chunks < MAX_CHUNKS_PER_BATCH && !queue.isEmpty()) {
             chunks += queue.element().message instanceof ChunkedContent ? 1 : 0;
             ChannelFuture written = writeNext(ctx);
             if (!written.isSuccess()) {
                 written.addListener(done -> {
                     if (done.isSuccess()) {
-                        scheduleRun(ctx);
+                        scheduleWrites(ctx);
                     } else {
                         fail(ctx, done.cause());
                     }
@@ -65,7 +65,7 @@ final class ChunkedWriter extends ChannelOutboundHandlerAdapter {
         if (queue.isEmpty()) {
             setWriting(ctx, false);
         } else {
-            scheduleRun(ctx);
+            scheduleWrites(ctx);
         }
     }
 

@@ -5,8 +5,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import kvctl.node.fault.DelayedMessageQueue;
-import kvctl.node.fault.Faults;
-import kvctl.node.fault.LinkRules;
+import kvctl.node.fault.FaultRegistry;
+import kvctl.node.fault.LinkFaultRules;
 import kvctl.node.loop.RealClock;
 import kvctl.protocol.BytesWriter;
 import kvctl.protocol.Frame;
@@ -23,17 +23,17 @@ final class ClientFaultFilter {
      * A request as it was received. Its deadline is absolute, so the time for which a fault delays the request counts
      * against it.
      */
-    record Asked(Frame.Ask ask, long deadlineMs, int bytes) {}
+    record ReceivedRequest(Frame.Ask frame, long deadlineMs, int bytes) {}
 
-    private final Faults faults;
-    private final int at;
+    private final FaultRegistry faults;
+    private final int clientNodeId;
     private final Channel channel;
     private final OutQueue out;
-    private final Consumer<Asked> taker;
-    private final DelayedMessageQueue<Asked> requests;
-    private final DelayedMessageQueue<byte[]> answers;
-    private final AtomicLong waitingBytes = new AtomicLong();
-    private long wokenForMs;
+    private final Consumer<ReceivedRequest> requestHandler;
+    private final DelayedMessageQueue<ReceivedRequest> delayedRequests;
+    private final DelayedMessageQueue<byte[]> delayedResponses;
+    private final AtomicLong pendingResponseBytes = new AtomicLong();
+    private long timerDueMs;
     private boolean closed;
 
     /**
@@ -42,42 +42,47 @@ final class ClientFaultFilter {
      * @param clientNodeId the id of the node with which the client is co-located
      * @param requestHandler receives the requests that get past the faults
      */
-    ClientFaultFilter(Faults faults, int at, Channel channel, OutQueue out, Consumer<Asked> taker) {
+    ClientFaultFilter(
+            FaultRegistry faults,
+            int clientNodeId,
+            Channel channel,
+            OutQueue out,
+            Consumer<ReceivedRequest> requestHandler) {
         this.faults = faults;
-        this.at = at;
+        this.clientNodeId = clientNodeId;
         this.channel = channel;
         this.out = out;
-        this.taker = taker;
-        this.requests = new DelayedMessageQueue<>(faults);
-        this.answers = new DelayedMessageQueue<>(faults);
+        this.requestHandler = requestHandler;
+        this.delayedRequests = new DelayedMessageQueue<>(faults);
+        this.delayedResponses = new DelayedMessageQueue<>(faults);
     }
 
-    void ask(Asked asked) {
-        LinkRules rules = faults.fromClientsAt(at);
+    void receiveRequest(ReceivedRequest request) {
+        LinkFaultRules rules = faults.inboundRulesFrom(clientNodeId);
         if (rules == null) {
-            pump(); // Deliver previously delayed requests first.
-            taker.accept(asked);
+            deliverDueMessages(); // Deliver previously delayed requests first.
+            requestHandler.accept(request);
         } else {
-            requests.take(rules, asked, asked.bytes(), RealClock.nowMs());
-            pump();
+            delayedRequests.enqueue(rules, request, request.bytes(), RealClock.nowMs());
+            deliverDueMessages();
         }
     }
 
     /** Sends a complete, encoded response frame to the client, subject to the active faults. */
-    void answer(byte[] frame) {
-        waitingBytes.addAndGet(frame.length);
+    void sendResponse(byte[] frame) {
+        pendingResponseBytes.addAndGet(frame.length);
         channel.eventLoop().execute(() -> {
-            waitingBytes.addAndGet(-frame.length);
-            LinkRules rules = faults.toClientsAt(at);
+            pendingResponseBytes.addAndGet(-frame.length);
+            LinkFaultRules rules = faults.outboundRulesTo(clientNodeId);
             if (closed) {
                 return;
             }
             if (rules == null) {
-                pump();
+                deliverDueMessages();
                 write(frame);
             } else {
-                answers.take(rules, frame, frame.length, RealClock.nowMs());
-                pump();
+                delayedResponses.enqueue(rules, frame, frame.length, RealClock.nowMs());
+                deliverDueMessages();
             }
         });
     }
@@ -86,27 +91,27 @@ final class ClientFaultFilter {
      * Returns the size of the responses that were passed to {@link #sendResponse} but have not reached the event loop
      * yet.
      */
-    long waitingBytes() {
-        return waitingBytes.get();
+    long pendingResponseBytes() {
+        return pendingResponseBytes.get();
     }
 
     /**
      * Delivers the delayed requests and responses that are due. It must also be called when the active faults change.
      */
-    void pump() {
+    void deliverDueMessages() {
         if (closed) {
             return;
         }
         long nowMs = RealClock.nowMs();
-        LinkRules in = faults.fromClientsAt(at);
-        LinkRules back = faults.toClientsAt(at);
-        requests.release(in, nowMs, taker);
-        answers.release(back, nowMs, this::write);
-        long dueMs = Math.min(requests.nextDueMs(in), answers.nextDueMs(back));
-        if (dueMs != Long.MAX_VALUE && dueMs != wokenForMs) {
+        LinkFaultRules requestRules = faults.inboundRulesFrom(clientNodeId);
+        LinkFaultRules responseRules = faults.outboundRulesTo(clientNodeId);
+        delayedRequests.deliverDue(requestRules, nowMs, requestHandler);
+        delayedResponses.deliverDue(responseRules, nowMs, this::write);
+        long dueMs = Math.min(delayedRequests.nextDueMs(requestRules), delayedResponses.nextDueMs(responseRules));
+        if (dueMs != Long.MAX_VALUE && dueMs != timerDueMs) {
             // Schedule only one timer per due time, because under load some message is always delayed.
-            wokenForMs = dueMs;
-            channel.eventLoop().schedule(this::pump, Math.max(1, dueMs - nowMs), TimeUnit.MILLISECONDS);
+            timerDueMs = dueMs;
+            channel.eventLoop().schedule(this::deliverDueMessages, Math.max(1, dueMs - nowMs), TimeUnit.MILLISECONDS);
         }
     }
 
@@ -119,7 +124,7 @@ final class ClientFaultFilter {
     /** Discards all delayed messages after the connection has closed. */
     void close() {
         closed = true;
-        requests.clear();
-        answers.clear();
+        delayedRequests.clear();
+        delayedResponses.clear();
     }
 }

@@ -26,16 +26,16 @@ final class EmbeddedTransport implements Transport {
     private static final Logger LOG = LoggerFactory.getLogger(EmbeddedTransport.class);
 
     private final EventLoop eventLoop;
-    private final Executor helper;
+    private final Executor blockingExecutor;
     private final Server server;
     private final Tls tls;
-    private final String ownAddress;
-    private final long maxLocalAnswerBytes;
+    private final String localAddress;
+    private final long maxLocalResponseBytes;
     private final RandomGenerator random = new SplittableRandom(new SecureRandom().nextLong());
-    private Runnable wake;
-    private Consumer<Throwable> broken;
+    private Runnable wakeUpTask;
+    private Consumer<Throwable> failureHandler;
     private long wakeAtMs = Long.MAX_VALUE;
-    private long timerMs = Long.MAX_VALUE;
+    private long timerDueMs = Long.MAX_VALUE;
     private ScheduledFuture<?> timer;
     private volatile boolean stopped;
 
@@ -49,13 +49,18 @@ final class EmbeddedTransport implements Transport {
      *     beyond it, reads are rejected with BUSY
      */
     EmbeddedTransport(
-            EventLoop eventLoop, Executor helper, Server server, Tls tls, String ownAddress, long maxLocalAnswerBytes) {
+            EventLoop eventLoop,
+            Executor blockingExecutor,
+            Server server,
+            Tls tls,
+            String localAddress,
+            long maxLocalResponseBytes) {
         this.eventLoop = eventLoop;
-        this.helper = helper;
+        this.blockingExecutor = blockingExecutor;
         this.server = server;
         this.tls = tls;
-        this.ownAddress = ownAddress;
-        this.maxLocalAnswerBytes = maxLocalAnswerBytes;
+        this.localAddress = localAddress;
+        this.maxLocalResponseBytes = maxLocalResponseBytes;
     }
 
     @Override
@@ -74,9 +79,9 @@ final class EmbeddedTransport implements Transport {
     }
 
     @Override
-    public void start(Runnable wakeUp, Consumer<Throwable> whenBroken) {
-        wake = wakeUp;
-        broken = whenBroken;
+    public void start(Runnable wakeUp, Consumer<Throwable> onFailure) {
+        wakeUpTask = wakeUp;
+        failureHandler = onFailure;
     }
 
     @Override
@@ -85,7 +90,7 @@ final class EmbeddedTransport implements Transport {
             return false;
         }
         try {
-            eventLoop.execute(() -> call(task));
+            eventLoop.execute(() -> runCallback(task));
             return true;
         } catch (RejectedExecutionException e) {
             return false;
@@ -96,14 +101,14 @@ final class EmbeddedTransport implements Transport {
      * Runs a client callback. The first callback that throws stops the transport, and its exception is passed to the
      * failure handler.
      */
-    void call(Runnable callback) {
+    void runCallback(Runnable callback) {
         try {
             callback.run();
         } catch (RuntimeException | Error e) {
             if (!stopped) {
                 stopped = true;
                 LOG.error("the client inside the node broke", e);
-                broken.accept(e);
+                failureHandler.accept(e);
             }
         }
     }
@@ -112,8 +117,8 @@ final class EmbeddedTransport implements Transport {
      * Returns whether unread responses have used up the node's response memory budget, so that no further value may be
      * buffered.
      */
-    boolean answersFull() {
-        return server.answersWait();
+    boolean isResponseBudgetExceeded() {
+        return server.isResponseBudgetExceeded();
     }
 
     /** Returns whether the embedded client has been closed or has failed. */
@@ -133,17 +138,17 @@ final class EmbeddedTransport implements Transport {
     @Override
     public void wakeAt(long atMs) {
         wakeAtMs = atMs;
-        if (atMs < timerMs) {
+        if (atMs < timerDueMs) {
             if (timer != null) {
                 timer.cancel(false);
             }
-            timerMs = atMs;
-            timer = eventLoop.schedule(this::ring, Math.max(0, atMs - nowMs()), TimeUnit.MILLISECONDS);
+            timerDueMs = atMs;
+            timer = eventLoop.schedule(this::onTimer, Math.max(0, atMs - nowMs()), TimeUnit.MILLISECONDS);
         }
     }
 
-    private void ring() {
-        timerMs = Long.MAX_VALUE;
+    private void onTimer() {
+        timerDueMs = Long.MAX_VALUE;
         long dueMs = wakeAtMs;
         if (stopped || dueMs == Long.MAX_VALUE) {
             return;
@@ -152,15 +157,15 @@ final class EmbeddedTransport implements Transport {
             wakeAt(dueMs);
         } else {
             wakeAtMs = Long.MAX_VALUE;
-            call(wake);
+            runCallback(wakeUpTask);
         }
     }
 
     @Override
     public Link connect(String address, Supplier<Hello> hello, Listener listener) {
-        return address.equals(ownAddress)
-                ? new LoopbackLink(this, server, hello, listener, maxLocalAnswerBytes)
-                : new RemoteLink(this, hello, listener).to(address, tls, eventLoop, helper);
+        return address.equals(localAddress)
+                ? new LoopbackLink(this, server, hello, listener, maxLocalResponseBytes)
+                : new RemoteLink(this, hello, listener).startConnecting(address, tls, eventLoop, blockingExecutor);
     }
 
     @Override

@@ -72,7 +72,7 @@ public final class EventBudget {
      *
      * @param shared the shared event, or null if the client has its own copy
      */
-    private record Reservation(long sequence, SharedEvent shared, int ownBytes) {}
+    private record Reservation(long sequence, SharedEvent shared, int privateBytes) {}
 
     /**
      * Creates an empty budget.
@@ -84,7 +84,7 @@ public final class EventBudget {
     }
 
     /** Opens an account for a connection. Closing the connection releases all of the account's reservations. */
-    public Account open(Channel channel) {
+    public Account openAccount(Channel channel) {
         Account account = new Account(channel);
         accounts.add(account);
         channel.closeFuture().addListener(closed -> account.close());
@@ -99,7 +99,7 @@ public final class EventBudget {
                     .orElseThrow();
             LOG.warn("disconnected {}, which reads its events too slowly", slowest.channel.remoteAddress());
             slowest.close();
-            TlsOnly.closeAtOnce(slowest.channel);
+            TlsEnforcer.closeImmediately(slowest.channel);
         }
     }
 
@@ -115,7 +115,7 @@ public final class EventBudget {
         /** Reserves memory for this client's own encoded copy of an event. */
         public void reserve(int bytes) {
             if (accounts.contains(this)) {
-                add(null, bytes);
+                addReservation(null, bytes);
             }
         }
 
@@ -125,21 +125,21 @@ public final class EventBudget {
          * @param privateBytes the memory that this client needs in addition to the event
          * @return an equal event, which the caller keeps instead of the argument
          */
-        public KeyEvent reserveShared(KeyEvent event, int ownBytes) {
+        public KeyEvent reserveShared(KeyEvent event, int privateBytes) {
             if (!accounts.contains(this)) {
                 return event;
             }
             SharedEvent shared = sharedEvents.computeIfAbsent(new SharedEvent(event), first -> first);
             if (shared.references++ == 0) {
-                countShared(shared.bytes());
+                adjustSharedBytes(shared.bytes());
             }
-            add(shared, REFERENCE_BYTES + ownBytes);
+            addReservation(shared, REFERENCE_BYTES + privateBytes);
             return shared.event;
         }
 
-        private void add(SharedEvent shared, int ownBytes) {
-            reservations.add(new Reservation(nextSequence++, shared, ownBytes));
-            usedBytes += ownBytes;
+        private void addReservation(SharedEvent shared, int privateBytes) {
+            reservations.add(new Reservation(nextSequence++, shared, privateBytes));
+            usedBytes += privateBytes;
             disconnectSlowestWhileOverBudget();
         }
 
@@ -149,10 +149,10 @@ public final class EventBudget {
             if (oldest == null) {
                 return; // The account is closed.
             }
-            usedBytes -= oldest.ownBytes;
+            usedBytes -= oldest.privateBytes;
             if (oldest.shared != null && --oldest.shared.references == 0) {
                 sharedEvents.remove(oldest.shared);
-                countShared(-oldest.shared.bytes());
+                adjustSharedBytes(-oldest.shared.bytes());
             }
         }
 
@@ -164,7 +164,7 @@ public final class EventBudget {
         }
     }
 
-    private void countShared(int bytes) {
+    private void adjustSharedBytes(int bytes) {
         usedBytes += bytes;
         sharedBytesListener.accept(bytes);
     }

@@ -17,11 +17,11 @@ import java.util.function.IntPredicate;
 import java.util.stream.Stream;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.NodeIdentity;
-import kvctl.node.core.Core;
+import kvctl.node.core.NodeCore;
 import kvctl.node.core.PendingRequest;
-import kvctl.node.loop.Metrics;
+import kvctl.node.loop.NodeMetrics;
 import kvctl.node.loop.RealClock;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.FaultStatus;
@@ -43,55 +43,55 @@ public final class Gateway {
      * The Netty user event that tells an HTTP or RESP connection to finish its in-flight requests and start no new
      * ones.
      */
-    public static final Object CLOSING = new Object();
+    public static final Object DRAIN_EVENT = new Object();
 
-    private static final long LEADER_MS = 500;
+    private static final long LEADER_LOOKUP_TIMEOUT_MS = 500;
 
     /**
      * The minimum request timeout of the embedded client, which also limits the handshake with another node. HTTP and
      * RESP requests have shorter deadlines, but a slow handshake continues, so that later requests find an open
      * connection.
      */
-    private static final long REQUEST_MS = 5000;
+    private static final long REQUEST_TIMEOUT_MS = 5000;
 
     /** How long a stopping node waits for HTTP and RESP clients to read their final responses. */
-    private static final long LAST_WORDS_MS = 500;
+    private static final long FINAL_DRAIN_TIMEOUT_MS = 500;
 
-    private static final int MAX_GUESTS = 1024;
-    private static final int WATCHERS_MAX = 32;
+    private static final int MAX_CONNECTIONS = 1024;
+    private static final int MAX_WATCHERS = 32;
 
     /**
      * The memory budget for large requests. A request holds its reservation from when its value starts to arrive until
      * it is answered.
      */
-    private static final long ROOM_BYTES = 16 << 20;
+    private static final long MAX_RESERVED_BYTES = 16 << 20;
 
-    private static final int SMALL_BYTES = 16 << 10;
+    private static final int SMALL_RESPONSE_BYTES = 16 << 10;
 
     private final NodeIdentity self;
     private final Server server;
-    private final Core core;
-    private final IntPredicate connected;
+    private final NodeCore core;
+    private final IntPredicate isPeerConnected;
     private final EventLoop eventLoop;
-    private final Executor helper;
-    private final ChannelGroup guests;
-    private final ArrayDeque<Claim> claims = new ArrayDeque<>();
-    private final EventBudget eventBudget = new EventBudget(this::queued);
-    private int watchers;
-    private boolean closing;
-    private long takenBytes;
-    private long keptBytes;
-    private Inner client;
-    private Inner watcher;
+    private final Executor blockingExecutor;
+    private final ChannelGroup connections;
+    private final ArrayDeque<PendingReservation> pendingReservations = new ArrayDeque<>();
+    private final EventBudget eventBudget = new EventBudget(this::adjustQueuedResponseBytes);
+    private int watcherCount;
+    private boolean draining;
+    private long reservedBytes;
+    private long heldResponseBytes;
+    private EmbeddedClient client;
+    private EmbeddedClient watchClient;
 
-    private record Inner(EmbeddedTransport transport, KvClient client) {}
+    private record EmbeddedClient(EmbeddedTransport transport, KvClient client) {}
 
     /**
      * A memory reservation that is waiting for the budget to free up.
      *
      * @param timeout the scheduled task that rejects the reservation if it waits too long
      */
-    private record Claim(long bytes, Runnable granted, Future<?> limit) {}
+    private record PendingReservation(long bytes, Runnable onGranted, Future<?> timeout) {}
 
     /**
      * Creates the gateway of a node.
@@ -101,18 +101,23 @@ public final class Gateway {
      * @param blockingExecutor runs tasks that may block
      */
     public Gateway(
-            NodeIdentity self, Server server, Core core, IntPredicate connected, EventLoop eventLoop, Executor helper) {
+            NodeIdentity self,
+            Server server,
+            NodeCore core,
+            IntPredicate isPeerConnected,
+            EventLoop eventLoop,
+            Executor blockingExecutor) {
         this.self = self;
         this.server = server;
         this.core = core;
-        this.connected = connected;
+        this.isPeerConnected = isPeerConnected;
         this.eventLoop = eventLoop;
-        this.helper = helper;
-        this.guests = new DefaultChannelGroup(eventLoop, true);
+        this.blockingExecutor = blockingExecutor;
+        this.connections = new DefaultChannelGroup(eventLoop, true);
     }
 
     /** Returns the topology entry of the local node. */
-    public Topology.Node node() {
+    public Topology.Node localNode() {
         return self.node();
     }
 
@@ -121,26 +126,26 @@ public final class Gateway {
     }
 
     /** Returns the node with the given id from the latest shard map. */
-    public Topology.Node node(int nodeId) {
-        return map().nodes().stream()
+    public Topology.Node nodeById(int nodeId) {
+        return shardMap().nodes().stream()
                 .filter(each -> each.nodeId() == nodeId)
-                .map(self::node)
+                .map(self::toTopologyNode)
                 .findFirst()
                 .orElseThrow(() -> new IllegalArgumentException("no node " + nodeId));
     }
 
     /** Returns the latest shard map, which includes the leaders of the groups that have a replica on this node. */
-    public ShardMap map() {
+    public ShardMap shardMap() {
         return core.map();
     }
 
-    public Access access() {
+    public AccessPolicy access() {
         return server.access();
     }
 
     /** Returns the embedded client. It is created on first use, and recreated if it has failed. */
     public KvClient client() {
-        client = working(client, Long.MAX_VALUE);
+        client = ensureRunning(client, Long.MAX_VALUE);
         return client.client();
     }
 
@@ -148,31 +153,31 @@ public final class Gateway {
      * Returns a separate embedded client for watches. A watch always has one request in flight for each of its shards,
      * which would make all other requests of a shared client wait.
      */
-    public KvClient watcher() {
-        watcher = working(watcher, InboundConnection.ANSWER_BYTES);
-        return watcher.client();
+    public KvClient watchClient() {
+        watchClient = ensureRunning(watchClient, InboundConnection.MAX_RESPONSE_BYTES);
+        return watchClient.client();
     }
 
     public EventBudget eventBudget() {
         return eventBudget;
     }
 
-    private Inner working(Inner inner, long maxLocalAnswerBytes) {
-        if (inner != null && !inner.transport().isStopped()) {
-            return inner;
+    private EmbeddedClient ensureRunning(EmbeddedClient embedded, long maxLocalResponseBytes) {
+        if (embedded != null && !embedded.transport().isStopped()) {
+            return embedded;
         }
-        String address = node().host() + ":" + node().port();
+        String address = localNode().host() + ":" + localNode().port();
         EmbeddedTransport transport =
-                new EmbeddedTransport(eventLoop, helper, server, self.tls(), address, maxLocalAnswerBytes);
-        return new Inner(
+                new EmbeddedTransport(eventLoop, blockingExecutor, server, self.tls(), address, maxLocalResponseBytes);
+        return new EmbeddedClient(
                 transport,
                 KvClient.builder()
                         .endpoints(List.of(address))
                         .clusterId(self.clusterId())
-                        .name(node().name())
+                        .name(localNode().name())
                         .credentials(credentials())
-                        .at(node().id())
-                        .requestTimeoutMs(Math.max(REQUEST_MS, answerMs()))
+                        .at(localNode().id())
+                        .requestTimeoutMs(Math.max(REQUEST_TIMEOUT_MS, responseTimeoutMs()))
                         .zeroCopy(true) // The memory budget counts each value only once.
                         .build(transport));
     }
@@ -184,28 +189,28 @@ public final class Gateway {
      *
      * @param receivedAtMs when the request arrived, according to {@link RealClock}
      */
-    public KvClient client(Channel asking, long sinceMs) {
-        GatewayConnection guest = asking.pipeline().get(GatewayConnection.class);
-        return client().during(sinceMs + answerMs() - RealClock.nowMs(), guest::isGone);
+    public KvClient clientForRequest(Channel channel, long receivedAtMs) {
+        GatewayConnection connection = channel.pipeline().get(GatewayConnection.class);
+        return client().during(receivedAtMs + responseTimeoutMs() - RealClock.nowMs(), connection::isAbandoned);
     }
 
     /**
      * Returns the embedded client for one request of a connection, with a timeout that starts now. Use it only for
      * operations that are safe to repeat.
      */
-    public KvClient client(Channel asking) {
-        return client(asking, RealClock.nowMs());
+    public KvClient clientForRequest(Channel channel) {
+        return clientForRequest(channel, RealClock.nowMs());
     }
 
     /**
      * Returns whether a request that arrived at the given time has reached its deadline, so that its client has given
      * up or is about to.
      */
-    public boolean isLate(long sinceMs) {
-        return RealClock.nowMs() - sinceMs >= answerMs();
+    public boolean isPastDeadline(long receivedAtMs) {
+        return RealClock.nowMs() - receivedAtMs >= responseTimeoutMs();
     }
 
-    private int answerMs() {
+    private int responseTimeoutMs() {
         return topology().service().answerMs();
     }
 
@@ -214,8 +219,8 @@ public final class Gateway {
      * before their requests reach that client.
      */
     private Credentials credentials() {
-        String folder = topology().service().tls();
-        return new Credentials(self.access().ofData(), folder.isEmpty() ? null : Path.of(folder));
+        String tlsDirectory = topology().service().tls();
+        return new Credentials(self.access().dataToken(), tlsDirectory.isEmpty() ? null : Path.of(tlsDirectory));
     }
 
     /**
@@ -223,29 +228,29 @@ public final class Gateway {
      *
      * @return the leader's node id, or 0 if the leader is unknown or this node has no connection to it
      */
-    public CompletableFuture<Integer> leader(int groupId) {
-        ShardMap.Group group = map().group(groupId);
+    public CompletableFuture<Integer> findLeader(int groupId) {
+        ShardMap.Group group = shardMap().group(groupId);
         if (group == null || groupId == ShardMap.NO_GROUP) {
             return CompletableFuture.completedFuture(0);
         }
         if (group.nodeIds().contains(self.nodeId())) {
-            return CompletableFuture.completedFuture(reachable(group.leaderId()));
+            return CompletableFuture.completedFuture(nodeIdIfReachable(group.leaderId()));
         }
         CompletableFuture<Integer> found = new CompletableFuture<>();
-        List<CompletableFuture<?>> asked = new ArrayList<>();
+        List<CompletableFuture<?>> queries = new ArrayList<>();
         for (int member : group.nodeIds()) {
-            asked.add(client().statusAsync(member, LEADER_MS).handle((status, failure) -> {
-                int leaderId = status == null ? 0 : reachable(leaderIn(status, groupId));
+            queries.add(client().statusAsync(member, LEADER_LOOKUP_TIMEOUT_MS).handle((status, failure) -> {
+                int leaderId = status == null ? 0 : nodeIdIfReachable(reportedLeaderId(status, groupId));
                 return leaderId != 0 && found.complete(leaderId);
             }));
         }
-        CompletableFuture.allOf(asked.toArray(new CompletableFuture<?>[0])).thenRun(() -> found.complete(0));
+        CompletableFuture.allOf(queries.toArray(new CompletableFuture<?>[0])).thenRun(() -> found.complete(0));
         return found;
     }
 
     /** Returns whether this node has a replica of the key's shard and the shard is not migrating to another group. */
-    public boolean holds(byte[] key) {
-        ShardMap latest = map();
+    public boolean hasLocalReplica(byte[] key) {
+        ShardMap latest = shardMap();
         int shardId = Shards.forKey(key, latest.shardGroups().length);
         ShardMap.Group owner = latest.owner(shardId);
         return latest.movingTo()[shardId] == ShardMap.NO_GROUP
@@ -254,25 +259,25 @@ public final class Gateway {
     }
 
     /** Returns whether this node leads the group or has led it at any time since it started. */
-    public boolean hasLed(int groupId) {
+    public boolean hasBeenLeader(int groupId) {
         return core.hasLed(groupId);
     }
 
     /** Returns a counter that increases whenever this node learns of a leader change or a change of shard ownership. */
-    public long changes() {
-        return metrics().count(Metrics.Event.LEADER_CHANGED) + map().revision();
+    public long routingChangeCount() {
+        return metrics().count(NodeMetrics.Event.LEADER_CHANGED) + shardMap().revision();
     }
 
     /** Returns whether the given node is the local node or is connected to it. */
-    public boolean reaches(int nodeId) {
-        return nodeId == self.nodeId() || nodeId != 0 && connected.test(nodeId);
+    public boolean isReachable(int nodeId) {
+        return nodeId == self.nodeId() || nodeId != 0 && isPeerConnected.test(nodeId);
     }
 
-    private int reachable(int nodeId) {
-        return reaches(nodeId) ? nodeId : 0;
+    private int nodeIdIfReachable(int nodeId) {
+        return isReachable(nodeId) ? nodeId : 0;
     }
 
-    private static int leaderIn(NodeStatus status, int groupId) {
+    private static int reportedLeaderId(NodeStatus status, int groupId) {
         return status.replicas().stream()
                 .filter(replica -> replica.groupId() == groupId)
                 .mapToInt(NodeStatus.Replica::leaderId)
@@ -284,27 +289,27 @@ public final class Gateway {
      * Adjusts the number of bytes held for responses that must wait for other responses to arrive. These bytes also
      * count towards the node's budget for unread responses.
      */
-    public void kept(int bytes) {
-        keptBytes += bytes;
-        queued(bytes);
+    public void adjustHeldResponseBytes(int deltaBytes) {
+        heldResponseBytes += deltaBytes;
+        adjustQueuedResponseBytes(deltaBytes);
     }
 
     /** Returns the number of open HTTP and RESP connections. */
-    public int connections() {
-        return guests.size();
+    public int connectionCount() {
+        return connections.size();
     }
 
     /** Returns the number of inbound connections from clients and other nodes that use kvctl's native protocol. */
-    public int ownConnections() {
-        return server.connections();
+    public int nativeConnectionCount() {
+        return server.connectionCount();
     }
 
-    public Metrics metrics() {
+    public NodeMetrics metrics() {
         return server.metrics();
     }
 
-    public HostMetrics machine() {
-        return server.machine();
+    public HostMetrics hostMetrics() {
+        return server.hostMetrics();
     }
 
     /**
@@ -312,12 +317,12 @@ public final class Gateway {
      * map, this also works on a node with an empty disk. The future completes on the event loop, with a BUSY response
      * if the main loop is overloaded.
      */
-    public CompletableFuture<Response> askSelf(Request request) {
-        CompletableFuture<Response> answer = new CompletableFuture<>();
-        PendingRequest.ResponseSink door = new PendingRequest.ResponseSink() {
+    public CompletableFuture<Response> queryLocalNode(Request request) {
+        CompletableFuture<Response> result = new CompletableFuture<>();
+        PendingRequest.ResponseSink sink = new PendingRequest.ResponseSink() {
             @Override
-            public void answer(PendingRequest pending, Response response) {
-                answer.complete(response);
+            public void respond(PendingRequest pending, Response response) {
+                result.complete(response);
             }
 
             @Override
@@ -326,67 +331,67 @@ public final class Gateway {
             }
         };
         Response busy = new Response.Refused(Response.Code.BUSY, "The loop has not answered.", 0);
-        long deadlineMs = RealClock.nowMs() + REQUEST_MS;
+        long deadlineMs = RealClock.nowMs() + REQUEST_TIMEOUT_MS;
         if (!server.inbox()
-                .offer(new PendingRequest(door, 0, request, deadlineMs, InboundConnection.REQUEST_OVERHEAD_BYTES))) {
-            answer.complete(busy);
+                .offer(new PendingRequest(sink, 0, request, deadlineMs, InboundConnection.REQUEST_OVERHEAD_BYTES))) {
+            result.complete(busy);
         }
-        return answer.completeOnTimeout(busy, REQUEST_MS, TimeUnit.MILLISECONDS)
+        return result.completeOnTimeout(busy, REQUEST_TIMEOUT_MS, TimeUnit.MILLISECONDS)
                 .thenApplyAsync(each -> each, eventLoop);
     }
 
     /** Returns the result of {@link HostMetrics#readResourceUsage} in a future that completes on the event loop. */
-    public CompletableFuture<HostMetrics.Costs> costs() {
-        return machine().costs().thenApplyAsync(costs -> costs, eventLoop);
+    public CompletableFuture<HostMetrics.ResourceUsage> readResourceUsage() {
+        return hostMetrics().readResourceUsage().thenApplyAsync(usage -> usage, eventLoop);
     }
 
     /** Returns the number of requests that are queued for the node's main loop. */
-    public int waitingRequests() {
-        return server.inbox().requests();
+    public int queuedRequestCount() {
+        return server.inbox().queuedRequestCount();
     }
 
     /** Returns the total size of the responses that clients have not read yet. */
-    public long unreadBytes() {
-        return server.queuedAnswers().get();
+    public long unreadResponseBytes() {
+        return server.queuedResponseBytes().get();
     }
 
     /** Returns the injected faults that are active on this node. */
-    public List<FaultStatus> faults() {
-        return server.faults().list();
+    public List<FaultStatus> activeFaults() {
+        return server.faults().listStatuses();
     }
 
     /**
      * Reserves a watcher slot for the connection until it closes, or returns false if none is free. Watchers are
      * limited because each one puts a constant load on the node's main loop.
      */
-    public boolean mayWatch(Channel channel) {
-        if (watchers == WATCHERS_MAX) {
+    public boolean tryAcquireWatcherSlot(Channel channel) {
+        if (watcherCount == MAX_WATCHERS) {
             return false;
         }
-        watchers++;
-        channel.closeFuture().addListener(closed -> watchers--);
+        watcherCount++;
+        channel.closeFuture().addListener(closed -> watcherCount--);
         return true;
     }
 
     /** Returns whether the number of HTTP and RESP connections exceeds the limit. */
-    public boolean isFull() {
-        return guests.size() > MAX_GUESTS;
+    public boolean isOverConnectionLimit() {
+        return connections.size() > MAX_CONNECTIONS;
     }
 
     /**
      * Returns whether unread responses have used up the response memory budget, so that no large responses may be
      * requested.
      */
-    public boolean answersFull() {
-        return server.answersWait();
+    public boolean isResponseBudgetExceeded() {
+        return server.isResponseBudgetExceeded();
     }
 
     /**
      * Returns whether a response of the given size may be held until other responses arrive. Large responses may use
      * only half of the response memory budget, so that the awaited responses still fit.
      */
-    public boolean mayHold(int bytes) {
-        return bytes <= SMALL_BYTES || keptBytes <= Server.ALL_ANSWER_BYTES / 2;
+    public boolean canHoldResponse(int bytes) {
+        return bytes <= SMALL_RESPONSE_BYTES || heldResponseBytes <= Server.MAX_TOTAL_RESPONSE_BYTES / 2;
     }
 
     /**
@@ -395,34 +400,36 @@ public final class Gateway {
      *
      * @param onRejected runs instead if the memory does not become available before the request's deadline
      */
-    public void takeRoom(long bytes, Runnable granted, Runnable refused) {
-        if (claims.isEmpty() && takenBytes + bytes <= ROOM_BYTES) {
-            takenBytes += bytes;
-            granted.run();
+    public void reserveMemory(long bytes, Runnable onGranted, Runnable onRejected) {
+        if (pendingReservations.isEmpty() && reservedBytes + bytes <= MAX_RESERVED_BYTES) {
+            reservedBytes += bytes;
+            onGranted.run();
             return;
         }
-        Runnable giveUp = () -> {
-            claims.removeIf(each -> each.granted() == granted);
-            refused.run();
-            giveBack(0); // Smaller reservations further back in the queue may fit now.
+        Runnable onTimeout = () -> {
+            pendingReservations.removeIf(each -> each.onGranted() == onGranted);
+            onRejected.run();
+            releaseMemory(0); // Smaller reservations further back in the queue may fit now.
         };
-        claims.add(new Claim(bytes, granted, eventLoop.schedule(giveUp, answerMs(), TimeUnit.MILLISECONDS)));
+        pendingReservations.add(new PendingReservation(
+                bytes, onGranted, eventLoop.schedule(onTimeout, responseTimeoutMs(), TimeUnit.MILLISECONDS)));
     }
 
     /** Reserves memory for a large request if it is available immediately, and returns whether it was. */
-    public boolean tryRoom(long bytes) {
-        boolean room = takenBytes + bytes <= ROOM_BYTES;
-        takenBytes += room ? bytes : 0;
-        return room;
+    public boolean tryReserveMemory(long bytes) {
+        boolean fits = reservedBytes + bytes <= MAX_RESERVED_BYTES;
+        reservedBytes += fits ? bytes : 0;
+        return fits;
     }
 
-    public void giveBack(long bytes) {
-        takenBytes -= bytes;
-        while (!claims.isEmpty() && takenBytes + claims.peek().bytes() <= ROOM_BYTES) {
-            Claim next = claims.poll();
-            next.limit().cancel(false);
-            takenBytes += next.bytes();
-            next.granted().run();
+    public void releaseMemory(long bytes) {
+        reservedBytes -= bytes;
+        while (!pendingReservations.isEmpty()
+                && reservedBytes + pendingReservations.peek().bytes() <= MAX_RESERVED_BYTES) {
+            PendingReservation next = pendingReservations.poll();
+            next.timeout().cancel(false);
+            reservedBytes += next.bytes();
+            next.onGranted().run();
         }
     }
 
@@ -430,47 +437,47 @@ public final class Gateway {
      * Schedules the read timeout of a request that has reserved memory. The caller cancels the timeout if the complete
      * request arrives in time (HAZARDS A1).
      */
-    public Future<?> hurry(Runnable late) {
-        return eventLoop.schedule(late, server.silenceMs(), TimeUnit.MILLISECONDS);
+    public Future<?> scheduleReadTimeout(Runnable onTimeout) {
+        return eventLoop.schedule(onTimeout, server.idleTimeoutMs(), TimeUnit.MILLISECONDS);
     }
 
     /** Marks the connection as authenticated after its client has sent an authorized request. */
-    public void met(Channel channel) {
-        server.strangers().met(channel);
+    public void markAuthenticated(Channel channel) {
+        server.unauthenticatedConnections().markAuthenticated(channel);
     }
 
-    ChannelGroup guests() {
-        return guests;
+    ChannelGroup connections() {
+        return connections;
     }
 
     /**
      * Adjusts the number of bytes that are queued for HTTP and RESP clients, which count towards the response memory
      * budget.
      */
-    public void queued(int bytes) {
-        server.queuedAnswers().addAndGet(bytes);
+    public void adjustQueuedResponseBytes(int deltaBytes) {
+        server.queuedResponseBytes().addAndGet(deltaBytes);
     }
 
     /**
      * Stops starting new requests and blocks until the in-flight ones have been answered, or for at most
      * {@code timeoutMs}.
      */
-    void dismiss(long mostMs) {
-        CompletableFuture.supplyAsync(this::dismissAll, eventLoop)
+    void drain(long timeoutMs) {
+        CompletableFuture.supplyAsync(this::drainAllConnections, eventLoop)
                 .thenCompose(CompletableFuture::allOf)
-                .completeOnTimeout(null, mostMs, TimeUnit.MILLISECONDS)
+                .completeOnTimeout(null, timeoutMs, TimeUnit.MILLISECONDS)
                 .join();
     }
 
-    private CompletableFuture<?>[] dismissAll() {
-        closing = true;
-        return guests.stream()
-                .map(each -> each.pipeline().get(GatewayConnection.class).dismiss())
+    private CompletableFuture<?>[] drainAllConnections() {
+        draining = true;
+        return connections.stream()
+                .map(each -> each.pipeline().get(GatewayConnection.class).drain())
                 .toArray(CompletableFuture<?>[]::new);
     }
 
-    boolean isClosing() {
-        return closing;
+    boolean isDraining() {
+        return draining;
     }
 
     /**
@@ -479,11 +486,11 @@ public final class Gateway {
      */
     void close() {
         eventLoop.execute(() -> {
-            Stream.of(client, watcher)
+            Stream.of(client, watchClient)
                     .filter(Objects::nonNull)
-                    .forEach(inner -> inner.client().close());
+                    .forEach(embedded -> embedded.client().close());
         });
-        dismiss(LAST_WORDS_MS);
-        guests.close();
+        drain(FINAL_DRAIN_TIMEOUT_MS);
+        connections.close();
     }
 }

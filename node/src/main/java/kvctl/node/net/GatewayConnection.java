@@ -30,32 +30,32 @@ final class GatewayConnection extends IdleStateHandler {
      * the client still expects responses. A client that closes later, without having received a response, is assumed to
      * have given up and closed both directions.
      */
-    private static final long HALF_MS = 250;
+    private static final long MAX_HALF_CLOSE_DELAY_MS = 250;
 
-    private final Gateway doorway;
+    private final Gateway gateway;
 
-    private final CompletableFuture<Void> answered = new CompletableFuture<>();
+    private final CompletableFuture<Void> drained = new CompletableFuture<>();
     private ChannelHandlerContext ctx;
 
     /** The time since which the channel has been reading continuously without receiving any input. */
-    private long listeningMs;
+    private long idleSinceMs;
 
     /**
      * True if the next {@link #read} is the automatic follow-up to the read that just completed, which may have reached
      * the end of input.
      */
-    private boolean goesOn;
+    private boolean isFollowUpRead;
 
     /** True once the client has disconnected or given up, so that it no longer waits for responses. */
-    private boolean gone;
+    private boolean abandoned;
 
     /** True once the node is shutting down and accepts no more requests from this connection. */
-    private boolean dismissed;
+    private boolean draining;
 
     private int pendingWrites;
 
     /** When a write last made progress, or when the first of the pending writes began. */
-    private long progressMs;
+    private long lastProgressMs;
 
     /** The bytes that the socket had not accepted at the last call of {@link #stalledMs}. */
     private long unsentBytes;
@@ -66,9 +66,9 @@ final class GatewayConnection extends IdleStateHandler {
      * @param idleTimeoutMs how long the client may send nothing before the protocol handler is notified
      * @param writeStallTimeoutMs the longest time that writes may make no progress before the connection is closed
      */
-    GatewayConnection(Gateway doorway, long silenceMs, long readingPatienceMs) {
-        super(true, silenceMs, readingPatienceMs / 2, 0, TimeUnit.MILLISECONDS);
-        this.doorway = doorway;
+    GatewayConnection(Gateway gateway, long idleTimeoutMs, long writeStallTimeoutMs) {
+        super(true, idleTimeoutMs, writeStallTimeoutMs / 2, 0, TimeUnit.MILLISECONDS);
+        this.gateway = gateway;
     }
 
     @Override
@@ -76,15 +76,15 @@ final class GatewayConnection extends IdleStateHandler {
         super.handlerAdded(ctx);
         this.ctx = ctx;
         ctx.channel().config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
-        doorway.guests().add(ctx.channel());
-        if (doorway.isClosing()) {
-            dismissed = true;
+        gateway.connections().add(ctx.channel());
+        if (gateway.isDraining()) {
+            draining = true;
             ctx.close(); // The port is still open, but only for clients of the native protocol.
         }
     }
 
-    boolean isGone() {
-        return gone;
+    boolean isAbandoned() {
+        return abandoned;
     }
 
     /**
@@ -92,12 +92,12 @@ final class GatewayConnection extends IdleStateHandler {
      *
      * @return a future that completes when the connection's in-flight requests have been answered
      */
-    CompletableFuture<Void> dismiss() {
-        if (!dismissed) {
-            dismissed = true;
-            ctx.fireUserEventTriggered(Gateway.CLOSING);
+    CompletableFuture<Void> drain() {
+        if (!draining) {
+            draining = true;
+            ctx.fireUserEventTriggered(Gateway.DRAIN_EVENT);
         }
-        return answered;
+        return drained;
     }
 
     /**
@@ -107,15 +107,15 @@ final class GatewayConnection extends IdleStateHandler {
      */
     @Override
     public void close(ChannelHandlerContext ctx, ChannelPromise promise) throws Exception {
-        boolean isFirst = answered.complete(null);
-        if (dismissed && isFirst && !gone && ctx.channel() instanceof SocketChannel socket) {
+        boolean isFirstClose = drained.complete(null);
+        if (draining && isFirstClose && !abandoned && ctx.channel() instanceof SocketChannel socket) {
             socket.config().setAutoRead(true);
             SslHandler tls = ctx.pipeline().get(SslHandler.class);
             if (tls == null) {
                 socket.shutdownOutput(promise);
             } else {
                 // TLS sends its close_notify alert first.
-                tls.closeOutbound().addListener(said -> socket.shutdownOutput(promise));
+                tls.closeOutbound().addListener(done -> socket.shutdownOutput(promise));
             }
         } else {
             super.close(ctx, promise);
@@ -124,24 +124,24 @@ final class GatewayConnection extends IdleStateHandler {
 
     @Override
     public void read(ChannelHandlerContext ctx) throws Exception {
-        if (!goesOn) {
+        if (!isFollowUpRead) {
             // While reading was paused, the end of input may have been queued behind unread data.
-            listeningMs = RealClock.nowMs();
+            idleSinceMs = RealClock.nowMs();
         }
-        goesOn = false;
+        isFollowUpRead = false;
         super.read(ctx);
     }
 
     @Override
     public void channelReadComplete(ChannelHandlerContext ctx) throws Exception {
         super.channelReadComplete(ctx);
-        goesOn = ctx.channel().config().isAutoRead();
+        isFollowUpRead = ctx.channel().config().isAutoRead();
     }
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) throws Exception {
-        listeningMs = RealClock.nowMs();
-        if (dismissed) {
+        idleSinceMs = RealClock.nowMs();
+        if (draining) {
             ReferenceCountUtil.release(message);
         } else {
             super.channelRead(ctx, message);
@@ -150,8 +150,9 @@ final class GatewayConnection extends IdleStateHandler {
 
     @Override
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) throws Exception {
-        gone |= event instanceof ChannelInputShutdownEvent && RealClock.nowMs() - listeningMs > HALF_MS;
-        if (dismissed && answered.isDone() && event instanceof ChannelInputShutdownEvent) {
+        abandoned |=
+                event instanceof ChannelInputShutdownEvent && RealClock.nowMs() - idleSinceMs > MAX_HALF_CLOSE_DELAY_MS;
+        if (draining && drained.isDone() && event instanceof ChannelInputShutdownEvent) {
             ctx.close();
         } else {
             super.userEventTriggered(ctx, event);
@@ -160,8 +161,8 @@ final class GatewayConnection extends IdleStateHandler {
 
     @Override
     public void channelInactive(ChannelHandlerContext ctx) throws Exception {
-        gone = true;
-        answered.complete(null);
+        abandoned = true;
+        drained.complete(null);
         super.channelInactive(ctx);
     }
 
@@ -169,15 +170,15 @@ final class GatewayConnection extends IdleStateHandler {
     public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) throws Exception {
         if (message instanceof ByteBuf bytes) {
             int size = bytes.readableBytes();
-            doorway.queued(size);
+            gateway.adjustQueuedResponseBytes(size);
             if (pendingWrites++ == 0) {
-                progressMs = RealClock.nowMs();
+                lastProgressMs = RealClock.nowMs();
                 unsentBytes = Long.MAX_VALUE;
             }
             super.write(ctx, message, promise.unvoid().addListener(done -> {
-                doorway.queued(-size);
+                gateway.adjustQueuedResponseBytes(-size);
                 pendingWrites--;
-                progressMs = RealClock.nowMs();
+                lastProgressMs = RealClock.nowMs();
             }));
         } else {
             super.write(ctx, message, promise);
@@ -192,19 +193,19 @@ final class GatewayConnection extends IdleStateHandler {
         }
         long unsent = buffer.totalPendingWriteBytes() - buffer.currentProgress();
         if (unsent < unsentBytes) {
-            progressMs = nowMs;
+            lastProgressMs = nowMs;
         }
         unsentBytes = unsent;
-        return nowMs - progressMs;
+        return nowMs - lastProgressMs;
     }
 
     @Override
     protected void channelIdle(ChannelHandlerContext ctx, IdleStateEvent event) throws Exception {
-        ChannelOutboundBuffer waiting = ctx.channel().unsafe().outboundBuffer();
-        boolean reads = waiting == null || waiting.totalPendingWriteBytes() == 0 && waiting.isWritable();
-        if (event.state() == IdleState.READER_IDLE && reads) {
+        ChannelOutboundBuffer outbound = ctx.channel().unsafe().outboundBuffer();
+        boolean isClientReading = outbound == null || outbound.totalPendingWriteBytes() == 0 && outbound.isWritable();
+        if (event.state() == IdleState.READER_IDLE && isClientReading) {
             super.channelIdle(ctx, event);
-        } else if (event.state() == IdleState.WRITER_IDLE && !reads && !event.isFirst()) {
+        } else if (event.state() == IdleState.WRITER_IDLE && !isClientReading && !event.isFirst()) {
             // The first idle event always fires and records the write position; later ones fire only if that position
             // has not changed.
             ctx.close();

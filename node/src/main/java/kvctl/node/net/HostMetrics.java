@@ -35,38 +35,37 @@ public final class HostMetrics {
      * The timeout for tasks on the blocking executor. If a task takes longer, the executor is probably blocked on disk
      * I/O or DNS.
      */
-    private static final long LOOK_MS = 2000;
+    private static final long TASK_TIMEOUT_MS = 2000;
 
     private final Path dataDirectory;
-    private final Path backupFile;
-    private final Tls.Ends ends;
-    private final Executor helper;
-    private final Supplier<List<Vitals.Link>> links;
-    private volatile long backupMs;
+    private final Path backupTimeFile;
+    private final Tls.Ends certificateExpiry;
+    private final Executor blockingExecutor;
+    private final Supplier<List<Vitals.Link>> peerLinks;
+    private volatile long lastBackupMs;
 
     // Concurrent callers share one pending task of each kind, so that clients cannot fill the executor's queue.
-    private CompletableFuture<Costs> costs = CompletableFuture.completedFuture(null);
-    private CompletableFuture<List<FileFlaw>> flaws = CompletableFuture.completedFuture(null);
-    private CompletableFuture<Void> written = CompletableFuture.completedFuture(null);
+    private CompletableFuture<ResourceUsage> usageTask = CompletableFuture.completedFuture(null);
+    private CompletableFuture<List<FileFlaw>> permissionCheckTask = CompletableFuture.completedFuture(null);
+    private CompletableFuture<Void> backupWriteTask = CompletableFuture.completedFuture(null);
 
     /** The resource usage of the process. A value is 0 if the operating system does not report it. */
-    public record Costs(long processorMs, long collectorMs, long openFiles, long mostFiles) {
-        private static final Costs UNKNOWN = new Costs(0, 0, 0, 0);
+    public record ResourceUsage(long cpuTimeMs, long gcTimeMs, long openFiles, long maxOpenFiles) {
+        private static final ResourceUsage UNKNOWN = new ResourceUsage(0, 0, 0, 0);
 
-        private static Costs now() {
-            Duration processor =
-                    ProcessHandle.current().info().totalCpuDuration().orElse(Duration.ZERO);
-            long collectorMs = ManagementFactory.getGarbageCollectorMXBeans().stream()
+        private static ResourceUsage measure() {
+            Duration cpuTime = ProcessHandle.current().info().totalCpuDuration().orElse(Duration.ZERO);
+            long gcTimeMs = ManagementFactory.getGarbageCollectorMXBeans().stream()
                     .mapToLong(GarbageCollectorMXBean::getCollectionTime)
                     .filter(ms -> ms > 0)
                     .sum();
             return ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix
-                    ? new Costs(
-                            processor.toMillis(),
-                            collectorMs,
+                    ? new ResourceUsage(
+                            cpuTime.toMillis(),
+                            gcTimeMs,
                             Math.max(0, unix.getOpenFileDescriptorCount()),
                             Math.max(0, unix.getMaxFileDescriptorCount()))
-                    : new Costs(processor.toMillis(), collectorMs, 0, 0);
+                    : new ResourceUsage(cpuTime.toMillis(), gcTimeMs, 0, 0);
         }
     }
 
@@ -75,17 +74,17 @@ public final class HostMetrics {
      *
      * @param tls the node's TLS configuration, or null if connections are not encrypted
      */
-    public HostMetrics(Path dataDirectory, Tls tls, Executor helper, Supplier<List<Vitals.Link>> links) {
+    public HostMetrics(Path dataDirectory, Tls tls, Executor blockingExecutor, Supplier<List<Vitals.Link>> peerLinks) {
         this.dataDirectory = dataDirectory;
-        this.backupFile = dataDirectory.resolve("last-backup");
-        this.ends = tls == null ? null : tls.ends();
-        this.helper = helper;
-        this.links = links;
+        this.backupTimeFile = dataDirectory.resolve("last-backup");
+        this.certificateExpiry = tls == null ? null : tls.ends();
+        this.blockingExecutor = blockingExecutor;
+        this.peerLinks = peerLinks;
         try {
-            backupMs = Math.max(
-                    0, Long.parseLong(Files.readString(backupFile, US_ASCII).strip()));
+            lastBackupMs = Math.max(
+                    0, Long.parseLong(Files.readString(backupTimeFile, US_ASCII).strip()));
         } catch (IOException | NumberFormatException e) {
-            backupMs = 0; // No backup was recorded, or the file is unreadable; the next backup rewrites it.
+            lastBackupMs = 0; // No backup was recorded, or the file is unreadable; the next backup rewrites it.
         }
     }
 
@@ -93,63 +92,78 @@ public final class HostMetrics {
      * Returns when this node was last notified of a completed backup, in milliseconds since the epoch, or 0 if it never
      * was.
      */
-    public long backupMs() {
-        return backupMs;
+    public long lastBackupMs() {
+        return lastBackupMs;
     }
 
     /** Returns the expiry times of the certificates that the node is using, or null if TLS is disabled. */
-    public Tls.Ends ends() {
-        return ends;
+    public Tls.Ends certificateExpiry() {
+        return certificateExpiry;
     }
 
-    public List<Vitals.Link> links() {
-        return links.get();
+    public List<Vitals.Link> peerLinks() {
+        return peerLinks.get();
     }
 
     /**
      * Measures the resource usage of the process. The future never fails, and completes within
      * {@value #TASK_TIMEOUT_MS} ms.
      */
-    public CompletableFuture<Costs> costs() {
-        costs = costs.isDone() ? CompletableFuture.supplyAsync(Costs::now, helper) : costs;
-        return costs.exceptionally(untold -> Costs.UNKNOWN)
-                .completeOnTimeout(Costs.UNKNOWN, LOOK_MS, TimeUnit.MILLISECONDS);
+    public CompletableFuture<ResourceUsage> readResourceUsage() {
+        usageTask = usageTask.isDone()
+                ? CompletableFuture.supplyAsync(ResourceUsage::measure, blockingExecutor)
+                : usageTask;
+        return usageTask
+                .exceptionally(failure -> ResourceUsage.UNKNOWN)
+                .completeOnTimeout(ResourceUsage.UNKNOWN, TASK_TIMEOUT_MS, TimeUnit.MILLISECONDS);
     }
 
     /**
      * Handles a request to record a backup or to report the host's health. The future never fails, and completes within
      * {@value #TASK_TIMEOUT_MS} ms.
      */
-    CompletableFuture<Response> answer(Request.OfMachine request) {
+    CompletableFuture<Response> handleRequest(Request.OfMachine request) {
         if (request instanceof Request.NoteBackup) {
-            backupMs = System.currentTimeMillis();
-            written = written.isDone() ? CompletableFuture.runAsync(this::writeBackupTime, helper) : written;
-            return written.<Response>handle((done, failure) -> new Response.Ok())
-                    .completeOnTimeout(new Response.Ok(), LOOK_MS, TimeUnit.MILLISECONDS);
+            lastBackupMs = System.currentTimeMillis();
+            backupWriteTask = backupWriteTask.isDone()
+                    ? CompletableFuture.runAsync(this::writeBackupTime, blockingExecutor)
+                    : backupWriteTask;
+            return backupWriteTask
+                    .<Response>handle((done, failure) -> new Response.Ok())
+                    .completeOnTimeout(new Response.Ok(), TASK_TIMEOUT_MS, TimeUnit.MILLISECONDS);
         }
-        flaws = flaws.isDone() ? CompletableFuture.supplyAsync(this::findFlaws, helper) : flaws;
+        permissionCheckTask = permissionCheckTask.isDone()
+                ? CompletableFuture.supplyAsync(this::findPermissionProblems, blockingExecutor)
+                : permissionCheckTask;
         Response busy = new Response.Refused(Response.Code.BUSY, "The node waits for its disk or a name server.", 0);
-        return flaws.thenCombine(costs(), this::vitals)
+        return permissionCheckTask
+                .thenCombine(readResourceUsage(), this::createVitalsResponse)
                 .exceptionally(failure -> busy)
-                .completeOnTimeout(busy, LOOK_MS, TimeUnit.MILLISECONDS);
+                .completeOnTimeout(busy, TASK_TIMEOUT_MS, TimeUnit.MILLISECONDS);
     }
 
     /**
      * Finds ownership and permission problems in the data directory. World-readable files are ignored in a container,
      * which has no other users and whose runtime chooses the permissions of a volume.
      */
-    private List<FileFlaw> findFlaws() {
-        boolean isContained = System.getenv("KUBERNETES_SERVICE_HOST") != null
+    private List<FileFlaw> findPermissionProblems() {
+        boolean isInContainer = System.getenv("KUBERNETES_SERVICE_HOST") != null
                 || Files.exists(Path.of("/.dockerenv"))
                 || Files.exists(Path.of("/run/.containerenv"));
         return FileFlaw.ofData(dataDirectory).stream()
-                .filter(flaw -> !(flaw.isOpen() && isContained))
+                .filter(problem -> !(problem.isOpen() && isInContainer))
                 .toList();
     }
 
-    private Response vitals(List<FileFlaw> found, Costs taken) {
+    private Response createVitalsResponse(List<FileFlaw> problems, ResourceUsage usage) {
         return new Response.VitalsReply(new Vitals(
-                System.currentTimeMillis(), taken.openFiles(), taken.mostFiles(), backupMs, ends, links(), found));
+                System.currentTimeMillis(),
+                usage.openFiles(),
+                usage.maxOpenFiles(),
+                lastBackupMs,
+                certificateExpiry,
+                peerLinks(),
+                problems));
     }
 
     /**
@@ -158,9 +172,9 @@ public final class HostMetrics {
      */
     private void writeBackupTime() {
         try {
-            AtomicFile.replace(backupFile, backupMs + "\n");
+            AtomicFile.replace(backupTimeFile, lastBackupMs + "\n");
         } catch (IOException e) {
-            LOG.warn("the time of the backup can't be kept in {}: {}", backupFile, FileError.reason(e));
+            LOG.warn("the time of the backup can't be kept in {}: {}", backupTimeFile, FileError.reason(e));
         }
     }
 }

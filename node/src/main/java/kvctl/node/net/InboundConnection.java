@@ -6,7 +6,7 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.handler.ssl.SslHandler;
 import java.util.concurrent.atomic.AtomicInteger;
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.fault.PartitionFilter;
 import kvctl.node.loop.RealClock;
@@ -33,8 +33,9 @@ import kvctl.protocol.Tls;
 public final class InboundConnection extends SimpleChannelInboundHandler<Frame> implements PendingRequest.ResponseSink {
     public static final int MAX_IN_FLIGHT = 1024;
 
-    private static final String TOO_MANY = "More than " + MAX_IN_FLIGHT + " requests are waiting on this connection.";
-    public static final long ANSWER_BYTES = 4 << 20;
+    private static final String TOO_MANY_REQUESTS_MESSAGE =
+            "More than " + MAX_IN_FLIGHT + " requests are waiting on this connection.";
+    public static final long MAX_RESPONSE_BYTES = 4 << 20;
 
     /** The memory that is charged for a request or response in addition to its keys and values. */
     static final int REQUEST_OVERHEAD_BYTES = 200;
@@ -43,10 +44,10 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
      * The limit on the bytes of partially received frames, across all clients. Peer connections depend on the same
      * buffer memory.
      */
-    public static final long UNFINISHED_BYTES = 24 << 20;
+    public static final long MAX_PARTIAL_FRAME_BYTES = 24 << 20;
 
-    private static final int KEPT_BUFFER_BYTES = 64 << 10;
-    private static final long LONGEST_PATIENCE_MS = 3_600_000;
+    private static final int MAX_RETAINED_BUFFER_BYTES = 64 << 10;
+    private static final long MAX_REQUEST_TIMEOUT_MS = 3_600_000;
 
     private final Server server;
     private final AtomicInteger inFlight = new AtomicInteger();
@@ -57,28 +58,28 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     private Hello hello;
     private boolean isAdmin;
     private long lastReadMs;
-    private int unfinishedBytes;
+    private int partialFrameBytes;
     private boolean ignored;
 
     /**
      * Applies injected faults if the client is treated as co-located with another node; otherwise null. It is set
      * before the client's first request is processed.
      */
-    private ClientFaultFilter placed;
+    private ClientFaultFilter faultFilter;
 
     // Accessed only by the main loop.
-    private BytesWriter answers = new BytesWriter(1 << 10);
+    private BytesWriter responseBuffer = new BytesWriter(1 << 10);
 
     InboundConnection(Server server) {
         this.server = server;
-        this.out = new OutQueue(server.queuedAnswers());
+        this.out = new OutQueue(server.queuedResponseBytes());
     }
 
     @Override
     public void handlerAdded(ChannelHandlerContext ctx) {
         channel = ctx.channel();
         lastReadMs = RealClock.nowMs();
-        server.opened(this);
+        server.onConnectionOpened(this);
     }
 
     @Override
@@ -87,48 +88,50 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
             return;
         }
         if (hello == null) {
-            if (frame instanceof Hello said) {
-                greet(ctx, said);
+            if (frame instanceof Hello remoteHello) {
+                handleHello(ctx, remoteHello);
             } else {
                 FrameDecoder.sendFailureAndClose(channel, "the first frame must be a hello");
             }
-        } else if (frame instanceof Frame.Ask ask && hello.role() == Hello.Role.CLIENT) {
-            ask(ask);
+        } else if (frame instanceof Frame.Ask requestFrame && hello.role() == Hello.Role.CLIENT) {
+            handleRequest(requestFrame);
         } else if (frame instanceof Frame.Peer peer && hello.role() == Hello.Role.PEER) {
-            server.peerSpoke(hello.nodeId());
+            server.onPeerMessage(hello.nodeId());
             server.inbox().offer(PeerCodec.readAll(peer.body(), hello.nodeId()));
         } else {
             FrameDecoder.sendFailureAndClose(channel, "this frame is not for a connection of a " + hello.role());
         }
     }
 
-    private void greet(ChannelHandlerContext ctx, Hello said) {
-        PartitionFilter gate = ctx.pipeline().get(PartitionFilter.class);
-        if (gate != null && place(said) != 0) {
-            boolean peer = said.role() == Hello.Role.PEER;
-            if (!peer) {
-                placed = new ClientFaultFilter(server.faults(), said.at(), channel, out, this::take);
+    private void handleHello(ChannelHandlerContext ctx, Hello remoteHello) {
+        PartitionFilter partitionFilter = ctx.pipeline().get(PartitionFilter.class);
+        if (partitionFilter != null && faultNodeId(remoteHello) != 0) {
+            boolean isPeer = remoteHello.role() == Hello.Role.PEER;
+            if (!isPeer) {
+                faultFilter =
+                        new ClientFaultFilter(server.faults(), remoteHello.at(), channel, out, this::enqueueRequest);
             }
-            ignored = !gate.metWith(place(said), peer, peer ? () -> {} : placed::pump);
+            ignored = !partitionFilter.identifyRemote(
+                    faultNodeId(remoteHello), isPeer, isPeer ? () -> {} : faultFilter::deliverDueMessages);
             if (ignored) {
                 return;
             }
         }
-        HelloReply.Refused refusal = server.refusal(said, isOfNode(ctx));
-        if (refusal != null) {
-            ctx.writeAndFlush(refusal).addListener(ChannelFutureListener.CLOSE);
+        HelloReply.Refused rejection = server.validateHello(remoteHello, hasNodeCertificate(ctx));
+        if (rejection != null) {
+            ctx.writeAndFlush(rejection).addListener(ChannelFutureListener.CLOSE);
             return;
         }
-        server.strangers().met(channel);
-        hello = said;
-        isAdmin = server.access().roleOf(said.token()) == Access.Role.ADMIN;
+        server.unauthenticatedConnections().markAuthenticated(channel);
+        hello = remoteHello;
+        isAdmin = server.access().roleOf(remoteHello.token()) == AccessPolicy.Role.ADMIN;
         ctx.pipeline().get(FrameDecoder.class).completeHandshake();
-        if (!server.faults().cutTo(place(said))) {
+        if (!server.faults().isCutTo(faultNodeId(remoteHello))) {
             // If a fault cuts this direction, the peer knows about it and does not wait for the reply.
-            ctx.writeAndFlush(server.welcome(said));
+            ctx.writeAndFlush(server.createHelloReply(remoteHello));
         }
-        if (said.role() == Hello.Role.PEER) {
-            server.peerArrived(said.nodeId(), this);
+        if (remoteHello.role() == Hello.Role.PEER) {
+            server.onPeerConnected(remoteHello.nodeId(), this);
         }
     }
 
@@ -136,79 +139,82 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
      * Returns whether the remote side presented a node certificate. Without TLS this is always true, because the token
      * alone authenticates a node.
      */
-    private static boolean isOfNode(ChannelHandlerContext ctx) {
+    private static boolean hasNodeCertificate(ChannelHandlerContext ctx) {
         SslHandler ssl = ctx.pipeline().get(SslHandler.class);
         return ssl == null || Tls.isNode(ssl.engine().getSession());
     }
 
     /** Returns the id of the node whose link faults apply to this connection, or 0 if there is none. */
-    private static int place(Hello said) {
-        return said.role() == Hello.Role.PEER ? said.nodeId() : said.at();
+    private static int faultNodeId(Hello remoteHello) {
+        return remoteHello.role() == Hello.Role.PEER ? remoteHello.nodeId() : remoteHello.at();
     }
 
-    private void ask(Frame.Ask ask) {
-        if (!isAdmin && Access.needed(ask.request()) == Access.Role.ADMIN) {
-            String message = "Only the administrator's token allows this on " + server.name() + ".";
-            answer(ask.correlationId(), new Response.Refused(Response.Code.FORBIDDEN, message, 0));
+    private void handleRequest(Frame.Ask requestFrame) {
+        if (!isAdmin && AccessPolicy.requiredRole(requestFrame.request()) == AccessPolicy.Role.ADMIN) {
+            String message = "Only the administrator's token allows this on " + server.nodeName() + ".";
+            respondFromEventLoop(
+                    requestFrame.correlationId(), new Response.Refused(Response.Code.FORBIDDEN, message, 0));
             return;
         }
-        if (ask.request() instanceof Request.OfFaults ofFaults) {
-            server.faultDoor().answer(ofFaults, response -> answer(ask.correlationId(), response));
+        if (requestFrame.request() instanceof Request.OfFaults faultRequest) {
+            server.faultRequestHandler()
+                    .handle(faultRequest, response -> respondFromEventLoop(requestFrame.correlationId(), response));
             return;
         }
-        if (ask.request() instanceof Request.OfMachine ofMachine && server.machine() != null) {
-            askMachine(ask.correlationId(), ofMachine);
+        if (requestFrame.request() instanceof Request.OfMachine hostRequest && server.hostMetrics() != null) {
+            handleHostRequest(requestFrame.correlationId(), hostRequest);
             return;
         }
-        long patienceMs = Math.max(0, Math.min(ask.timeLeftMs(), LONGEST_PATIENCE_MS));
-        ClientFaultFilter.Asked asked = new ClientFaultFilter.Asked(ask, RealClock.nowMs() + patienceMs, bytesOf(ask));
-        if (placed == null) {
-            take(asked);
+        long timeoutMs = Math.max(0, Math.min(requestFrame.timeLeftMs(), MAX_REQUEST_TIMEOUT_MS));
+        ClientFaultFilter.ReceivedRequest received = new ClientFaultFilter.ReceivedRequest(
+                requestFrame, RealClock.nowMs() + timeoutMs, bytesOf(requestFrame));
+        if (faultFilter == null) {
+            enqueueRequest(received);
         } else {
-            placed.ask(asked);
+            faultFilter.receiveRequest(received);
         }
     }
 
-    private void askMachine(long id, Request.OfMachine request) {
+    private void handleHostRequest(long id, Request.OfMachine request) {
         if (inFlight.incrementAndGet() > MAX_IN_FLIGHT) {
             inFlight.decrementAndGet();
-            answer(id, new Response.Refused(Response.Code.BUSY, TOO_MANY, 0));
+            respondFromEventLoop(id, new Response.Refused(Response.Code.BUSY, TOO_MANY_REQUESTS_MESSAGE, 0));
             return;
         }
-        server.machine()
-                .answer(request)
+        server.hostMetrics()
+                .handleRequest(request)
                 .thenAcceptAsync(
                         response -> {
                             inFlight.decrementAndGet();
-                            answer(id, response);
+                            respondFromEventLoop(id, response);
                         },
                         channel.eventLoop());
     }
 
-    private void take(ClientFaultFilter.Asked asked) {
-        Frame.Ask ask = asked.ask();
-        long id = ask.correlationId();
-        PendingRequest pending =
-                new PendingRequest(this, id, ask.request(), asked.deadlineMs(), asked.bytes(), System.nanoTime());
+    private void enqueueRequest(ClientFaultFilter.ReceivedRequest received) {
+        Frame.Ask requestFrame = received.frame();
+        long id = requestFrame.correlationId();
+        PendingRequest pending = new PendingRequest(
+                this, id, requestFrame.request(), received.deadlineMs(), received.bytes(), System.nanoTime());
         if (inFlight.incrementAndGet() > MAX_IN_FLIGHT) {
-            refuse(pending, TOO_MANY);
+            rejectAsBusy(pending, TOO_MANY_REQUESTS_MESSAGE);
         } else if (!server.inbox().offer(pending)) {
-            refuse(pending, server.name() + " has too many waiting requests.");
+            rejectAsBusy(pending, server.nodeName() + " has too many waiting requests.");
         }
     }
 
     /** Rejects a request with BUSY directly from the event loop. The request never reaches the main loop. */
-    private void refuse(PendingRequest pending, String message) {
+    private void rejectAsBusy(PendingRequest pending, String message) {
         inFlight.decrementAndGet();
-        answer(pending.correlationId(), new Response.Refused(Response.Code.BUSY, message, 0));
+        respondFromEventLoop(pending.correlationId(), new Response.Refused(Response.Code.BUSY, message, 0));
     }
 
-    private void answer(long correlationId, Response response) {
-        Frame answer = new Frame.Answer(correlationId, response);
-        if (placed == null) {
-            channel.writeAndFlush(answer);
+    private void respondFromEventLoop(long correlationId, Response response) {
+        Frame original = new Frame.Answer(correlationId, response);
+        if (faultFilter == null) {
+            channel.writeAndFlush(original);
         } else {
-            placed.answer(bytesOf(answer));
+            faultFilter.sendResponse(bytesOf(original));
         }
     }
 
@@ -218,36 +224,39 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         return bytes.toBytes();
     }
 
-    private static int bytesOf(Frame.Ask ask) {
-        return REQUEST_OVERHEAD_BYTES + ask.request().payloadBytes();
+    private static int bytesOf(Frame.Ask requestFrame) {
+        return REQUEST_OVERHEAD_BYTES + requestFrame.request().payloadBytes();
     }
 
     @Override
     public boolean isFull() {
-        long waiting = out.bytes() + answers.size() + (placed == null ? 0 : placed.waitingBytes());
-        return waiting > ANSWER_BYTES || server.answersFull();
+        long pendingBytes = out.pendingBytes()
+                + responseBuffer.size()
+                + (faultFilter == null ? 0 : faultFilter.pendingResponseBytes());
+        return pendingBytes > MAX_RESPONSE_BYTES || server.isOverBudgetIncludingBuffered();
     }
 
     @Override
-    public void answer(PendingRequest pending, Response answer) {
-        Response response = hello.maxVersion() < Hello.KEEPS_TIME ? forOlder(pending.request(), answer) : answer;
+    public void respond(PendingRequest pending, Response original) {
+        Response response =
+                hello.maxVersion() < Hello.KEEPS_TIME ? adaptForOlderClient(pending.request(), original) : original;
         inFlight.decrementAndGet();
-        server.metrics().answered(pending.request(), response, pending.sinceNs());
-        if (channel.isActive() && placed != null) {
-            placed.answer(bytesOf(new Frame.Answer(pending.correlationId(), response)));
+        server.metrics().recordResponse(pending.request(), response, pending.receivedNs());
+        if (channel.isActive() && faultFilter != null) {
+            faultFilter.sendResponse(bytesOf(new Frame.Answer(pending.correlationId(), response)));
         } else if (channel.isActive()) {
-            if (answers.size() == 0) {
-                server.hasAnswers(this::flush);
+            if (responseBuffer.size() == 0) {
+                server.scheduleFlush(this::flush);
             }
-            int before = answers.size();
-            Frames.write(answers, new Frame.Answer(pending.correlationId(), response));
-            server.collected(answers.size() - before);
+            int before = responseBuffer.size();
+            Frames.write(responseBuffer, new Frame.Answer(pending.correlationId(), response));
+            server.addBufferedResponseBytes(responseBuffer.size() - before);
         }
     }
 
     /** Adapts a response for an older client that does not support TTLs. */
-    private static Response forOlder(Request request, Response answer) {
-        Response plain = answer instanceof Response.Relaxed relaxed ? relaxed.answer() : answer;
+    private static Response adaptForOlderClient(Request request, Response original) {
+        Response plain = original instanceof Response.Relaxed relaxed ? relaxed.answer() : original;
         if (plain instanceof Response.ViewPage view
                 && Response.Row.anyEnds(view.page().rows())) {
             String message =
@@ -256,15 +265,15 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         } else if (plain instanceof Response.Counted && ((Request.Scan) request).limit() != Request.Scan.COUNT) {
             return new Response.Refused(Response.Code.BUSY, "Many keys have ended, and are being deleted.", 0);
         }
-        return answer.withoutTtls();
+        return original.withoutTtls();
     }
 
     /** Writes the responses that were buffered during this iteration of the main loop. */
     private void flush() {
-        out.write(channel, answers);
-        answers.truncate(0);
-        if (answers.array().length > KEPT_BUFFER_BYTES) {
-            answers = new BytesWriter(1 << 10);
+        out.write(channel, responseBuffer);
+        responseBuffer.truncate(0);
+        if (responseBuffer.array().length > MAX_RETAINED_BUFFER_BYTES) {
+            responseBuffer = new BytesWriter(1 << 10);
         }
     }
 
@@ -278,10 +287,10 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         lastReadMs = RealClock.nowMs();
         FrameDecoder decoder = ctx.pipeline().get(FrameDecoder.class);
         if (hello != null && hello.role() == Hello.Role.CLIENT && decoder != null) {
-            int now = decoder.bufferedBytes();
-            long all = server.unfinished().addAndGet(now - unfinishedBytes);
-            unfinishedBytes = now;
-            if (now > 0 && all > UNFINISHED_BYTES) {
+            int currentBytes = decoder.bufferedBytes();
+            long totalBytes = server.partialFrameBytes().addAndGet(currentBytes - partialFrameBytes);
+            partialFrameBytes = currentBytes;
+            if (currentBytes > 0 && totalBytes > MAX_PARTIAL_FRAME_BYTES) {
                 FrameDecoder.sendFailureAndClose(channel, "clients have begun too many large frames at a time");
             }
         }
@@ -291,24 +300,24 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
      * Closes the connection if it has stalled in the middle of a frame or the client does not read its responses. It is
      * called periodically, from any thread.
      */
-    void closeIfStuck(long nowMs, long framePatienceMs, long readingPatienceMs) {
+    void closeIfStalled(long nowMs, long frameTimeoutMs, long writeStallTimeoutMs) {
         channel.eventLoop().execute(() -> {
             FrameDecoder decoder = channel.pipeline().get(FrameDecoder.class);
-            if (out.stuckMs(nowMs) > readingPatienceMs) {
-                TlsOnly.closeAtOnce(channel);
+            if (out.stalledMs(nowMs) > writeStallTimeoutMs) {
+                TlsEnforcer.closeImmediately(channel);
             } else if (channel.isWritable()
                     && decoder != null
                     && decoder.hasPartialFrame()
-                    && nowMs - lastReadMs > framePatienceMs) {
+                    && nowMs - lastReadMs > frameTimeoutMs) {
                 FrameDecoder.sendFailureAndClose(
-                        channel, "a frame was begun and not ended for " + framePatienceMs + " ms");
+                        channel, "a frame was begun and not ended for " + frameTimeoutMs + " ms");
             }
         });
     }
 
     /** Returns for how long responses have been pending without the client reading any of them. */
     long stalledMs(long nowMs) {
-        return out.stuckMs(nowMs);
+        return out.stalledMs(nowMs);
     }
 
     Channel channel() {
@@ -321,17 +330,17 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
 
     @Override
     public void channelInactive(ChannelHandlerContext ctx) {
-        if (placed != null) {
-            placed.close();
+        if (faultFilter != null) {
+            faultFilter.close();
         }
-        server.unfinished().addAndGet(-unfinishedBytes);
-        unfinishedBytes = 0;
-        server.closed(this, hello);
+        server.partialFrameBytes().addAndGet(-partialFrameBytes);
+        partialFrameBytes = 0;
+        server.onConnectionClosed(this, hello);
     }
 
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-        server.brokeOff(hello, cause);
+        server.onConnectionError(hello, cause);
         ctx.close();
     }
 }

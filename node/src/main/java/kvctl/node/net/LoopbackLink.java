@@ -21,41 +21,41 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
     private final EmbeddedTransport transport;
     private final Server server;
     private final Transport.Listener listener;
-    private final long maxAnswerBytes;
+    private final long maxResponseBytes;
     private final AtomicLong undeliveredBytes = new AtomicLong();
 
     /** Accessed only on the event loop. */
     private boolean closed;
 
     /** The responses of the current iteration. Accessed only by the main loop. */
-    private List<Answer> answers = new ArrayList<>();
+    private List<BufferedResponse> responses = new ArrayList<>();
 
-    private record Answer(long correlationId, Response response, int bytes) {}
+    private record BufferedResponse(long correlationId, Response response, int bytes) {}
 
     LoopbackLink(
             EmbeddedTransport transport,
             Server server,
             Supplier<Hello> hello,
             Transport.Listener listener,
-            long maxAnswerBytes) {
+            long maxResponseBytes) {
         this.transport = transport;
         this.server = server;
         this.listener = listener;
-        this.maxAnswerBytes = maxAnswerBytes;
+        this.maxResponseBytes = maxResponseBytes;
         transport.execute(() -> {
             if (!closed) {
-                listener.opened((HelloReply.Accepted) server.welcome(hello.get()));
+                listener.opened((HelloReply.Accepted) server.createHelloReply(hello.get()));
             }
         });
     }
 
     @Override
-    public boolean send(Frame.Ask ask) {
-        Request request = ask.request();
-        long deadlineMs = RealClock.nowMs() + ask.timeLeftMs();
+    public boolean send(Frame.Ask frame) {
+        Request request = frame.request();
+        long deadlineMs = RealClock.nowMs() + frame.timeLeftMs();
         int bytes = InboundConnection.REQUEST_OVERHEAD_BYTES + request.payloadBytes();
         PendingRequest pending =
-                new PendingRequest(this, ask.correlationId(), request, deadlineMs, bytes, System.nanoTime());
+                new PendingRequest(this, frame.correlationId(), request, deadlineMs, bytes, System.nanoTime());
         return server.inbox().offer(pending);
     }
 
@@ -65,15 +65,15 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
     }
 
     @Override
-    public void answer(PendingRequest pending, Response response) {
-        server.metrics().answered(pending.request(), response, pending.sinceNs());
-        if (answers.isEmpty()) {
-            server.hasAnswers(this::flush);
+    public void respond(PendingRequest pending, Response response) {
+        server.metrics().recordResponse(pending.request(), response, pending.receivedNs());
+        if (responses.isEmpty()) {
+            server.scheduleFlush(this::flush);
         }
         int bytes = InboundConnection.REQUEST_OVERHEAD_BYTES + payloadBytes(response);
-        answers.add(new Answer(pending.correlationId(), response, bytes));
+        responses.add(new BufferedResponse(pending.correlationId(), response, bytes));
         undeliveredBytes.addAndGet(bytes);
-        server.collected(bytes);
+        server.addBufferedResponseBytes(bytes);
     }
 
     /** Returns the total size of the keys and values in a response. */
@@ -94,20 +94,21 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
 
     @Override
     public boolean isFull() {
-        return undeliveredBytes.get() > maxAnswerBytes || server.answersFull();
+        return undeliveredBytes.get() > maxResponseBytes || server.isOverBudgetIncludingBuffered();
     }
 
     private void flush() {
-        List<Answer> collected = answers;
-        answers = new ArrayList<>(collected.size());
-        long bytes = collected.stream().mapToLong(Answer::bytes).sum();
-        server.queuedAnswers().addAndGet(bytes);
+        List<BufferedResponse> batch = responses;
+        responses = new ArrayList<>(batch.size());
+        long bytes = batch.stream().mapToLong(BufferedResponse::bytes).sum();
+        server.queuedResponseBytes().addAndGet(bytes);
         transport.execute(() -> {
-            for (Answer answer : collected) {
-                server.queuedAnswers().addAndGet(-answer.bytes()); // The listener accounts for whatever it retains.
-                undeliveredBytes.addAndGet(-answer.bytes());
+            for (BufferedResponse buffered : batch) {
+                server.queuedResponseBytes()
+                        .addAndGet(-buffered.bytes()); // The listener accounts for whatever it retains.
+                undeliveredBytes.addAndGet(-buffered.bytes());
                 if (!closed) {
-                    listener.answered(answer.correlationId(), answer.response());
+                    listener.answered(buffered.correlationId(), buffered.response());
                 }
             }
         });

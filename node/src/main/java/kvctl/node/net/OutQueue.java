@@ -15,57 +15,57 @@ import kvctl.protocol.BytesWriter;
  * one thread may write, but any thread may read the counters.
  */
 final class OutQueue {
-    private static final int KEPT_BUFFER_BYTES = 256 << 10;
+    private static final int MAX_RETAINED_BUFFER_BYTES = 256 << 10;
 
     /**
      * The size of the buffers into which a write is split: small enough to be pooled, and to detect that a slow reader
      * is making progress.
      */
-    private static final int PIECE_BYTES = 256 << 10;
+    private static final int CHUNK_BYTES = 256 << 10;
 
-    private final AtomicLong bytes = new AtomicLong();
-    private final AtomicLong all;
-    private volatile long movedMs;
+    private final AtomicLong pendingBytes = new AtomicLong();
+    private final AtomicLong totalBytes;
+    private volatile long lastProgressMs;
 
     /**
      * Creates an empty queue.
      *
      * @param totalBytes a counter of pending bytes that is shared by several queues
      */
-    OutQueue(AtomicLong all) {
-        this.all = all;
+    OutQueue(AtomicLong totalBytes) {
+        this.totalBytes = totalBytes;
     }
 
     /** Writes and flushes a copy of {@code frames}. The caller may reuse the writer immediately. */
-    void write(Channel to, BytesWriter frames) {
+    void write(Channel channel, BytesWriter frames) {
         int size = frames.size();
-        all.addAndGet(size);
-        if (bytes.getAndAdd(size) == 0) {
-            movedMs = RealClock.nowMs();
+        totalBytes.addAndGet(size);
+        if (pendingBytes.getAndAdd(size) == 0) {
+            lastProgressMs = RealClock.nowMs();
         }
-        List<ByteBuf> pieces = new ArrayList<>();
+        List<ByteBuf> chunks = new ArrayList<>();
         try {
-            for (int at = 0; at < size; at += PIECE_BYTES) {
-                int length = Math.min(PIECE_BYTES, size - at);
-                pieces.add(to.alloc().directBuffer(length).writeBytes(frames.array(), at, length));
+            for (int offset = 0; offset < size; offset += CHUNK_BYTES) {
+                int length = Math.min(CHUNK_BYTES, size - offset);
+                chunks.add(channel.alloc().directBuffer(length).writeBytes(frames.array(), offset, length));
             }
             // Write all chunks in one task, so that a response sent by the event loop itself cannot land between two
             // chunks.
-            to.eventLoop().execute(() -> {
-                pieces.forEach(piece -> write(to, piece));
-                to.flush();
+            channel.eventLoop().execute(() -> {
+                chunks.forEach(chunk -> write(channel, chunk));
+                channel.flush();
             });
         } catch (OutOfMemoryError | RejectedExecutionException e) {
-            giveUp(to, pieces, size);
+            abortWrite(channel, chunks, size);
         }
     }
 
-    private void write(Channel to, ByteBuf piece) {
-        int length = piece.readableBytes();
-        to.write(piece).addListener(done -> {
-            bytes.addAndGet(-length);
-            all.addAndGet(-length);
-            movedMs = RealClock.nowMs();
+    private void write(Channel channel, ByteBuf chunk) {
+        int length = chunk.readableBytes();
+        channel.write(chunk).addListener(done -> {
+            pendingBytes.addAndGet(-length);
+            totalBytes.addAndGet(-length);
+            lastProgressMs = RealClock.nowMs();
         });
     }
 
@@ -73,25 +73,27 @@ final class OutQueue {
      * Closes the connection when buffers cannot be allocated or the event loop has shut down. Only the connection
      * fails, not the node (HAZARDS A1), and the remote side retries.
      */
-    private void giveUp(Channel to, List<ByteBuf> pieces, int size) {
-        pieces.forEach(ByteBuf::release);
-        bytes.addAndGet(-size);
-        all.addAndGet(-size);
-        to.close();
+    private void abortWrite(Channel channel, List<ByteBuf> chunks, int size) {
+        chunks.forEach(ByteBuf::release);
+        pendingBytes.addAndGet(-size);
+        totalBytes.addAndGet(-size);
+        channel.close();
     }
 
-    long bytes() {
-        return bytes.get();
+    long pendingBytes() {
+        return pendingBytes.get();
     }
 
     /** Returns for how long bytes have been pending without any progress, or 0 if none are pending. */
-    long stuckMs(long nowMs) {
-        return bytes.get() == 0 ? 0 : Math.max(0, nowMs - movedMs);
+    long stalledMs(long nowMs) {
+        return pendingBytes.get() == 0 ? 0 : Math.max(0, nowMs - lastProgressMs);
     }
 
     /** Empties a writer for reuse, or returns a smaller one if a burst has made its buffer large. */
-    static BytesWriter emptied(BytesWriter writer) {
+    static BytesWriter resetBuffer(BytesWriter writer) {
         writer.truncate(0);
-        return writer.array().length > KEPT_BUFFER_BYTES ? new BytesWriter(KEPT_BUFFER_BYTES / 4) : writer;
+        return writer.array().length > MAX_RETAINED_BUFFER_BYTES
+                ? new BytesWriter(MAX_RETAINED_BUFFER_BYTES / 4)
+                : writer;
     }
 }

@@ -44,53 +44,53 @@ public final class PeerCodec {
     private static final int TIMEOUT_NOW = 9;
     private static final int READ_INDEX = 10;
     private static final int READ_INDEX_REPLY = 11;
-    private static final int NOTE = 64;
+    private static final int CONTROL_MESSAGE = 64;
 
     private PeerCodec() {}
 
     /** Appends a Raft message for the given group to {@code out}. */
     public static void write(BytesWriter out, int groupId, Message message) {
-        number(out, groupId);
+        writeNumber(out, groupId);
         if (message instanceof AppendEntries m) {
             out.u8(APPEND_ENTRIES);
-            appendEntries(out, m);
+            writeAppendEntries(out, m);
         } else if (message instanceof AppendEntriesReply m) {
             out.u8(APPEND_ENTRIES_REPLY);
-            numbers(out, m.term(), m.matchIndex(), m.conflictTerm(), m.conflictIndex(), m.round());
+            writeNumbers(out, m.term(), m.matchIndex(), m.conflictTerm(), m.conflictIndex(), m.round());
             out.bool(m.success());
             out.bool(m.countsInQuorum());
-            number(out, m.voteRefusalMs());
+            writeNumber(out, m.voteRefusalMs());
         } else if (message instanceof PreVote m) {
             out.u8(PRE_VOTE);
-            numbers(out, m.term(), m.candidateId(), m.lastLogIndex(), m.lastLogTerm());
+            writeNumbers(out, m.term(), m.candidateId(), m.lastLogIndex(), m.lastLogTerm());
         } else if (message instanceof PreVoteReply m) {
             out.u8(PRE_VOTE_REPLY);
-            numbers(out, m.term());
+            writeNumbers(out, m.term());
             out.bool(m.voteGranted());
         } else if (message instanceof RequestVote m) {
             out.u8(REQUEST_VOTE);
-            numbers(out, m.term(), m.candidateId(), m.lastLogIndex(), m.lastLogTerm());
+            writeNumbers(out, m.term(), m.candidateId(), m.lastLogIndex(), m.lastLogTerm());
             out.bool(m.transfer());
         } else if (message instanceof RequestVoteReply m) {
             out.u8(REQUEST_VOTE_REPLY);
-            numbers(out, m.term());
+            writeNumbers(out, m.term());
             out.bool(m.voteGranted());
         } else if (message instanceof InstallSnapshot m) {
             out.u8(INSTALL_SNAPSHOT);
-            installSnapshot(out, m);
+            writeInstallSnapshot(out, m);
         } else if (message instanceof InstallSnapshotReply m) {
             out.u8(INSTALL_SNAPSHOT_REPLY);
-            numbers(out, m.term(), m.transferId(), m.nextOffset(), m.round());
+            writeNumbers(out, m.term(), m.transferId(), m.nextOffset(), m.round());
             out.bool(m.countsInQuorum());
         } else if (message instanceof TimeoutNow m) {
             out.u8(TIMEOUT_NOW);
-            numbers(out, m.term(), m.leaderId(), m.lastLogIndex());
+            writeNumbers(out, m.term(), m.leaderId(), m.lastLogIndex());
         } else if (message instanceof ReadIndex m) {
             out.u8(READ_INDEX);
-            numbers(out, m.term(), m.token());
+            writeNumbers(out, m.term(), m.token());
         } else if (message instanceof ReadIndexReply m) {
             out.u8(READ_INDEX_REPLY);
-            numbers(out, m.term(), m.token(), m.readIndex());
+            writeNumbers(out, m.term(), m.token(), m.readIndex());
         } else {
             throw new IllegalArgumentException("no wire form for " + message.getClass());
         }
@@ -100,60 +100,61 @@ public final class PeerCodec {
      * Appends a control message to {@code out}. Control messages belong to no group, so the group id is written as
      * zero.
      */
-    public static void write(BytesWriter out, ControlMessage note) {
-        number(out, 0);
-        out.u8(NOTE);
-        ControlMessageCodec.write(out, note);
+    public static void write(BytesWriter out, ControlMessage controlMessage) {
+        writeNumber(out, 0);
+        out.u8(CONTROL_MESSAGE);
+        ControlMessageCodec.write(out, controlMessage);
     }
 
     /** Decodes all Raft and control messages in the body of a frame, and records {@code from} as the sender of each. */
     public static List<InboundMessage> readAll(BytesReader in, int from) throws ProtocolException {
-        List<InboundMessage> mails = new ArrayList<>();
+        List<InboundMessage> messages = new ArrayList<>();
         while (in.remaining() > 0) {
             int before = in.remaining();
             int groupId = in.varint(Integer.MAX_VALUE);
             int kind = in.u8();
-            if (kind == NOTE && groupId != 0) {
+            if (kind == CONTROL_MESSAGE && groupId != 0) {
                 throw new ProtocolException("a note is of no group");
             }
-            ControlMessage note = kind == NOTE ? ControlMessageCodec.read(in) : null;
-            Message message = kind == NOTE ? null : readMessage(kind, in);
-            mails.add(new InboundMessage(from, groupId, message, note, before - in.remaining()));
+            ControlMessage controlMessage = kind == CONTROL_MESSAGE ? ControlMessageCodec.read(in) : null;
+            Message message = kind == CONTROL_MESSAGE ? null : readMessage(kind, in);
+            messages.add(new InboundMessage(from, groupId, message, controlMessage, before - in.remaining()));
         }
-        return mails;
+        return messages;
     }
 
     private static Message readMessage(int kind, BytesReader in) throws ProtocolException {
         return switch (kind) {
-            case PRE_VOTE -> new PreVote(number(in), in.varint(Integer.MAX_VALUE), number(in), number(in));
-            case PRE_VOTE_REPLY -> new PreVoteReply(number(in), in.bool());
+            case PRE_VOTE -> new PreVote(readNumber(in), in.varint(Integer.MAX_VALUE), readNumber(in), readNumber(in));
+            case PRE_VOTE_REPLY -> new PreVoteReply(readNumber(in), in.bool());
             case REQUEST_VOTE ->
-                new RequestVote(number(in), in.varint(Integer.MAX_VALUE), number(in), number(in), in.bool());
-            case REQUEST_VOTE_REPLY -> new RequestVoteReply(number(in), in.bool());
+                new RequestVote(
+                        readNumber(in), in.varint(Integer.MAX_VALUE), readNumber(in), readNumber(in), in.bool());
+            case REQUEST_VOTE_REPLY -> new RequestVoteReply(readNumber(in), in.bool());
             case APPEND_ENTRIES -> readAppendEntries(in);
             case APPEND_ENTRIES_REPLY -> {
-                long term = number(in);
-                long matchIndex = number(in);
-                long conflictTerm = number(in);
-                long conflictIndex = number(in);
-                long round = number(in);
+                long term = readNumber(in);
+                long matchIndex = readNumber(in);
+                long conflictTerm = readNumber(in);
+                long conflictIndex = readNumber(in);
+                long round = readNumber(in);
                 boolean success = in.bool();
                 yield new AppendEntriesReply(
-                        term, success, matchIndex, conflictTerm, conflictIndex, round, in.bool(), number(in));
+                        term, success, matchIndex, conflictTerm, conflictIndex, round, in.bool(), readNumber(in));
             }
             case INSTALL_SNAPSHOT -> readInstallSnapshot(in);
             case INSTALL_SNAPSHOT_REPLY ->
-                new InstallSnapshotReply(number(in), number(in), number(in), number(in), in.bool());
-            case TIMEOUT_NOW -> new TimeoutNow(number(in), in.varint(Integer.MAX_VALUE), number(in));
-            case READ_INDEX -> new ReadIndex(number(in), number(in));
-            case READ_INDEX_REPLY -> new ReadIndexReply(number(in), number(in), number(in));
+                new InstallSnapshotReply(readNumber(in), readNumber(in), readNumber(in), readNumber(in), in.bool());
+            case TIMEOUT_NOW -> new TimeoutNow(readNumber(in), in.varint(Integer.MAX_VALUE), readNumber(in));
+            case READ_INDEX -> new ReadIndex(readNumber(in), readNumber(in));
+            case READ_INDEX_REPLY -> new ReadIndexReply(readNumber(in), readNumber(in), readNumber(in));
             default -> throw new ProtocolException("unknown raft message kind " + kind);
         };
     }
 
-    private static void appendEntries(BytesWriter out, AppendEntries m) {
-        numbers(out, m.term(), m.leaderId(), m.prevLogIndex(), m.prevLogTerm());
-        numbers(
+    private static void writeAppendEntries(BytesWriter out, AppendEntries m) {
+        writeNumbers(out, m.term(), m.leaderId(), m.prevLogIndex(), m.prevLogTerm());
+        writeNumbers(
                 out,
                 m.leaderCommit(),
                 m.leaderLastIndex(),
@@ -163,31 +164,31 @@ public final class PeerCodec {
         for (Entry entry : m.entries()) {
             index++;
             Invariant.check(entry.index() == index, "entries to send have a gap", entry.index(), index);
-            number(out, entry.term());
+            writeNumber(out, entry.term());
             out.u8(entry.kind().code());
             out.bytes(entry.command());
         }
     }
 
     private static AppendEntries readAppendEntries(BytesReader in) throws ProtocolException {
-        long term = number(in);
+        long term = readNumber(in);
         int leaderId = in.varint(Integer.MAX_VALUE);
-        long prevLogIndex = number(in);
-        long prevLogTerm = number(in);
-        long leaderCommit = number(in);
-        long leaderLastIndex = number(in);
-        long round = number(in);
+        long prevLogIndex = readNumber(in);
+        long prevLogTerm = readNumber(in);
+        long leaderCommit = readNumber(in);
+        long leaderLastIndex = readNumber(in);
+        long round = readNumber(in);
         int count = in.count(3);
         List<Entry> entries = new ArrayList<>(count);
         for (int i = 1; i <= count; i++) {
-            long entryTerm = number(in);
-            entries.add(new Entry(prevLogIndex + i, entryTerm, entryKind(in), in.bytes()));
+            long entryTerm = readNumber(in);
+            entries.add(new Entry(prevLogIndex + i, entryTerm, readEntryKind(in), in.bytes()));
         }
         return new AppendEntries(
                 term, leaderId, prevLogIndex, prevLogTerm, entries, leaderCommit, leaderLastIndex, round);
     }
 
-    private static Entry.Kind entryKind(BytesReader in) throws ProtocolException {
+    private static Entry.Kind readEntryKind(BytesReader in) throws ProtocolException {
         try {
             return Entry.Kind.fromCode(in.u8());
         } catch (IllegalArgumentException e) {
@@ -195,21 +196,22 @@ public final class PeerCodec {
         }
     }
 
-    private static void installSnapshot(BytesWriter out, InstallSnapshot m) {
-        numbers(out, m.term(), m.leaderId(), m.lastIncludedIndex(), m.lastIncludedTerm(), m.transferId(), m.offset());
+    private static void writeInstallSnapshot(BytesWriter out, InstallSnapshot m) {
+        writeNumbers(
+                out, m.term(), m.leaderId(), m.lastIncludedIndex(), m.lastIncludedTerm(), m.transferId(), m.offset());
         out.bytes(m.data());
         out.bool(m.done());
         out.u32(m.digest());
-        number(out, m.round());
+        writeNumber(out, m.round());
     }
 
     private static InstallSnapshot readInstallSnapshot(BytesReader in) throws ProtocolException {
-        long term = number(in);
+        long term = readNumber(in);
         int leaderId = in.varint(Integer.MAX_VALUE);
-        long lastIncludedIndex = number(in);
-        long lastIncludedTerm = number(in);
-        long transferId = number(in);
-        long offset = number(in);
+        long lastIncludedIndex = readNumber(in);
+        long lastIncludedTerm = readNumber(in);
+        long transferId = readNumber(in);
+        long offset = readNumber(in);
         byte[] data = in.bytes();
         boolean done = in.bool();
         int digest = in.u32();
@@ -223,21 +225,21 @@ public final class PeerCodec {
                 data,
                 done,
                 digest,
-                number(in));
+                readNumber(in));
     }
 
-    private static void numbers(BytesWriter out, long... values) {
+    private static void writeNumbers(BytesWriter out, long... values) {
         for (long value : values) {
-            number(out, value);
+            writeNumber(out, value);
         }
     }
 
-    private static void number(BytesWriter out, long value) {
+    private static void writeNumber(BytesWriter out, long value) {
         Invariant.check(value >= 0, "a negative number has no wire form");
         out.varint(value);
     }
 
-    private static long number(BytesReader in) throws ProtocolException {
+    private static long readNumber(BytesReader in) throws ProtocolException {
         long value = in.varint();
         if (value < 0) {
             throw new ProtocolException("a term, index or count is negative");

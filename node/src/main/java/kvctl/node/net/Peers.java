@@ -24,10 +24,10 @@ import java.util.stream.Stream;
 import javax.net.ssl.SSLException;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.core.Core;
+import kvctl.node.core.NodeCore;
 import kvctl.node.fault.DelayedMessageQueue;
-import kvctl.node.fault.Faults;
-import kvctl.node.fault.LinkRules;
+import kvctl.node.fault.FaultRegistry;
+import kvctl.node.fault.LinkFaultRules;
 import kvctl.node.fault.PartitionFilter;
 import kvctl.node.loop.InboundMessage;
 import kvctl.node.loop.RealClock;
@@ -52,42 +52,42 @@ import org.slf4j.LoggerFactory;
  * sending. {@link #send} and {@link #flush} must be called by the main loop; they never block, and drop messages that
  * do not fit in the send queue (HAZARDS A1, A2).
  */
-public final class Peers implements Core.Links {
+public final class Peers implements NodeCore.PeerTransport {
     private static final Logger LOG = LoggerFactory.getLogger(Peers.class);
 
     /**
      * The limit on queued bytes across all peers beyond which large messages are dropped. It is fixed, because the
      * process has no more memory with many peers than with two.
      */
-    private static final long ALL_LOG_QUEUE_BYTES = 2 * LOG_QUEUE_BYTES;
+    private static final long MAX_TOTAL_LOG_QUEUE_BYTES = 2 * MAX_LOG_QUEUE_BYTES;
 
     /**
      * The limit on queued bytes for one peer beyond which all messages are dropped. The margin above the limit for log
      * entries is reserved for votes, replies and heartbeats (HAZARDS A3).
      */
-    private static final long QUEUE_BYTES = LOG_QUEUE_BYTES + (2 << 20);
+    private static final long MAX_QUEUE_BYTES = MAX_LOG_QUEUE_BYTES + (2 << 20);
 
-    private static final int FRAME_SOFT_BYTES = 2 << 20;
-    private static final long STUCK_MS = 5000;
+    private static final int FRAME_SOFT_LIMIT_BYTES = 2 << 20;
+    private static final long STALL_TIMEOUT_MS = 5000;
     private static final long NEVER_MS = Long.MAX_VALUE / 2;
     private static final long HELLO_TIMEOUT_MS = 2000;
     private static final int CONNECT_TIMEOUT_MS = 2000;
-    private static final int BACKOFF_MIN_MS = 25;
-    private static final int BACKOFF_MAX_MS = 500;
-    private static final int REFUSED_BACKOFF_MS = 2000;
+    private static final int MIN_BACKOFF_MS = 25;
+    private static final int MAX_BACKOFF_MS = 500;
+    private static final int REJECTED_BACKOFF_MS = 2000;
 
     private final NodeIdentity self;
-    private final Executor helper;
-    private final Faults faults;
-    private final Runnable wake;
+    private final Executor blockingExecutor;
+    private final FaultRegistry faults;
+    private final Runnable wakeMainLoop;
     private final ArrayBlockingQueue<Probe> probes = new ArrayBlockingQueue<>(Limits.MAX_RETAINED_PROBES);
-    private final AtomicLong allQueued = new AtomicLong();
-    private final EventLoopGroup threads;
+    private final AtomicLong totalQueuedBytes = new AtomicLong();
+    private final EventLoopGroup eventLoops;
     /** The links indexed by node id. An element is null if there is no peer with that id. */
     private volatile Link[] links = new Link[0];
 
     private volatile boolean started;
-    private volatile boolean outside;
+    private volatile boolean notAdmitted;
     private volatile boolean closed;
 
     private record Probe(int to, long number) {}
@@ -99,28 +99,34 @@ public final class Peers implements Core.Links {
      * @param faults the injected faults that apply to the links
      * @param wakeMainLoop makes the main loop call {@link #flush} soon
      */
-    public Peers(NodeIdentity self, EventLoopGroup threads, Executor helper, Faults faults, Runnable wake) {
+    public Peers(
+            NodeIdentity self,
+            EventLoopGroup eventLoops,
+            Executor blockingExecutor,
+            FaultRegistry faults,
+            Runnable wakeMainLoop) {
         this.self = self;
-        this.helper = helper;
+        this.blockingExecutor = blockingExecutor;
         this.faults = faults;
-        this.wake = wake;
-        this.threads = threads;
+        this.wakeMainLoop = wakeMainLoop;
+        this.eventLoops = eventLoops;
         link(self.topology().present());
     }
 
     public void start() {
         started = true;
-        each(link -> link.eventLoop.execute(link::dial));
+        forEachLink(link -> link.eventLoop.execute(link::startConnecting));
     }
 
     @Override
-    public void know(List<ShardMap.Node> nodes, SortedMap<Integer, Long> incarnations, boolean isOutside) {
+    public void updatePeers(List<ShardMap.Node> nodes, SortedMap<Integer, Long> incarnations, boolean isNotAdmitted) {
         Map<Integer, String> names = new TreeMap<>();
         nodes.forEach(node -> names.put(node.nodeId(), node.name()));
-        boolean isLost = isOutside && isRefused();
-        self.known().know(names, incarnations, isLost || !names.containsKey(self.nodeId()), isOutside);
-        outside = isOutside;
-        link(nodes.stream().map(self::node).toList());
+        boolean hasLostData = isNotAdmitted && isRejectedByPeer();
+        self.knownPeers()
+                .updateMembership(names, incarnations, hasLostData || !names.containsKey(self.nodeId()), isNotAdmitted);
+        notAdmitted = isNotAdmitted;
+        link(nodes.stream().map(self::toTopologyNode).toList());
     }
 
     /** Ensures that there is a link to each of the given nodes, and closes the links to all others. */
@@ -129,17 +135,18 @@ public final class Peers implements Core.Links {
         int highest = nodes.stream().mapToInt(Topology.Node::id).max().orElse(0);
         Link[] all = new Link[Math.max(old.length, highest + 1)];
         for (Topology.Node node : nodes) {
-            Link there = link(node.id());
-            all[node.id()] = there != null || node.id() == self.nodeId() ? there : new Link(node, threads.next());
+            Link existing = link(node.id());
+            all[node.id()] =
+                    existing != null || node.id() == self.nodeId() ? existing : new Link(node, eventLoops.next());
         }
-        faults.know(highest);
+        faults.raiseMaxNodeId(highest);
         links = all;
         for (int id = 0; id < all.length; id++) {
-            Link before = id < old.length ? old[id] : null;
-            if (all[id] == null && before != null) {
-                before.eventLoop.execute(before::end);
-            } else if (all[id] != null && before == null && started) {
-                all[id].eventLoop.execute(all[id]::dial);
+            Link previous = id < old.length ? old[id] : null;
+            if (all[id] == null && previous != null) {
+                previous.eventLoop.execute(previous::closePermanently);
+            } else if (all[id] != null && previous == null && started) {
+                all[id].eventLoop.execute(all[id]::startConnecting);
             }
         }
     }
@@ -155,78 +162,78 @@ public final class Peers implements Core.Links {
     public void send(int groupId, int to, Message message) {
         Link link = link(to);
         if (link != null) {
-            link.add(groupId, message);
+            link.bufferMessage(groupId, message);
         }
     }
 
     @Override
-    public void send(int to, ControlMessage note) {
+    public void send(int to, ControlMessage controlMessage) {
         Link link = link(to);
         if (link != null) {
-            link.add(note);
+            link.bufferMessage(controlMessage);
         }
     }
 
     /** Writes the messages that were buffered since the last flush, in one batch per peer. */
     public void flush() {
-        if (faults.enabled()) {
+        if (faults.isEnabled()) {
             for (Probe next = probes.poll(); next != null; next = probes.poll()) {
                 send(next.to(), new ControlMessage.Probe(next.number()));
             }
         }
-        each(Link::flush);
+        forEachLink(Link::flush);
     }
 
     /** Updates all links after the active faults have changed. It must be called on the event loop. */
-    public void obey() {
-        each(Link::obey);
-        wake.run();
+    public void onFaultsChanged() {
+        forEachLink(Link::onFaultsChanged);
+        wakeMainLoop.run();
     }
 
     /**
      * Queues a probe, which is sent like any other control message, or drops it if the probe queue is full. Any thread
      * may call this.
      */
-    public void probe(int to, long number) {
+    public void sendProbe(int to, long number) {
         probes.offer(new Probe(to, number));
-        wake.run();
+        wakeMainLoop.run();
     }
 
     /**
      * Connects to a peer without waiting for the backoff. It is called when that peer has just connected to this node
      * and is therefore likely to be up.
      */
-    public void dialSoon(int nodeId) {
+    public void connectNow(int nodeId) {
         Link link = link(nodeId);
         if (link != null) {
-            link.eventLoop.execute(link::dial);
+            link.eventLoop.execute(link::startConnecting);
         }
     }
 
     /** Records that a message has arrived on the peer's own connection to this node. Any thread may call this. */
-    public void heard(int nodeId) {
-        links[nodeId].heard = true;
+    public void recordPeerActivity(int nodeId) {
+        links[nodeId].receivedSinceLastCheck = true;
     }
 
     /** Returns the bytes that were written to a peer's link but not yet accepted by the operating system. */
     long queuedBytes(int nodeId) {
-        return links[nodeId].out.bytes();
+        return links[nodeId].out.pendingBytes();
     }
 
     @Override
-    public boolean isRefused() {
-        return Stream.of(links).anyMatch(link -> link != null && link.refused);
+    public boolean isRejectedByPeer() {
+        return Stream.of(links).anyMatch(link -> link != null && link.incarnationRejected);
     }
 
     /** Returns the current state of each link. Any thread may call this. */
-    public List<Vitals.Link> states() {
+    public List<Vitals.Link> linkStates() {
         return Stream.of(links).filter(link -> link != null).map(Link::state).toList();
     }
 
     @Override
-    public boolean hasMet(int nodeId) {
+    public boolean hasHandshakedWith(int nodeId) {
         Link link = link(nodeId);
-        return link != null && link.met;
+        return link != null && link.identityConfirmed;
     }
 
     public boolean isConnected(int nodeId) {
@@ -235,15 +242,15 @@ public final class Peers implements Core.Links {
     }
 
     @Override
-    public boolean reachesOther(int nodeId, long incarnation) {
-        return isConnected(nodeId) && self.known().knowsOther(nodeId, incarnation);
+    public boolean isConnectedWithOtherDisk(int nodeId, long incarnation) {
+        return isConnected(nodeId) && self.knownPeers().hasOtherIncarnation(nodeId, incarnation);
     }
 
     @Override
-    public String older(int version, boolean isThere) {
+    public String findOutdatedNode(int protocolVersion, boolean connectedOnly) {
         for (Link link : links) {
-            boolean counts = link != null && (link.channel != null || !isThere);
-            if (counts && link.version != 0 && link.version < version) {
+            boolean isRelevant = link != null && (link.channel != null || !connectedOnly);
+            if (isRelevant && link.protocolVersion != 0 && link.protocolVersion < protocolVersion) {
                 return link.peer.name();
             }
         }
@@ -251,16 +258,16 @@ public final class Peers implements Core.Links {
     }
 
     @Override
-    public boolean allNodesSupport(int version) {
-        return Stream.of(links).allMatch(link -> link == null || link.version >= version);
+    public boolean allNodesSupport(int protocolVersion) {
+        return Stream.of(links).allMatch(link -> link == null || link.protocolVersion >= protocolVersion);
     }
 
     public void close() {
         closed = true;
-        each(link -> link.eventLoop.execute(link::hangUp));
+        forEachLink(link -> link.eventLoop.execute(link::closeChannel));
     }
 
-    private void each(java.util.function.Consumer<Link> action) {
+    private void forEachLink(java.util.function.Consumer<Link> action) {
         for (Link link : links) {
             if (link != null) {
                 action.accept(link);
@@ -277,44 +284,44 @@ public final class Peers implements Core.Links {
         private final EventLoop eventLoop;
 
         private volatile Channel channel;
-        private volatile String refusal = "";
+        private volatile String rejectionReason = "";
 
         /** True if the peer knows, or knew, this node by a different incarnation (data directory). */
-        private volatile boolean refused;
+        private volatile boolean incarnationRejected;
 
         /**
          * True once the peer has accepted this node's original incarnation and has itself presented the expected
          * identity.
          */
-        private volatile boolean met;
+        private volatile boolean identityConfirmed;
 
         /** True if a message has arrived from the peer since the last responsiveness check. */
-        private volatile boolean heard;
+        private volatile boolean receivedSinceLastCheck;
 
         /**
          * The time of the oldest request that the peer has not replied to, or {@link #NEVER_MS} if no reply is
          * outstanding.
          */
-        private long askedMs = NEVER_MS;
+        private long awaitingReplySinceMs = NEVER_MS;
 
-        private final OutQueue out = new OutQueue(allQueued);
+        private final OutQueue out = new OutQueue(totalQueuedBytes);
 
-        private BytesWriter control = new BytesWriter(4 << 10);
-        private BytesWriter log = new BytesWriter(16 << 10);
-        private int controlStart = -1;
-        private int logStart = -1;
+        private BytesWriter controlBuffer = new BytesWriter(4 << 10);
+        private BytesWriter logBuffer = new BytesWriter(16 << 10);
+        private int controlFrameStart = -1;
+        private int logFrameStart = -1;
 
-        private final DelayedMessageQueue<DelayedMessage> held = new DelayedMessageQueue<>(faults);
-        private long wokenForMs;
+        private final DelayedMessageQueue<DelayedMessage> delayedMessages = new DelayedMessageQueue<>(faults);
+        private long timerDueMs;
 
-        private Channel dialled;
-        private boolean dialling;
-        private int backoffMs = BACKOFF_MIN_MS;
-        private boolean reported;
-        private boolean ended;
+        private Channel openChannel;
+        private boolean connecting;
+        private int backoffMs = MIN_BACKOFF_MS;
+        private boolean disconnectLogged;
+        private boolean removed;
 
         /** The protocol version used with the peer, or 0 if it is not known yet. */
-        private volatile int version;
+        private volatile int protocolVersion;
 
         Link(Topology.Node peer, EventLoop eventLoop) {
             this.peer = peer;
@@ -322,22 +329,22 @@ public final class Peers implements Core.Links {
         }
 
         Vitals.Link state() {
-            return new Vitals.Link(peer.name(), channel != null, refusal);
+            return new Vitals.Link(peer.name(), channel != null, rejectionReason);
         }
 
-        void add(int groupId, Message message) {
-            if (askedMs == NEVER_MS && InboundMessage.isAnswered(message)) {
-                askedMs = RealClock.nowMs();
+        void bufferMessage(int groupId, Message message) {
+            if (awaitingReplySinceMs == NEVER_MS && InboundMessage.expectsReply(message)) {
+                awaitingReplySinceMs = RealClock.nowMs();
             }
             boolean bulk = InboundMessage.isOrdered(message);
             boolean large = bulk && !InboundMessage.isHeartbeat(message);
-            LinkRules rules = faults.messagesTo(peer.id());
-            if (rules != null || !held.isEmpty()) {
-                BytesWriter own = new BytesWriter();
-                PeerCodec.write(own, groupId, message);
-                hold(rules, new DelayedMessage(bulk, large, own.toBytes()));
-            } else if (hasRoom(large)) {
-                PeerCodec.write(bulk ? logLane() : controlLane(), groupId, message);
+            LinkFaultRules rules = faults.messageRulesTo(peer.id());
+            if (rules != null || !delayedMessages.isEmpty()) {
+                BytesWriter encoded = new BytesWriter();
+                PeerCodec.write(encoded, groupId, message);
+                applyFaults(rules, new DelayedMessage(bulk, large, encoded.toBytes()));
+            } else if (hasQueueCapacity(large)) {
+                PeerCodec.write(bulk ? openLogFrame() : openControlFrame(), groupId, message);
             }
         }
 
@@ -345,14 +352,14 @@ public final class Peers implements Core.Links {
          * Buffers a control message in the log lane, so that a chunk of a migrating shard cannot delay votes and
          * heartbeats (HAZARDS A3).
          */
-        void add(ControlMessage note) {
-            LinkRules rules = faults.messagesTo(peer.id());
-            if (rules != null || !held.isEmpty()) {
-                BytesWriter own = new BytesWriter();
-                PeerCodec.write(own, note);
-                hold(rules, new DelayedMessage(true, true, own.toBytes()));
-            } else if (hasRoom(true)) {
-                PeerCodec.write(logLane(), note);
+        void bufferMessage(ControlMessage controlMessage) {
+            LinkFaultRules rules = faults.messageRulesTo(peer.id());
+            if (rules != null || !delayedMessages.isEmpty()) {
+                BytesWriter encoded = new BytesWriter();
+                PeerCodec.write(encoded, controlMessage);
+                applyFaults(rules, new DelayedMessage(true, true, encoded.toBytes()));
+            } else if (hasQueueCapacity(true)) {
+                PeerCodec.write(openLogFrame(), controlMessage);
             }
         }
 
@@ -360,88 +367,89 @@ public final class Peers implements Core.Links {
          * Applies the injected faults to a message that would otherwise have been sent. Unless they drop it, the
          * message is sent with the next flush or a later one.
          */
-        private void hold(LinkRules rules, DelayedMessage parcel) {
+        private void applyFaults(LinkFaultRules rules, DelayedMessage message) {
             if (rules == null) {
-                held.release(null, 0, this::put);
-                put(parcel);
-            } else if (rules.cut()) {
-                rules.hitCut();
+                delayedMessages.deliverDue(null, 0, this::appendToLane);
+                appendToLane(message);
+            } else if (rules.isCut()) {
+                rules.recordCutHit();
             } else if (channel != null) {
-                held.take(rules, parcel, parcel.bytes().length, RealClock.nowMs());
+                delayedMessages.enqueue(rules, message, message.bytes().length, RealClock.nowMs());
             }
         }
 
-        private void put(DelayedMessage parcel) {
-            if (hasRoom(parcel.large())) {
-                (parcel.bulk() ? logLane() : controlLane()).raw(parcel.bytes(), 0, parcel.bytes().length);
+        private void appendToLane(DelayedMessage message) {
+            if (hasQueueCapacity(message.large())) {
+                (message.bulk() ? openLogFrame() : openControlFrame()).raw(message.bytes(), 0, message.bytes().length);
             }
         }
 
-        private void release() {
+        private void releaseDueMessages() {
             long nowMs = RealClock.nowMs();
-            LinkRules rules = faults.messagesTo(peer.id());
-            held.release(rules, nowMs, this::put);
-            long dueMs = held.nextDueMs(rules);
-            if (dueMs != Long.MAX_VALUE && dueMs != wokenForMs) {
-                wokenForMs = dueMs;
-                eventLoop.schedule(wake, Math.max(1, dueMs - nowMs), TimeUnit.MILLISECONDS);
+            LinkFaultRules rules = faults.messageRulesTo(peer.id());
+            delayedMessages.deliverDue(rules, nowMs, this::appendToLane);
+            long dueMs = delayedMessages.nextDueMs(rules);
+            if (dueMs != Long.MAX_VALUE && dueMs != timerDueMs) {
+                timerDueMs = dueMs;
+                eventLoop.schedule(wakeMainLoop, Math.max(1, dueMs - nowMs), TimeUnit.MILLISECONDS);
             }
         }
 
-        private boolean hasRoom(boolean large) {
-            long waiting = out.bytes() + control.size() + log.size();
-            boolean full = waiting >= LOG_QUEUE_BYTES || allQueued.get() >= ALL_LOG_QUEUE_BYTES;
-            return channel != null && waiting < QUEUE_BYTES && !(full && large);
+        private boolean hasQueueCapacity(boolean large) {
+            long queuedBytes = out.pendingBytes() + controlBuffer.size() + logBuffer.size();
+            boolean full = queuedBytes >= MAX_LOG_QUEUE_BYTES || totalQueuedBytes.get() >= MAX_TOTAL_LOG_QUEUE_BYTES;
+            return channel != null && queuedBytes < MAX_QUEUE_BYTES && !(full && large);
         }
 
-        private BytesWriter controlLane() {
-            controlStart = controlStart < 0 ? Frames.startFrame(control, Frames.KIND_PEER) : controlStart;
-            return control;
+        private BytesWriter openControlFrame() {
+            controlFrameStart =
+                    controlFrameStart < 0 ? Frames.startFrame(controlBuffer, Frames.KIND_PEER) : controlFrameStart;
+            return controlBuffer;
         }
 
-        private BytesWriter logLane() {
-            if (logStart >= 0 && log.size() - logStart > FRAME_SOFT_BYTES) {
-                Frames.finishFrame(log, logStart);
-                logStart = -1;
+        private BytesWriter openLogFrame() {
+            if (logFrameStart >= 0 && logBuffer.size() - logFrameStart > FRAME_SOFT_LIMIT_BYTES) {
+                Frames.finishFrame(logBuffer, logFrameStart);
+                logFrameStart = -1;
             }
-            logStart = logStart < 0 ? Frames.startFrame(log, Frames.KIND_PEER) : logStart;
-            return log;
+            logFrameStart = logFrameStart < 0 ? Frames.startFrame(logBuffer, Frames.KIND_PEER) : logFrameStart;
+            return logBuffer;
         }
 
         void flush() {
-            if (!held.isEmpty()) {
-                release();
+            if (!delayedMessages.isEmpty()) {
+                releaseDueMessages();
             }
-            if (control.size() == 0 && log.size() == 0) {
+            if (controlBuffer.size() == 0 && logBuffer.size() == 0) {
                 return;
             }
-            Channel to = channel;
-            if (to != null) {
-                if (controlStart >= 0) {
-                    Frames.finishFrame(control, controlStart);
+            Channel current = channel;
+            if (current != null) {
+                if (controlFrameStart >= 0) {
+                    Frames.finishFrame(controlBuffer, controlFrameStart);
                 }
-                if (logStart >= 0) {
-                    Frames.finishFrame(log, logStart);
+                if (logFrameStart >= 0) {
+                    Frames.finishFrame(logBuffer, logFrameStart);
                 }
                 long nowMs = RealClock.nowMs();
-                if (out.stuckMs(nowMs) > STUCK_MS || isSilent(nowMs)) {
-                    to.close();
+                if (out.stalledMs(nowMs) > STALL_TIMEOUT_MS || isUnresponsive(nowMs)) {
+                    current.close();
                 }
-                write(to, control);
-                write(to, log);
+                write(current, controlBuffer);
+                write(current, logBuffer);
             }
-            control = OutQueue.emptied(control);
-            log = OutQueue.emptied(log);
-            controlStart = -1;
-            logStart = -1;
+            controlBuffer = OutQueue.resetBuffer(controlBuffer);
+            logBuffer = OutQueue.resetBuffer(logBuffer);
+            controlFrameStart = -1;
+            logFrameStart = -1;
         }
 
-        private void write(Channel to, BytesWriter frames) {
-            if (version >= Hello.SEALS) {
+        private void write(Channel target, BytesWriter frames) {
+            if (protocolVersion >= Hello.SEALS) {
                 Frames.addLengthChecks(frames);
             }
             if (frames.size() > 0) {
-                out.write(to, frames);
+                out.write(target, frames);
             }
         }
 
@@ -450,22 +458,23 @@ public final class Peers implements Core.Links {
          * network path may have failed silently. After it recovers, TCP's retransmission backoff could last as long as
          * the outage did, so the caller opens a new connection instead.
          */
-        private boolean isSilent(long nowMs) {
-            boolean isExpected = faults.cutFrom(peer.id()) || faults.messagesTo(peer.id()) != null;
-            boolean isSilent = !heard && !isExpected && nowMs - askedMs > STUCK_MS;
-            if (heard || isExpected || isSilent) {
-                heard = false;
-                askedMs = NEVER_MS;
+        private boolean isUnresponsive(long nowMs) {
+            boolean isFaultActive = faults.isCutFrom(peer.id()) || faults.messageRulesTo(peer.id()) != null;
+            boolean isUnresponsive =
+                    !receivedSinceLastCheck && !isFaultActive && nowMs - awaitingReplySinceMs > STALL_TIMEOUT_MS;
+            if (receivedSinceLastCheck || isFaultActive || isUnresponsive) {
+                receivedSinceLastCheck = false;
+                awaitingReplySinceMs = NEVER_MS;
             }
-            return isSilent;
+            return isUnresponsive;
         }
 
-        private void dial() {
-            if (closed || ended || dialling || dialled != null || faults.cutTo(peer.id())) {
+        private void startConnecting() {
+            if (closed || removed || connecting || openChannel != null || faults.isCutTo(peer.id())) {
                 return;
             }
-            dialling = true;
-            helper.execute(() -> {
+            connecting = true;
+            blockingExecutor.execute(() -> {
                 InetSocketAddress address = new InetSocketAddress(peer.host(), peer.port());
                 if (!closed) {
                     eventLoop.execute(() -> connect(address));
@@ -475,7 +484,7 @@ public final class Peers implements Core.Links {
 
         private void connect(InetSocketAddress address) {
             if (address.isUnresolved()) {
-                lost("host " + peer.host() + " is unknown", BACKOFF_MAX_MS, false);
+                onDisconnected("host " + peer.host() + " is unknown", MAX_BACKOFF_MS, false);
                 return;
             }
             new Bootstrap()
@@ -487,80 +496,82 @@ public final class Peers implements Core.Links {
                     .option(ChannelOption.SO_KEEPALIVE, true)
                     .handler(new ChannelInitializer<Channel>() {
                         @Override
-                        protected void initChannel(Channel made) {
-                            if (faults.enabled()) {
-                                made.pipeline().addLast(PartitionFilter.dialled(faults, peer.id()));
+                        protected void initChannel(Channel newChannel) {
+                            if (faults.isEnabled()) {
+                                newChannel.pipeline().addLast(PartitionFilter.forOutbound(faults, peer.id()));
                             }
                             if (self.tls() != null) {
-                                made.pipeline()
+                                newChannel
+                                        .pipeline()
                                         .addLast(new SslHandler(self.tls().dialling(peer.host(), peer.port())));
                             }
-                            made.pipeline()
+                            newChannel
+                                    .pipeline()
                                     .addLast(new FrameDecoder(HELLO_TIMEOUT_MS))
                                     .addLast(new FrameEncoder())
-                                    .addLast(new Conversation(Link.this));
+                                    .addLast(new HandshakeHandler(Link.this));
                         }
                     })
                     .connect(address)
                     .addListener(done -> {
                         if (!done.isSuccess()) {
-                            lost(done.cause().getMessage(), backoffMs, false);
+                            onDisconnected(done.cause().getMessage(), backoffMs, false);
                         }
                     });
         }
 
-        private void up(Channel connected) {
-            backoffMs = BACKOFF_MIN_MS;
-            reported = false;
-            heard = true;
+        private void onConnected(Channel connected) {
+            backoffMs = MIN_BACKOFF_MS;
+            disconnectLogged = false;
+            receivedSinceLastCheck = true;
             channel = connected;
-            refusal = "";
+            rejectionReason = "";
             LOG.info("{}: connected", peer.name());
         }
 
         /** Handles a lost connection or a failed connection attempt by scheduling a reconnect. */
-        private void lost(String why, int delayMs, boolean isRefusal) {
-            refusal = isRefusal ? why : "";
+        private void onDisconnected(String reason, int delayMs, boolean isRejection) {
+            rejectionReason = isRejection ? reason : "";
             channel = null;
-            dialled = null;
-            dialling = false;
-            if (closed || ended) {
+            openChannel = null;
+            connecting = false;
+            if (closed || removed) {
                 return;
             }
-            if (!reported) {
-                reported = true;
-                LOG.info("{}: not connected: {}", peer.name(), why);
+            if (!disconnectLogged) {
+                disconnectLogged = true;
+                LOG.info("{}: not connected: {}", peer.name(), reason);
             }
-            backoffMs = Math.min(BACKOFF_MAX_MS, backoffMs * 2);
+            backoffMs = Math.min(MAX_BACKOFF_MS, backoffMs * 2);
             int jitteredMs = delayMs / 2 + ThreadLocalRandom.current().nextInt(delayMs / 2 + 1);
-            eventLoop.schedule(this::dial, jitteredMs, TimeUnit.MILLISECONDS);
+            eventLoop.schedule(this::startConnecting, jitteredMs, TimeUnit.MILLISECONDS);
         }
 
         /**
          * Updates this link after the active faults have changed. A link that was cut has already been closed by its
          * {@link PartitionFilter}; a link that was healed reconnects immediately.
          */
-        void obey() {
-            if (faults.cutTo(peer.id())) {
+        void onFaultsChanged() {
+            if (faults.isCutTo(peer.id())) {
                 channel = null;
                 return;
             }
-            if (faults.cutFrom(peer.id()) && dialled != null && channel == null) {
-                dialled.close(); // The connection is waiting for a hello reply that cannot arrive.
+            if (faults.isCutFrom(peer.id()) && openChannel != null && channel == null) {
+                openChannel.close(); // The connection is waiting for a hello reply that cannot arrive.
             }
-            backoffMs = BACKOFF_MIN_MS;
-            dial();
+            backoffMs = MIN_BACKOFF_MS;
+            startConnecting();
         }
 
         /** Closes the link permanently because the peer has been removed from the cluster. */
-        private void end() {
-            ended = true;
-            hangUp();
+        private void closePermanently() {
+            removed = true;
+            closeChannel();
         }
 
-        private void hangUp() {
-            if (dialled != null) {
-                dialled.close();
+        private void closeChannel() {
+            if (openChannel != null) {
+                openChannel.close();
             }
         }
     }
@@ -569,71 +580,72 @@ public final class Peers implements Core.Links {
      * Performs the handshake on an outbound peer connection: it sends this node's hello and validates the reply. After
      * that, the connection carries only this node's messages.
      */
-    private final class Conversation extends SimpleChannelInboundHandler<Frame> {
+    private final class HandshakeHandler extends SimpleChannelInboundHandler<Frame> {
         private final Link link;
-        private String lastWords = "connection closed";
-        private int delayMs;
-        private boolean ofTls;
+        private String closeReason = "connection closed";
+        private int reconnectDelayMs;
+        private boolean isTlsFailure;
 
-        Conversation(Link link) {
+        HandshakeHandler(Link link) {
             this.link = link;
-            this.delayMs = link.backoffMs;
+            this.reconnectDelayMs = link.backoffMs;
         }
 
         @Override
         public void channelActive(ChannelHandlerContext ctx) {
-            link.dialled = ctx.channel();
-            if (closed || faults.cutTo(link.peer.id())) {
+            link.openChannel = ctx.channel();
+            if (closed || faults.isCutTo(link.peer.id())) {
                 ctx.close();
                 return;
             }
-            Hello hello = self.hello(link.peer);
-            ctx.writeAndFlush(outside ? hello.fromLate() : hello);
-            if (faults.cutFrom(link.peer.id())) {
+            Hello hello = self.createHello(link.peer);
+            ctx.writeAndFlush(notAdmitted ? hello.fromLate() : hello);
+            if (faults.isCutFrom(link.peer.id())) {
                 // Only the inbound direction is cut: no hello reply can arrive, but the outbound direction must keep
                 // working. The peer's identity is then unverified, but messages from it are accepted only on the
                 // connection that it opens itself.
                 ctx.pipeline().get(FrameDecoder.class).completeHandshake();
-                link.up(ctx.channel());
+                link.onConnected(ctx.channel());
             }
         }
 
         @Override
         protected void channelRead0(ChannelHandlerContext ctx, Frame frame) {
             if (frame instanceof HelloReply reply && link.channel == null) {
-                String objection = self.objection(reply, link.peer);
-                if (objection == null) {
+                String problem = self.validateHelloReply(reply, link.peer);
+                if (problem == null) {
                     ctx.pipeline().get(FrameDecoder.class).completeHandshake();
-                    link.version = ((HelloReply.Accepted) reply).version();
-                    link.up(ctx.channel());
-                    link.refused = ((HelloReply.Accepted) reply).map() != null;
-                    if (!link.met && !link.refused) {
-                        link.met = true;
-                        wake.run(); // Cluster bootstrap may have been waiting for this peer.
+                    link.protocolVersion = ((HelloReply.Accepted) reply).version();
+                    link.onConnected(ctx.channel());
+                    link.incarnationRejected = ((HelloReply.Accepted) reply).map() != null;
+                    if (!link.identityConfirmed && !link.incarnationRejected) {
+                        link.identityConfirmed = true;
+                        wakeMainLoop.run(); // Cluster bootstrap may have been waiting for this peer.
                     }
                     return;
                 }
-                link.refused = reply instanceof HelloReply.Refused no && no.code() == HelloReply.Code.WRONG_IDENTITY;
-                if (link.refused && outside) {
-                    self.known().isLost();
+                link.incarnationRejected = reply instanceof HelloReply.Refused rejection
+                        && rejection.code() == HelloReply.Code.WRONG_IDENTITY;
+                if (link.incarnationRejected && notAdmitted) {
+                    self.knownPeers().markNotAdmitted();
                 }
-                lastWords = objection;
-                delayMs = REFUSED_BACKOFF_MS;
+                closeReason = problem;
+                reconnectDelayMs = REJECTED_BACKOFF_MS;
             } else {
-                lastWords = frame instanceof Frame.Failure failure ? failure.message() : "unexpected answer";
+                closeReason = frame instanceof Frame.Failure failure ? failure.message() : "unexpected answer";
             }
             ctx.close();
         }
 
         @Override
         public void channelInactive(ChannelHandlerContext ctx) {
-            link.lost(lastWords, delayMs, ofTls || delayMs == REFUSED_BACKOFF_MS);
+            link.onDisconnected(closeReason, reconnectDelayMs, isTlsFailure || reconnectDelayMs == REJECTED_BACKOFF_MS);
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-            ofTls = cause.getCause() instanceof SSLException;
-            lastWords = ofTls ? Tls.problem(cause) : String.valueOf(cause.getMessage());
+            isTlsFailure = cause.getCause() instanceof SSLException;
+            closeReason = isTlsFailure ? Tls.problem(cause) : String.valueOf(cause.getMessage());
             ctx.close();
         }
     }

@@ -20,9 +20,9 @@ import java.util.regex.Pattern;
  */
 final class ProtocolDetector extends ByteToMessageDecoder {
     /** The number of bytes needed to see whether a path follows the longest HTTP method. */
-    private static final int TELLING_BYTES = 24;
+    private static final int LOOKAHEAD_BYTES = 24;
 
-    private static final Pattern HTTP = Pattern.compile("[A-Z]{3,10} (/|\\*|https?://).*", Pattern.DOTALL);
+    private static final Pattern HTTP_REQUEST_LINE = Pattern.compile("[A-Z]{3,10} (/|\\*|https?://).*", Pattern.DOTALL);
 
     private final Server server;
     private final long timeoutMs;
@@ -57,33 +57,33 @@ final class ProtocolDetector extends ByteToMessageDecoder {
             return;
         }
         if (first == 0 || first == 1) {
-            server.speakFrames(ctx.pipeline());
+            server.addNativeHandlers(ctx.pipeline());
         } else if (first == '*') {
-            server.speakResp(ctx.pipeline());
+            server.addRespHandlers(ctx.pipeline());
         } else if (!Character.isLetter(first)) {
             in.skipBytes(in.readableBytes());
             ctx.close();
             return;
-        } else if (in.readableBytes() < TELLING_BYTES
+        } else if (in.readableBytes() < LOOKAHEAD_BYTES
                 && in.indexOf(in.readerIndex(), in.writerIndex(), (byte) '\n') < 0) {
             if (timer == null) {
                 timer = ctx.executor()
-                        .schedule(() -> TlsOnly.closeAtOnce(ctx.channel()), timeoutMs, TimeUnit.MILLISECONDS);
+                        .schedule(() -> TlsEnforcer.closeImmediately(ctx.channel()), timeoutMs, TimeUnit.MILLISECONDS);
             }
             return;
         } else if (isHttp(in)) {
-            server.speakHttp(ctx.pipeline());
+            server.addHttpHandlers(ctx.pipeline());
         } else {
-            server.speakResp(ctx.pipeline());
+            server.addRespHandlers(ctx.pipeline());
         }
         ctx.pipeline().remove(this);
     }
 
     private static boolean isHttp(ByteBuf in) {
         int end = in.indexOf(in.readerIndex(), in.writerIndex(), (byte) '\n');
-        int length = end < 0 ? Math.min(TELLING_BYTES, in.readableBytes()) : end - in.readerIndex();
+        int length = end < 0 ? Math.min(LOOKAHEAD_BYTES, in.readableBytes()) : end - in.readerIndex();
         String line = in.toString(in.readerIndex(), length, ISO_8859_1);
         // A complete line without an HTTP version is an inline command such as KEYS * or SET /a 1.
-        return HTTP.matcher(line).matches() && (end < 0 || line.contains(" HTTP/"));
+        return HTTP_REQUEST_LINE.matcher(line).matches() && (end < 0 || line.contains(" HTTP/"));
     }
 }

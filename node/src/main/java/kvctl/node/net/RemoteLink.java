@@ -28,18 +28,18 @@ import kvctl.protocol.Tls;
 
 /** A connection from a node's embedded client to another node. It is confined to the event loop. */
 final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Transport.Link {
-    private static final WriteBufferWaterMark MARKS = new WriteBufferWaterMark(4 << 20, 8 << 20);
-    private static final int TIMEOUT_MS = 2000;
+    private static final WriteBufferWaterMark WRITE_WATER_MARKS = new WriteBufferWaterMark(4 << 20, 8 << 20);
+    private static final int CONNECT_TIMEOUT_MS = 2000;
 
     private final EmbeddedTransport transport;
     private final Supplier<Hello> hello;
     private final Transport.Listener listener;
     private Channel channel;
     private BytesWriter out = new BytesWriter();
-    private boolean welcome;
+    private boolean handshakeComplete;
     private boolean closed;
-    private String lastWords = "closed the connection";
-    private Transport.Closed kind = Transport.Closed.LOST;
+    private String closeReason = "closed the connection";
+    private Transport.Closed closeKind = Transport.Closed.LOST;
 
     RemoteLink(EmbeddedTransport transport, Supplier<Hello> hello, Transport.Listener listener) {
         this.transport = transport;
@@ -54,49 +54,51 @@ final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Tra
      * @param tls the TLS configuration, or null for an unencrypted connection
      * @param blockingExecutor resolves host names, which may block
      */
-    RemoteLink to(String address, Tls tls, EventLoop eventLoop, Executor helper) {
-        helper.execute(() -> {
+    RemoteLink startConnecting(String address, Tls tls, EventLoop eventLoop, Executor blockingExecutor) {
+        blockingExecutor.execute(() -> {
             int colon = address.lastIndexOf(':');
             int port = Integer.parseInt(address.substring(colon + 1));
-            InetSocketAddress found = new InetSocketAddress(address.substring(0, colon), port);
-            transport.execute(() -> connect(eventLoop, found, tls));
+            InetSocketAddress resolved = new InetSocketAddress(address.substring(0, colon), port);
+            transport.execute(() -> connect(eventLoop, resolved, tls));
         });
         return this;
     }
 
     private void connect(EventLoop eventLoop, InetSocketAddress address, Tls tls) {
         if (address.isUnresolved()) {
-            kind = Transport.Closed.REFUSED;
-            lastWords = "has an unknown host name";
-            end();
+            closeKind = Transport.Closed.REFUSED;
+            closeReason = "has an unknown host name";
+            notifyClosed();
             return;
         }
         new Bootstrap()
                 .group(eventLoop)
                 .channel(NioSocketChannel.class)
                 .option(ChannelOption.ALLOCATOR, Server.ALLOCATOR)
-                .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, TIMEOUT_MS)
+                .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MS)
                 .option(ChannelOption.TCP_NODELAY, true)
-                .option(ChannelOption.WRITE_BUFFER_WATER_MARK, MARKS)
+                .option(ChannelOption.WRITE_BUFFER_WATER_MARK, WRITE_WATER_MARKS)
                 .handler(new ChannelInitializer<Channel>() {
                     @Override
-                    protected void initChannel(Channel made) {
+                    protected void initChannel(Channel newChannel) {
                         if (tls != null) {
                             String host = address.getHostString();
-                            made.pipeline().addLast(new SslHandler(tls.dialling(host, address.getPort())));
+                            newChannel.pipeline().addLast(new SslHandler(tls.dialling(host, address.getPort())));
                         }
-                        made.pipeline().addLast(new FrameDecoder(TIMEOUT_MS), new FrameEncoder(), RemoteLink.this);
+                        newChannel
+                                .pipeline()
+                                .addLast(new FrameDecoder(CONNECT_TIMEOUT_MS), new FrameEncoder(), RemoteLink.this);
                     }
                 })
                 .connect(address)
                 .addListener(done -> {
                     if (!done.isSuccess()) {
                         boolean refused = done.cause() instanceof ConnectException;
-                        kind = refused ? Transport.Closed.REFUSED : Transport.Closed.LOST;
-                        lastWords = refused
+                        closeKind = refused ? Transport.Closed.REFUSED : Transport.Closed.LOST;
+                        closeReason = refused
                                 ? "refused the connection"
                                 : "can't be connected to (" + done.cause().getMessage() + ")";
-                        transport.execute(this::end);
+                        transport.execute(this::notifyClosed);
                     }
                 });
     }
@@ -112,13 +114,13 @@ final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Tra
     }
 
     @Override
-    public boolean send(Frame.Ask ask) {
-        if (closed || !channel.isWritable() || out.size() > MARKS.high()) {
+    public boolean send(Frame.Ask frame) {
+        if (closed || !channel.isWritable() || out.size() > WRITE_WATER_MARKS.high()) {
             return false;
         }
         int before = out.size();
         try {
-            Frames.write(out, ask);
+            Frames.write(out, frame);
         } catch (IllegalArgumentException tooLong) {
             out.truncate(before);
             return false;
@@ -148,14 +150,15 @@ final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Tra
         if (closed) {
             return;
         }
-        if (frame instanceof Frame.Answer answer && welcome) {
-            transport.call(() -> listener.answered(answer.correlationId(), kept(answer.response())));
-        } else if (frame instanceof HelloReply.Accepted accepted && !welcome) {
-            welcome = true;
+        if (frame instanceof Frame.Answer responseFrame && handshakeComplete) {
+            transport.runCallback(() ->
+                    listener.answered(responseFrame.correlationId(), rejectIfOverBudget(responseFrame.response())));
+        } else if (frame instanceof HelloReply.Accepted accepted && !handshakeComplete) {
+            handshakeComplete = true;
             ctx.pipeline().get(FrameDecoder.class).completeHandshake();
-            transport.call(() -> listener.opened(accepted));
+            transport.runCallback(() -> listener.opened(accepted));
         } else {
-            lastWords = frame instanceof HelloReply.Refused refused
+            closeReason = frame instanceof HelloReply.Refused refused
                     ? "refused the hello: " + refused.message()
                     : frame instanceof Frame.Failure failure
                             ? "closed the connection: " + failure.message()
@@ -168,25 +171,27 @@ final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Tra
      * Returns the response, or a BUSY rejection instead if it carries data while this node's response memory budget is
      * exceeded (HAZARDS A1).
      */
-    private Response kept(Response response) {
-        return LoopbackLink.payloadBytes(response) > 0 && transport.answersFull() ? PendingRequest.DOOR_FULL : response;
+    private Response rejectIfOverBudget(Response response) {
+        return LoopbackLink.payloadBytes(response) > 0 && transport.isResponseBudgetExceeded()
+                ? PendingRequest.SLOW_CLIENT_REJECTION
+                : response;
     }
 
     @Override
     public void channelInactive(ChannelHandlerContext ctx) {
-        end();
+        notifyClosed();
     }
 
     @Override
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
-        lastWords = "lost the connection (" + cause.getMessage() + ")";
+        closeReason = "lost the connection (" + cause.getMessage() + ")";
         ctx.close();
     }
 
-    private void end() {
+    private void notifyClosed() {
         if (!closed) {
             closed = true;
-            transport.call(() -> listener.closed(kind, lastWords));
+            transport.runCallback(() -> listener.closed(closeKind, closeReason));
         }
     }
 }

@@ -28,16 +28,16 @@ import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.auth.RejectionLogLimiter;
 import kvctl.node.control.ControlMessage;
+import kvctl.node.fault.FaultRegistry;
 import kvctl.node.fault.FaultRequestHandler;
-import kvctl.node.fault.Faults;
 import kvctl.node.fault.PartitionFilter;
 import kvctl.node.loop.InboundMessage;
 import kvctl.node.loop.Inbox;
-import kvctl.node.loop.Metrics;
+import kvctl.node.loop.NodeMetrics;
 import kvctl.node.loop.RealClock;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.FrameDecoder;
@@ -55,21 +55,21 @@ public final class Server {
     /**
      * The timeout for a client that does not read its responses, as a multiple of the timeout for an incomplete frame.
      */
-    private static final int READING_FACTOR = 6;
+    private static final int WRITE_STALL_TIMEOUT_FACTOR = 6;
 
     /**
      * The idle timeout of an HTTP connection, as a multiple of the timeout for an incomplete frame. A large request
      * must also arrive completely within this time.
      */
-    private static final int SILENCE_FACTOR = 12;
+    private static final int IDLE_TIMEOUT_FACTOR = 12;
 
     /**
      * While the response memory budget is exceeded, a client that does not read is disconnected after
      * {@code frameTimeoutMs} divided by this.
      */
-    private static final int STALL_DIVISOR = 5;
+    private static final int OVER_BUDGET_TIMEOUT_DIVISOR = 5;
 
-    private static final int NOTE_BYTES = 32;
+    private static final int CONTROL_MESSAGE_BYTES = 32;
 
     /**
      * The buffer allocator for all connections. It is deliberately the pooled allocator, because Netty's default, the
@@ -79,34 +79,34 @@ public final class Server {
     public static final ByteBufAllocator ALLOCATOR = new PooledByteBufAllocator(true, 1, 2, 8192, 7, 64, 32, false);
 
     private static final int MAX_CONNECTIONS = 1024;
-    public static final long ALL_ANSWER_BYTES = 24 << 20;
-    public static final WriteBufferWaterMark CLIENT_MARKS = new WriteBufferWaterMark(256 << 10, 1 << 20);
+    public static final long MAX_TOTAL_RESPONSE_BYTES = 24 << 20;
+    public static final WriteBufferWaterMark CLIENT_WATER_MARKS = new WriteBufferWaterMark(256 << 10, 1 << 20);
 
     private final NodeIdentity self;
     private final Inbox inbox;
-    private final Supplier<ShardMap> map;
-    private final IntConsumer peerArrived;
-    private final Consumer<Throwable> fatal;
-    private final long patienceMs;
+    private final Supplier<ShardMap> shardMap;
+    private final IntConsumer peerConnectedListener;
+    private final Consumer<Throwable> fatalErrorHandler;
+    private final long frameTimeoutMs;
     private final Set<InboundConnection> connections = ConcurrentHashMap.newKeySet();
-    private final Map<Integer, InboundConnection> peers = new ConcurrentHashMap<>();
-    private final ExecutorService handshakes;
-    private final RejectionLogLimiter refusals = new RejectionLogLimiter();
-    private final UnauthenticatedConnections strangers = new UnauthenticatedConnections();
-    private final AtomicLong unfinished = new AtomicLong();
-    private final AtomicLong queuedAnswers = new AtomicLong();
-    private final List<Runnable> withAnswers = new ArrayList<>();
-    private final Metrics metrics = new Metrics();
-    private long collectedBytes; // Accessed only by the main loop.
+    private final Map<Integer, InboundConnection> peerConnections = new ConcurrentHashMap<>();
+    private final ExecutorService handshakeExecutor;
+    private final RejectionLogLimiter rejectionLogLimiter = new RejectionLogLimiter();
+    private final UnauthenticatedConnections unauthenticatedConnections = new UnauthenticatedConnections();
+    private final AtomicLong partialFrameBytes = new AtomicLong();
+    private final AtomicLong queuedResponseBytes = new AtomicLong();
+    private final List<Runnable> pendingFlushes = new ArrayList<>();
+    private final NodeMetrics metrics = new NodeMetrics();
+    private long bufferedResponseBytes; // Accessed only by the main loop.
     private volatile boolean stopping;
-    private Faults faults = Faults.off();
-    private IntConsumer peerSpoke = nodeId -> {};
-    private HostMetrics machine;
-    private Gateway doorway;
-    private Consumer<ChannelPipeline> httpDoor;
-    private Consumer<ChannelPipeline> respDoor;
-    private Channel port;
-    private ScheduledFuture<?> sweep;
+    private FaultRegistry faults = FaultRegistry.disabled();
+    private IntConsumer peerActivityListener = nodeId -> {};
+    private HostMetrics hostMetrics;
+    private Gateway gateway;
+    private Consumer<ChannelPipeline> httpInitializer;
+    private Consumer<ChannelPipeline> respInitializer;
+    private Channel serverChannel;
+    private ScheduledFuture<?> timeoutCheck;
     private ScheduledFuture<?> stallCheck;
 
     /**
@@ -119,25 +119,25 @@ public final class Server {
     public Server(
             NodeIdentity self,
             Inbox inbox,
-            Supplier<ShardMap> map,
-            IntConsumer peerArrived,
-            long patienceMs,
-            Consumer<Throwable> fatal) {
+            Supplier<ShardMap> shardMap,
+            IntConsumer peerConnectedListener,
+            long frameTimeoutMs,
+            Consumer<Throwable> fatalErrorHandler) {
         this.self = self;
         this.inbox = inbox;
-        this.map = map;
-        this.peerArrived = peerArrived;
-        this.patienceMs = patienceMs;
-        this.fatal = fatal;
+        this.shardMap = shardMap;
+        this.peerConnectedListener = peerConnectedListener;
+        this.frameTimeoutMs = frameTimeoutMs;
+        this.fatalErrorHandler = fatalErrorHandler;
         // The executor's thread is not started until the first TLS handshake (HAZARDS A3).
-        this.handshakes = Executors.newSingleThreadExecutor(new DefaultThreadFactory(name() + "-tls", true));
+        this.handshakeExecutor = Executors.newSingleThreadExecutor(new DefaultThreadFactory(nodeName() + "-tls", true));
     }
 
     /**
      * Sets the injected faults that apply to inbound connections; by default there are none. It must be called before
      * {@link #bind}.
      */
-    public Server obeying(Faults newFaults) {
+    public Server withFaults(FaultRegistry newFaults) {
         faults = newFaults;
         return this;
     }
@@ -146,8 +146,8 @@ public final class Server {
      * Sets a listener that receives a peer's id whenever a message arrives from that peer. It must be called before
      * {@link #bind}.
      */
-    public Server telling(IntConsumer whoSpoke) {
-        peerSpoke = whoSpoke;
+    public Server withPeerActivityListener(IntConsumer listener) {
+        peerActivityListener = listener;
         return this;
     }
 
@@ -155,24 +155,24 @@ public final class Server {
      * Sets the {@link HostMetrics} that handles requests about the host. It must be called before {@link #bind};
      * otherwise these requests go to the inbox.
      */
-    public Server on(HostMetrics newMachine) {
-        machine = newMachine;
+    public Server withHostMetrics(HostMetrics newHostMetrics) {
+        hostMetrics = newHostMetrics;
         return this;
     }
 
     /** Returns the host metrics, or null if none were set. */
-    HostMetrics machine() {
-        return machine;
+    HostMetrics hostMetrics() {
+        return hostMetrics;
     }
 
     /**
      * Enables HTTP and RESP with the given gateway and a pipeline initializer for each protocol. It must be called
      * before {@link #bind}; otherwise the port serves only the native protocol.
      */
-    public void leadingTo(Gateway newDoorway, Consumer<ChannelPipeline> http, Consumer<ChannelPipeline> resp) {
-        doorway = newDoorway;
-        httpDoor = http;
-        respDoor = resp;
+    public void setGateway(Gateway newGateway, Consumer<ChannelPipeline> http, Consumer<ChannelPipeline> resp) {
+        gateway = newGateway;
+        httpInitializer = http;
+        respInitializer = resp;
     }
 
     /**
@@ -181,9 +181,9 @@ public final class Server {
      * @param node the local node, with the host and port to listen on
      * @throws IOException if the port cannot be bound; the message is a single line meant for users
      */
-    public void bind(EventLoopGroup threads, Topology.Node node) throws IOException {
+    public void bind(EventLoopGroup eventLoops, Topology.Node node) throws IOException {
         ChannelFuture bound = new ServerBootstrap()
-                .group(threads)
+                .group(eventLoops)
                 .channel(NioServerSocketChannel.class)
                 .option(ChannelOption.SO_REUSEADDR, true)
                 .option(ChannelOption.SO_BACKLOG, 256)
@@ -191,18 +191,20 @@ public final class Server {
                 .childOption(ChannelOption.ALLOCATOR, ALLOCATOR)
                 .childOption(ChannelOption.TCP_NODELAY, true)
                 .childOption(ChannelOption.SO_KEEPALIVE, true)
-                .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, CLIENT_MARKS)
+                .childOption(ChannelOption.WRITE_BUFFER_WATER_MARK, CLIENT_WATER_MARKS)
                 .childHandler(new ChannelInitializer<Channel>() {
                     @Override
                     protected void initChannel(Channel accepted) {
-                        if (faults.enabled()) {
-                            accepted.pipeline().addLast(PartitionFilter.accepted(faults));
+                        if (faults.isEnabled()) {
+                            accepted.pipeline().addLast(PartitionFilter.forInbound(faults));
                         }
-                        strangers.arrived(accepted);
+                        unauthenticatedConnections.register(accepted);
                         if (self.tls() != null) {
-                            accepted.pipeline().addLast(new TlsOnly(self.tls(), handshakes, name(), Server.this::warn));
+                            accepted.pipeline()
+                                    .addLast(new TlsEnforcer(
+                                            self.tls(), handshakeExecutor, nodeName(), Server.this::logRejection));
                         }
-                        accepted.pipeline().addLast(new ProtocolDetector(Server.this, patienceMs));
+                        accepted.pipeline().addLast(new ProtocolDetector(Server.this, frameTimeoutMs));
                     }
                 })
                 .bind(node.host(), node.port())
@@ -215,15 +217,15 @@ public final class Server {
                             node.address(),
                             bound.cause().getMessage()));
         }
-        port = bound.channel();
-        sweep = threads.scheduleWithFixedDelay(
-                () -> connections.forEach(
-                        c -> c.closeIfStuck(RealClock.nowMs(), patienceMs, READING_FACTOR * patienceMs)),
-                patienceMs / 2,
-                patienceMs / 2,
+        serverChannel = bound.channel();
+        timeoutCheck = eventLoops.scheduleWithFixedDelay(
+                () -> connections.forEach(c -> c.closeIfStalled(
+                        RealClock.nowMs(), frameTimeoutMs, WRITE_STALL_TIMEOUT_FACTOR * frameTimeoutMs)),
+                frameTimeoutMs / 2,
+                frameTimeoutMs / 2,
                 TimeUnit.MILLISECONDS);
-        long maxStallMs = patienceMs / STALL_DIVISOR;
-        stallCheck = threads.scheduleWithFixedDelay(
+        long maxStallMs = frameTimeoutMs / OVER_BUDGET_TIMEOUT_DIVISOR;
+        stallCheck = eventLoops.scheduleWithFixedDelay(
                 () -> disconnectStalledClient(maxStallMs), maxStallMs, maxStallMs / 10 + 1, TimeUnit.MILLISECONDS);
     }
 
@@ -232,84 +234,86 @@ public final class Server {
      * A2).
      */
     private void disconnectStalledClient(long maxStallMs) {
-        if (!answersWait()) {
+        if (!isResponseBudgetExceeded()) {
             return;
         }
         long nowMs = RealClock.nowMs();
         TreeMap<Long, Channel> byStallMs = new TreeMap<>();
         connections.forEach(each -> byStallMs.put(each.stalledMs(nowMs), each.channel()));
-        if (doorway != null) {
-            doorway.guests()
+        if (gateway != null) {
+            gateway.connections()
                     .forEach(each -> byStallMs.put(
                             each.pipeline().get(GatewayConnection.class).stalledMs(nowMs), each));
         }
         if (byStallMs.higherKey(maxStallMs) != null) {
             Channel slowest = byStallMs.lastEntry().getValue();
             LOG.warn("disconnected {}, which does not read its answers", slowest.remoteAddress());
-            TlsOnly.closeAtOnce(slowest);
+            TlsEnforcer.closeImmediately(slowest);
         }
     }
 
     /** Appends the handlers for kvctl's native protocol to a connection's pipeline. */
-    void speakFrames(ChannelPipeline pipeline) {
-        pipeline.addLast(new FrameDecoder(patienceMs), new FrameEncoder(), new InboundConnection(this));
+    void addNativeHandlers(ChannelPipeline pipeline) {
+        pipeline.addLast(new FrameDecoder(frameTimeoutMs), new FrameEncoder(), new InboundConnection(this));
     }
 
     /** Appends the HTTP handlers to a connection's pipeline. */
-    void speakHttp(ChannelPipeline pipeline) {
-        open(httpDoor, pipeline);
+    void addHttpHandlers(ChannelPipeline pipeline) {
+        addGatewayHandlers(httpInitializer, pipeline);
     }
 
     /** Appends the handlers for RESP, the Redis protocol, to a connection's pipeline. */
-    void speakResp(ChannelPipeline pipeline) {
-        open(respDoor, pipeline);
+    void addRespHandlers(ChannelPipeline pipeline) {
+        addGatewayHandlers(respInitializer, pipeline);
     }
 
-    private void open(Consumer<ChannelPipeline> door, ChannelPipeline pipeline) {
-        if (doorway == null) {
+    private void addGatewayHandlers(Consumer<ChannelPipeline> initializer, ChannelPipeline pipeline) {
+        if (gateway == null) {
             pipeline.close();
             return;
         }
-        pipeline.addLast(new GatewayConnection(doorway, silenceMs(), READING_FACTOR * patienceMs), new ChunkedWriter());
-        door.accept(pipeline);
+        pipeline.addLast(
+                new GatewayConnection(gateway, idleTimeoutMs(), WRITE_STALL_TIMEOUT_FACTOR * frameTimeoutMs),
+                new ChunkedWriter());
+        initializer.accept(pipeline);
     }
 
-    long silenceMs() {
-        return SILENCE_FACTOR * patienceMs;
+    long idleTimeoutMs() {
+        return IDLE_TIMEOUT_FACTOR * frameTimeoutMs;
     }
 
     Inbox inbox() {
         return inbox;
     }
 
-    String name() {
+    String nodeName() {
         return self.node().name();
     }
 
-    public Metrics metrics() {
+    public NodeMetrics metrics() {
         return metrics;
     }
 
     /** Returns the number of inbound connections that use kvctl's native protocol. */
-    int connections() {
+    int connectionCount() {
         return connections.size();
     }
 
     /** Returns the access policy that maps tokens to roles. */
-    Access access() {
+    AccessPolicy access() {
         return self.access();
     }
 
-    Faults faults() {
+    FaultRegistry faults() {
         return faults;
     }
 
     /** Returns a handler for fault injection requests. */
-    FaultRequestHandler faultDoor() {
-        return new FaultRequestHandler(name(), faults);
+    FaultRequestHandler faultRequestHandler() {
+        return new FaultRequestHandler(nodeName(), faults);
     }
 
-    void opened(InboundConnection connection) {
+    void onConnectionOpened(InboundConnection connection) {
         connections.add(connection);
     }
 
@@ -318,117 +322,120 @@ public final class Server {
      *
      * @param hasNodeCertificate whether the sender presented a node certificate, or TLS is disabled
      */
-    HelloReply.Refused refusal(Hello hello, boolean ofNode) {
-        HelloReply.Refused refusal = self.refusal(hello, ofNode);
-        if (refusal == null && stopping) {
-            refusal = new HelloReply.Refused(HelloReply.Code.STOPPING, name() + " is stopping.");
+    HelloReply.Refused validateHello(Hello hello, boolean hasNodeCertificate) {
+        HelloReply.Refused rejection = self.validateHello(hello, hasNodeCertificate);
+        if (rejection == null && stopping) {
+            rejection = new HelloReply.Refused(HelloReply.Code.STOPPING, nodeName() + " is stopping.");
         }
         // The connection limit does not apply to peers, whose number is bounded by the topology (HAZARDS A3).
-        boolean client = hello.role() == Hello.Role.CLIENT;
-        if (refusal == null && client && connections.size() > MAX_CONNECTIONS) {
-            refusal = new HelloReply.Refused(HelloReply.Code.BUSY, name() + " has too many connections.");
+        boolean isClient = hello.role() == Hello.Role.CLIENT;
+        if (rejection == null && isClient && connections.size() > MAX_CONNECTIONS) {
+            rejection = new HelloReply.Refused(HelloReply.Code.BUSY, nodeName() + " has too many connections.");
         }
-        if (refusal != null) {
-            warn(client ? refusal.message() : "node " + NodeIdentity.shown(hello.name()) + ": " + refusal.message());
-            if (self.isLost(hello, refusal)) {
+        if (rejection != null) {
+            logRejection(
+                    isClient
+                            ? rejection.message()
+                            : "node " + NodeIdentity.sanitizeName(hello.name()) + ": " + rejection.message());
+            if (self.canRejoinAfterDiskLoss(hello, rejection)) {
                 ControlMessage lost = new ControlMessage.Lost(hello.nodeId(), hello.incarnation(), self.nodeId());
-                inbox.offer(List.of(new InboundMessage(self.nodeId(), 0, null, lost, NOTE_BYTES)));
+                inbox.offer(List.of(new InboundMessage(self.nodeId(), 0, null, lost, CONTROL_MESSAGE_BYTES)));
             }
         }
-        return refusal;
+        return rejection;
     }
 
-    private void warn(String refusal) {
-        String line = refusals.line(refusal, RealClock.nowMs());
+    private void logRejection(String rejection) {
+        String line = rejectionLogLimiter.recordRejection(rejection, RealClock.nowMs());
         if (line != null) {
             LOG.warn("connection refused: {}", line);
         }
     }
 
     /** Returns the connections that have not authenticated yet. */
-    public UnauthenticatedConnections strangers() {
-        return strangers;
+    public UnauthenticatedConnections unauthenticatedConnections() {
+        return unauthenticatedConnections;
     }
 
     /** Returns the counter of bytes in partially received client frames, across all connections. */
-    AtomicLong unfinished() {
-        return unfinished;
+    AtomicLong partialFrameBytes() {
+        return partialFrameBytes;
     }
 
-    HelloReply welcome(Hello hello) {
-        return self.welcome(hello, map.get());
+    HelloReply createHelloReply(Hello hello) {
+        return self.createHelloReply(hello, shardMap.get());
     }
 
     /**
      * Registers a peer's inbound connection. Each peer has only one, so a new connection replaces the old one, which
      * may be half-open.
      */
-    void peerArrived(int nodeId, InboundConnection connection) {
-        InboundConnection old = peers.put(nodeId, connection);
+    void onPeerConnected(int nodeId, InboundConnection connection) {
+        InboundConnection old = peerConnections.put(nodeId, connection);
         if (old != null) {
             old.close();
         }
-        peerArrived.accept(nodeId);
+        peerConnectedListener.accept(nodeId);
     }
 
-    void peerSpoke(int nodeId) {
-        peerSpoke.accept(nodeId);
+    void onPeerMessage(int nodeId) {
+        peerActivityListener.accept(nodeId);
     }
 
-    void closed(InboundConnection connection, Hello hello) {
+    void onConnectionClosed(InboundConnection connection, Hello hello) {
         connections.remove(connection);
         if (hello != null && hello.role() == Hello.Role.PEER) {
-            peers.remove(hello.nodeId(), connection);
+            peerConnections.remove(hello.nodeId(), connection);
         }
     }
 
-    void brokeOff(Hello hello, Throwable cause) {
+    void onConnectionError(Hello hello, Throwable cause) {
         if (cause instanceof LinkageError) {
             // The jar was replaced while the process was running, so nothing it does from now on can be trusted.
-            fatal.accept(cause);
+            fatalErrorHandler.accept(cause);
             return;
         }
-        boolean broken = cause instanceof IOException || cause.getCause() instanceof SSLException;
-        if (!broken) {
+        boolean isIoFailure = cause instanceof IOException || cause.getCause() instanceof SSLException;
+        if (!isIoFailure) {
             LOG.warn(
                     "connection of {} closed: {}",
-                    hello == null ? "a stranger" : NodeIdentity.shown(hello.name()),
+                    hello == null ? "a stranger" : NodeIdentity.sanitizeName(hello.name()),
                     cause.toString());
         }
     }
 
     /** Returns the counter of response bytes that clients have not read yet, across all connections. */
-    public AtomicLong queuedAnswers() {
-        return queuedAnswers;
+    public AtomicLong queuedResponseBytes() {
+        return queuedResponseBytes;
     }
 
     /**
      * Returns whether unread responses exceed the memory budget, so that no further large response may be produced. Any
      * thread may call this.
      */
-    boolean answersWait() {
-        return queuedAnswers.get() > ALL_ANSWER_BYTES;
+    boolean isResponseBudgetExceeded() {
+        return queuedResponseBytes.get() > MAX_TOTAL_RESPONSE_BYTES;
     }
 
     /**
      * Returns whether unread responses, together with those buffered in the current iteration, exceed the memory
      * budget. Only the main loop may call this.
      */
-    boolean answersFull() {
-        return queuedAnswers.get() + collectedBytes > ALL_ANSWER_BYTES;
+    boolean isOverBudgetIncludingBuffered() {
+        return queuedResponseBytes.get() + bufferedResponseBytes > MAX_TOTAL_RESPONSE_BYTES;
     }
 
     /** Registers {@code flush} to run at the end of the current iteration. Only the main loop may call this. */
-    void hasAnswers(Runnable flush) {
-        withAnswers.add(flush);
+    void scheduleFlush(Runnable flush) {
+        pendingFlushes.add(flush);
     }
 
     /**
      * Accounts for a response that was buffered for the flush at the end of the current iteration. Only the main loop
      * may call this.
      */
-    void collected(int bytes) {
-        collectedBytes += bytes;
+    void addBufferedResponseBytes(int bytes) {
+        bufferedResponseBytes += bytes;
     }
 
     /**
@@ -436,16 +443,16 @@ public final class Server {
      * call this.
      */
     public void flush() {
-        withAnswers.forEach(Runnable::run);
-        withAnswers.clear();
-        collectedBytes = 0;
+        pendingFlushes.forEach(Runnable::run);
+        pendingFlushes.clear();
+        bufferedResponseBytes = 0;
     }
 
     public void stopAccepting() {
         stopping = true;
-        if (port != null) {
-            port.close().awaitUninterruptibly();
-            sweep.cancel(false);
+        if (serverChannel != null) {
+            serverChannel.close().awaitUninterruptibly();
+            timeoutCheck.cancel(false);
             stallCheck.cancel(false);
         }
     }
@@ -454,16 +461,16 @@ public final class Server {
      * Stops starting new HTTP and RESP requests and blocks until the in-flight ones have been answered, or for at most
      * {@code timeoutMs}. The node must keep serving requests until then.
      */
-    public void dismissGuests(long mostMs) {
-        doorway.dismiss(mostMs);
+    public void drainGatewayConnections(long timeoutMs) {
+        gateway.drain(timeoutMs);
     }
 
     /** Closes all connections. Data that has already been written is still delivered to clients that are reading. */
     public void close() {
         connections.forEach(InboundConnection::close);
-        if (doorway != null) {
-            doorway.close();
+        if (gateway != null) {
+            gateway.close();
         }
-        handshakes.shutdown();
+        handshakeExecutor.shutdown();
     }
 }

@@ -12,27 +12,27 @@ import java.util.Set;
  */
 public final class UnauthenticatedConnections {
     /** The limit on unauthenticated connections. An unfinished TLS handshake holds about 50 KB. */
-    public static final int MAX = 256;
+    public static final int MAX_CONNECTIONS = 256;
 
-    private final Set<Channel> waiting = new LinkedHashSet<>();
+    private final Set<Channel> channels = new LinkedHashSet<>();
 
-    void arrived(Channel channel) {
-        if (waiting.size() >= MAX) {
-            Iterator<Channel> eldest = waiting.iterator();
-            Channel gone = eldest.next();
-            eldest.remove();
-            TlsOnly.closeAtOnce(gone);
+    void register(Channel channel) {
+        if (channels.size() >= MAX_CONNECTIONS) {
+            Iterator<Channel> oldest = channels.iterator();
+            Channel evicted = oldest.next();
+            oldest.remove();
+            TlsEnforcer.closeImmediately(evicted);
         }
-        waiting.add(channel);
-        channel.closeFuture().addListener(closed -> waiting.remove(channel));
+        channels.add(channel);
+        channel.closeFuture().addListener(closed -> channels.remove(channel));
     }
 
     /** Stops tracking a connection that has authenticated as a client or peer. Other limits apply to it from now on. */
-    void met(Channel channel) {
-        waiting.remove(channel);
+    void markAuthenticated(Channel channel) {
+        channels.remove(channel);
     }
 
     public int count() {
-        return waiting.size();
+        return channels.size();
     }
 }

@@ -21,7 +21,7 @@ import kvctl.protocol.Shards;
  * and replicas.
  */
 final class ClusterCommands {
-    private final Gateway node;
+    private final Gateway gateway;
 
     /**
      * The result of looking up the leaders of all groups that own shards.
@@ -30,27 +30,28 @@ final class ClusterCommands {
      *     which forwards commands once there is a leader.
      * @param leaderless the ids of the groups without a known leader
      */
-    private record Found(SlotMap view, Set<Integer> leaderless) {}
+    private record LeaderLookup(SlotMap slotMap, Set<Integer> leaderless) {}
 
-    ClusterCommands(Gateway node) {
-        this.node = node;
+    ClusterCommands(Gateway gateway) {
+        this.gateway = gateway;
     }
 
-    CompletableFuture<Reply> run(RespSession caller, byte[][] words) {
-        return switch (RedisCommand.upper(words[1]) + "/" + words.length) {
-            case "KEYSLOT/3" -> CompletableFuture.completedFuture(Reply.number(Shards.hashSlot(words[2])));
+    CompletableFuture<Reply> run(RespSession session, byte[][] args) {
+        return switch (RedisCommand.toUpperCase(args[1]) + "/" + args.length) {
+            case "KEYSLOT/3" -> CompletableFuture.completedFuture(Reply.ofInteger(Shards.hashSlot(args[2])));
             case "MYID/2" ->
-                CompletableFuture.completedFuture(Reply.text(id(node.node().id())));
-            case "SLOTS/2" -> view(caller, this::slots);
-            case "SHARDS/2" -> view(caller, this::shards);
-            case "NODES/2" -> view(caller, this::nodes);
-            case "INFO/2" -> find().thenApply(this::info);
-            default -> CompletableFuture.completedFuture(ConnectionCommands.unknownPart("cluster", words[1]));
+                CompletableFuture.completedFuture(
+                        Reply.ofText(formatNodeId(gateway.localNode().id())));
+            case "SLOTS/2" -> replyWithSlotMap(session, this::slotsReply);
+            case "SHARDS/2" -> replyWithSlotMap(session, this::shardsReply);
+            case "NODES/2" -> replyWithSlotMap(session, this::nodesReply);
+            case "INFO/2" -> lookUpLeaders().thenApply(this::infoReply);
+            default -> CompletableFuture.completedFuture(ConnectionCommands.unknownSubcommandError("cluster", args[1]));
         };
     }
 
     /** Formats a node id as a Redis Cluster node id, which has 40 hexadecimal digits. */
-    private static String id(int nodeId) {
+    private static String formatNodeId(int nodeId) {
         return "%040x".formatted(nodeId);
     }
 
@@ -58,189 +59,190 @@ final class ClusterCommands {
      * Returns true in proxy mode, in which every node serves all keys instead of redirecting clients with
      * {@code MOVED}.
      */
-    static boolean isProxy(Gateway node) {
-        return node.topology().service().redis() == Topology.RedisRoute.PROXY;
+    static boolean isProxy(Gateway gateway) {
+        return gateway.topology().service().redis() == Topology.RedisRoute.PROXY;
     }
 
     /** Returns true if this node leads the group, which may be null. */
-    static boolean leads(Gateway node, ShardMap.Group group) {
-        return group != null && group.leaderId() == node.node().id();
+    static boolean isLeaderOf(Gateway gateway, ShardMap.Group group) {
+        return group != null && group.leaderId() == gateway.localNode().id();
     }
 
     /**
      * Returns true if a leader or shard owner has changed since the client connected or last requested the slot map.
      */
-    static boolean isBehind(Gateway node, RespSession caller) {
-        return caller.knownChanges != node.changes();
+    static boolean hasStaleSlotMap(Gateway gateway, RespSession session) {
+        return session.knownChangeCount != gateway.routingChangeCount();
     }
 
     /**
      * Returns the id of the master that this node is reported to replicate, based on its local shard map, or 0 if this
      * node is a master.
      */
-    static int master(Gateway node) {
-        ShardMap map = node.map();
+    static int masterId(Gateway gateway) {
+        ShardMap map = gateway.shardMap();
         Map<Integer, Integer> leaders = new TreeMap<>();
-        SlotMap.groups(map)
+        SlotMap.groupsWithShards(map)
                 .forEach(groupId -> leaders.put(groupId, map.group(groupId).leaderId()));
-        return isProxy(node)
+        return isProxy(gateway)
                 ? 0
-                : SlotMap.of(map, leaders, node::reaches).masterOf(node.node().id());
+                : SlotMap.of(map, leaders, gateway::isReachable)
+                        .masterOf(gateway.localNode().id());
     }
 
     /**
      * Replies with the slot map that clients should use for routing, and records that this session has requested it.
      */
-    private CompletableFuture<Reply> view(RespSession caller, Function<SlotMap, Reply> told) {
-        caller.hasAsked = true;
-        caller.knownChanges = node.changes();
-        return find().thenApply(found -> {
-            SlotMap view = found.view();
-            return told.apply(isProxy(node) ? view.withOneMaster(reached()) : view);
+    private CompletableFuture<Reply> replyWithSlotMap(RespSession session, Function<SlotMap, Reply> formatter) {
+        session.hasRequestedSlotMap = true;
+        session.knownChangeCount = gateway.routingChangeCount();
+        return lookUpLeaders().thenApply(lookup -> {
+            SlotMap slotMap = lookup.slotMap();
+            return formatter.apply(isProxy(gateway) ? slotMap.withSingleMaster(reachableNodeIds()) : slotMap);
         });
     }
 
-    private CompletableFuture<Found> find() {
-        ShardMap map = node.map();
-        Map<Integer, CompletableFuture<Integer>> asked = new TreeMap<>();
-        SlotMap.groups(map).forEach(groupId -> asked.put(groupId, node.leader(groupId)));
-        return CompletableFuture.allOf(asked.values().toArray(new CompletableFuture<?>[0]))
+    private CompletableFuture<LeaderLookup> lookUpLeaders() {
+        ShardMap map = gateway.shardMap();
+        Map<Integer, CompletableFuture<Integer>> lookups = new TreeMap<>();
+        SlotMap.groupsWithShards(map).forEach(groupId -> lookups.put(groupId, gateway.findLeader(groupId)));
+        return CompletableFuture.allOf(lookups.values().toArray(new CompletableFuture<?>[0]))
                 .thenApply(done -> {
                     Map<Integer, Integer> leaders = new TreeMap<>();
                     Set<Integer> leaderless = new TreeSet<>();
-                    asked.forEach((groupId, leader) -> {
-                        boolean none = leader.join() == 0;
-                        leaders.put(groupId, none ? any(map, groupId) : leader.join());
-                        if (none) {
+                    lookups.forEach((groupId, leader) -> {
+                        boolean isLeaderless = leader.join() == 0;
+                        leaders.put(groupId, isLeaderless ? anyReachableMember(map, groupId) : leader.join());
+                        if (isLeaderless) {
                             leaderless.add(groupId);
                         }
                     });
-                    return new Found(SlotMap.of(map, leaders, node::reaches), leaderless);
+                    return new LeaderLookup(SlotMap.of(map, leaders, gateway::isReachable), leaderless);
                 });
     }
 
-    private int any(ShardMap map, int groupId) {
+    private int anyReachableMember(ShardMap map, int groupId) {
         return map.group(groupId).nodeIds().stream()
-                .filter(node::reaches)
+                .filter(gateway::isReachable)
                 .findFirst()
-                .orElse(node.node().id());
+                .orElse(gateway.localNode().id());
     }
 
     /**
      * Returns the ids of the reachable nodes. Unreachable nodes are omitted so that clients reroute the commands queued
      * for them instead of waiting.
      */
-    private List<Integer> reached() {
-        return node.map().nodes().stream()
+    private List<Integer> reachableNodeIds() {
+        return gateway.shardMap().nodes().stream()
                 .map(ShardMap.Node::nodeId)
-                .filter(node::reaches)
+                .filter(gateway::isReachable)
                 .toList();
     }
 
-    private Reply slots(SlotMap view) {
+    private Reply slotsReply(SlotMap slotMap) {
         return out -> {
-            out.array(view.ranges().size());
-            for (SlotMap.Range range : view.ranges()) {
-                List<Integer> replicas = view.replicasOf(range.leader());
-                out.array(3 + replicas.size());
-                out.number(range.first());
-                out.number(range.last());
-                ofSlots(out, range.leader());
-                replicas.forEach(each -> ofSlots(out, each));
+            out.writeArrayHeader(slotMap.ranges().size());
+            for (SlotMap.Range range : slotMap.ranges()) {
+                List<Integer> replicas = slotMap.replicasOf(range.leader());
+                out.writeArrayHeader(3 + replicas.size());
+                out.writeInteger(range.first());
+                out.writeInteger(range.last());
+                writeSlotsNode(out, range.leader());
+                replicas.forEach(each -> writeSlotsNode(out, each));
             }
         };
     }
 
-    private void ofSlots(RespWriter out, int nodeId) {
-        Topology.Node each = node.node(nodeId);
-        out.array(4);
-        out.text(each.host());
-        out.number(each.port());
-        out.text(id(nodeId));
-        out.array(0);
+    private void writeSlotsNode(RespWriter out, int nodeId) {
+        Topology.Node each = gateway.nodeById(nodeId);
+        out.writeArrayHeader(4);
+        out.writeText(each.host());
+        out.writeInteger(each.port());
+        out.writeText(formatNodeId(nodeId));
+        out.writeArrayHeader(0);
     }
 
     /**
      * Builds the {@code CLUSTER SHARDS} reply. It has one entry per master, because some clients keep only one entry
      * for each.
      */
-    private Reply shards(SlotMap view) {
+    private Reply shardsReply(SlotMap slotMap) {
         return out -> {
-            out.array(view.leaders().size());
-            for (int master : view.leaders()) {
-                List<SlotMap.Range> led = view.ledBy(master);
-                out.map(2);
-                out.text("slots");
-                out.array(2 * led.size());
+            out.writeArrayHeader(slotMap.leaders().size());
+            for (int master : slotMap.leaders()) {
+                List<SlotMap.Range> led = slotMap.rangesLedBy(master);
+                out.writeMapHeader(2);
+                out.writeText("slots");
+                out.writeArrayHeader(2 * led.size());
                 for (SlotMap.Range range : led) {
-                    out.number(range.first());
-                    out.number(range.last());
+                    out.writeInteger(range.first());
+                    out.writeInteger(range.last());
                 }
-                out.text("nodes");
-                List<Integer> replicas = view.replicasOf(master);
-                out.array(1 + replicas.size());
-                ofShard(out, master, "master");
-                replicas.forEach(each -> ofShard(out, each, "replica"));
+                out.writeText("nodes");
+                List<Integer> replicas = slotMap.replicasOf(master);
+                out.writeArrayHeader(1 + replicas.size());
+                writeShardsNode(out, master, "master");
+                replicas.forEach(each -> writeShardsNode(out, each, "replica"));
             }
         };
     }
 
-    private void ofShard(RespWriter out, int nodeId, String role) {
-        Topology.Node each = node.node(nodeId);
-        Map<String, String> texts = new LinkedHashMap<>();
-        texts.put("id", id(nodeId));
-        texts.put("ip", each.host());
-        texts.put("endpoint", each.host());
-        texts.put("role", role);
-        texts.put("health", "online");
-        out.map(texts.size() + 2);
-        texts.forEach((name, value) -> {
-            out.text(name);
-            out.text(value);
+    private void writeShardsNode(RespWriter out, int nodeId, String role) {
+        Topology.Node each = gateway.nodeById(nodeId);
+        Map<String, String> fields = new LinkedHashMap<>();
+        fields.put("id", formatNodeId(nodeId));
+        fields.put("ip", each.host());
+        fields.put("endpoint", each.host());
+        fields.put("role", role);
+        fields.put("health", "online");
+        out.writeMapHeader(fields.size() + 2);
+        fields.forEach((name, value) -> {
+            out.writeText(name);
+            out.writeText(value);
         });
-        out.text("port");
-        out.number(each.port());
-        out.text("replication-offset");
-        out.number(0);
+        out.writeText("port");
+        out.writeInteger(each.port());
+        out.writeText("replication-offset");
+        out.writeInteger(0);
     }
 
     /**
      * Builds the {@code CLUSTER NODES} reply, with one line per node: id, address, flags, master, ping times, epoch,
      * link state and slots.
      */
-    private Reply nodes(SlotMap view) {
+    private Reply nodesReply(SlotMap slotMap) {
         StringBuilder text = new StringBuilder();
-        for (int nodeId : reached()) {
-            Topology.Node each = node.node(nodeId);
-            int master = view.masterOf(nodeId);
-            text.append(id(nodeId))
+        for (int nodeId : reachableNodeIds()) {
+            Topology.Node each = gateway.nodeById(nodeId);
+            int master = slotMap.masterOf(nodeId);
+            text.append(formatNodeId(nodeId))
                     .append(' ')
                     .append(each.host())
                     .append(':')
                     .append(each.port())
                     .append('@')
                     .append(each.port())
-                    .append(nodeId == node.node().id() ? " myself," : " ")
+                    .append(nodeId == gateway.localNode().id() ? " myself," : " ")
                     .append(master == 0 ? "master" : "slave")
                     .append(' ')
-                    .append(master == 0 ? "-" : id(master))
+                    .append(master == 0 ? "-" : formatNodeId(master))
                     .append(" 0 0 ")
-                    .append(node.map().revision() + 1)
+                    .append(gateway.shardMap().revision() + 1)
                     .append(" connected");
-            view.ledBy(nodeId).forEach(range -> text.append(' ').append(range.text()));
+            slotMap.rangesLedBy(nodeId).forEach(range -> text.append(' ').append(range.format()));
             text.append('\n');
         }
-        return Reply.text(text.toString());
+        return Reply.ofText(text.toString());
     }
 
-    private Reply info(Found found) {
-        List<SlotMap.Range> ranges = found.view().ranges();
-        int slots = SlotMap.size(ranges);
-        int served = SlotMap.size(ranges.stream()
-                .filter(range -> !found.leaderless().contains(range.groupId()))
+    private Reply infoReply(LeaderLookup lookup) {
+        List<SlotMap.Range> ranges = lookup.slotMap().ranges();
+        int slots = SlotMap.countSlots(ranges);
+        int served = SlotMap.countSlots(ranges.stream()
+                .filter(range -> !lookup.leaderless().contains(range.groupId()))
                 .toList());
-        long epoch = node.map().revision() + 1;
-        return Reply.text("""
+        long epoch = gateway.shardMap().revision() + 1;
+        return Reply.ofText("""
                 cluster_state:%s\r
                 cluster_slots_assigned:%d\r
                 cluster_slots_ok:%d\r
@@ -255,8 +257,8 @@ final class ClusterCommands {
                         slots,
                         served,
                         slots - served,
-                        reached().size(),
-                        isProxy(node) ? 1 : found.view().leaders().size(),
+                        reachableNodeIds().size(),
+                        isProxy(gateway) ? 1 : lookup.slotMap().leaders().size(),
                         epoch,
                         epoch));
     }

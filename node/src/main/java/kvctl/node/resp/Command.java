@@ -8,18 +8,18 @@ import kvctl.node.resp.command.RedisCommand;
  *
  * @param args the name of the command, followed by its arguments
  */
-record Command(RedisCommand verb, byte[][] words) {
+record Command(RedisCommand type, byte[][] args) {
     /** Returns the first key of a command that has one. */
     Key key() {
-        return new Key(words[1]);
+        return new Key(args[1]);
     }
 
     boolean isSingleKeyRead() {
-        return verb.kind == RedisCommand.Kind.READ && verb.lastKey == 1;
+        return type.kind == RedisCommand.Kind.READ && type.lastKey == 1;
     }
 
     /** Returns true for a {@code SET} without options. */
     boolean isPlainSet() {
-        return verb == RedisCommand.SET && words.length == 3;
+        return type == RedisCommand.SET && args.length == 3;
     }
 }

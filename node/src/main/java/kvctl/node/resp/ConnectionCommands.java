@@ -2,7 +2,7 @@ package kvctl.node.resp;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.net.Gateway;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
@@ -12,53 +12,53 @@ import kvctl.node.resp.command.Reply;
  * {@code SELECT}, {@code CLIENT} and {@code PING}.
  */
 final class ConnectionCommands {
-    private static final String NO_PASSWORD =
+    private static final String NO_PASSWORD_ERROR =
             "ERR AUTH <password> called without any password configured for the default"
                     + " user. Are you sure your configuration is correct?";
-    private static final String WRONG = "WRONGPASS invalid username-password pair or user is disabled.";
-    private static final String SYNTAX = "ERR syntax error";
+    private static final String WRONG_PASSWORD_ERROR = "WRONGPASS invalid username-password pair or user is disabled.";
+    private static final String SYNTAX_ERROR = "ERR syntax error";
 
     /** Limit on client and library names, which stay in memory for the lifetime of the connection (HAZARDS A1). */
-    private static final int NAME_MAX_BYTES = 128;
+    private static final int MAX_NAME_BYTES = 128;
 
-    private static final Reply TOO_LONG = Reply.error("ERR a name has at most " + NAME_MAX_BYTES + " bytes");
+    private static final Reply NAME_TOO_LONG = Reply.error("ERR a name has at most " + MAX_NAME_BYTES + " bytes");
 
-    private final Gateway node;
-    private final RespSession caller;
+    private final Gateway gateway;
+    private final RespSession session;
 
-    ConnectionCommands(Gateway node, RespSession caller) {
-        this.node = node;
-        this.caller = caller;
+    ConnectionCommands(Gateway gateway, RespSession session) {
+        this.gateway = gateway;
+        this.session = session;
     }
 
-    Reply run(RedisCommand verb, byte[][] words) {
-        return switch (verb) {
+    Reply run(RedisCommand command, byte[][] args) {
+        return switch (command) {
             case PING ->
-                words.length > 2
-                        ? Reply.wrongNumber(verb)
-                        : words.length == 1 ? out -> out.simple("PONG") : Reply.bulk(words[1]);
-            case ECHO -> Reply.bulk(words[1]);
-            case HELLO -> hello(words);
+                args.length > 2
+                        ? Reply.wrongArgCountError(command)
+                        : args.length == 1 ? out -> out.writeSimpleString("PONG") : Reply.ofBulkString(args[1]);
+            case ECHO -> Reply.ofBulkString(args[1]);
+            case HELLO -> handleHello(args);
             case AUTH ->
-                words.length > 3
-                        ? Reply.error(SYNTAX)
-                        : auth(words.length == 3 ? words[1] : null, words[words.length - 1]);
+                args.length > 3
+                        ? Reply.error(SYNTAX_ERROR)
+                        : authenticate(args.length == 3 ? args[1] : null, args[args.length - 1]);
             case SELECT -> {
-                caller.wantsOtherDatabase = words[1].length != 1 || words[1][0] != '0';
-                yield caller.wantsOtherDatabase ? RespSession.NO_DATABASE : Reply.OK;
+                session.selectedInvalidDatabase = args[1].length != 1 || args[1][0] != '0';
+                yield session.selectedInvalidDatabase ? RespSession.INVALID_DATABASE_ERROR : Reply.OK;
             }
-            case CLIENT -> client(words);
+            case CLIENT -> handleClient(args);
             case RESET -> {
-                caller.reset();
-                yield out -> out.simple("RESET");
+                session.reset();
+                yield out -> out.writeSimpleString("RESET");
             }
             case READONLY, READWRITE -> {
-                caller.readOnly = verb == RedisCommand.READONLY;
+                session.readOnly = command == RedisCommand.READONLY;
                 yield Reply.OK;
             }
-            case TIME -> ServerCommands.time();
+            case TIME -> ServerCommands.handleTime();
             case ASKING, QUIT, UNWATCH -> Reply.OK;
-            default -> throw new IllegalArgumentException("not about a connection: " + verb);
+            default -> throw new IllegalArgumentException("not about a connection: " + command);
         };
     }
 
@@ -68,127 +68,129 @@ final class ConnectionCommands {
      *
      * @param user the user name, or null if only a password was sent
      */
-    private Reply auth(byte[] user, byte[] token) {
-        Access access = node.access();
-        Access.Role role = access == Access.OPEN ? Access.Role.NOBODY : access.roleOf(new String(token, UTF_8));
-        if (role != Access.Role.NOBODY) {
-            caller.role = role;
+    private Reply authenticate(byte[] user, byte[] token) {
+        AccessPolicy access = gateway.access();
+        AccessPolicy.Role role =
+                access == AccessPolicy.OPEN ? AccessPolicy.Role.NOBODY : access.roleOf(new String(token, UTF_8));
+        if (role != AccessPolicy.Role.NOBODY) {
+            session.role = role;
             return Reply.OK;
         }
-        if (access.roleOf("") == Access.Role.NOBODY) {
-            return Reply.error(WRONG);
+        if (access.roleOf("") == AccessPolicy.Role.NOBODY) {
+            return Reply.error(WRONG_PASSWORD_ERROR);
         }
-        return user != null && new String(user, UTF_8).equals("default") ? Reply.OK : Reply.error(NO_PASSWORD);
+        return user != null && new String(user, UTF_8).equals("default") ? Reply.OK : Reply.error(NO_PASSWORD_ERROR);
     }
 
-    private Reply hello(byte[][] words) {
-        boolean three = caller.three;
-        if (words.length > 1) {
-            String version = new String(words[1], UTF_8);
+    private Reply handleHello(byte[][] args) {
+        boolean isResp3 = session.isResp3;
+        if (args.length > 1) {
+            String version = new String(args[1], UTF_8);
             if (!version.equals("2") && !version.equals("3")) {
                 return Reply.error("NOPROTO unsupported protocol version");
             }
-            three = version.equals("3");
+            isResp3 = version.equals("3");
         }
-        String name = caller.name;
-        for (int i = 2; i < words.length; i++) {
-            String option = RedisCommand.upper(words[i]);
-            if (option.equals("AUTH") && i + 2 < words.length) {
-                Reply reply = auth(words[i + 1], words[i + 2]);
+        String name = session.name;
+        for (int i = 2; i < args.length; i++) {
+            String option = RedisCommand.toUpperCase(args[i]);
+            if (option.equals("AUTH") && i + 2 < args.length) {
+                Reply reply = authenticate(args[i + 1], args[i + 2]);
                 if (reply != Reply.OK) {
                     return reply;
                 }
                 i += 2;
-            } else if (option.equals("SETNAME") && i + 1 < words.length) {
-                if (words[++i].length > NAME_MAX_BYTES) {
-                    return TOO_LONG;
+            } else if (option.equals("SETNAME") && i + 1 < args.length) {
+                if (args[++i].length > MAX_NAME_BYTES) {
+                    return NAME_TOO_LONG;
                 }
-                name = new String(words[i], UTF_8);
+                name = new String(args[i], UTF_8);
             } else {
-                return Reply.error("ERR Syntax error in HELLO option '" + RespDispatcher.shown(words[i]) + "'");
+                return Reply.error(
+                        "ERR Syntax error in HELLO option '" + RespDispatcher.truncateForError(args[i]) + "'");
             }
         }
-        if (caller.role == Access.Role.NOBODY) {
+        if (session.role == AccessPolicy.Role.NOBODY) {
             return Reply.error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO"
                     + " <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP"
                     + " protocol version at the same time");
         }
-        caller.three = three;
-        caller.name = name;
-        boolean cluster = !ClusterCommands.isProxy(node);
-        boolean replica = ClusterCommands.master(node) != 0;
+        session.isResp3 = isResp3;
+        session.name = name;
+        boolean cluster = !ClusterCommands.isProxy(gateway);
+        boolean replica = ClusterCommands.masterId(gateway) != 0;
         return out -> {
-            out.map(7);
-            out.text("server");
-            out.text("redis");
-            out.text("version");
-            out.text(ServerCommands.REDIS_VERSION);
-            out.text("proto");
-            out.number(caller.three ? 3 : 2);
-            out.text("id");
-            out.number(caller.id);
-            out.text("mode");
-            out.text(cluster ? "cluster" : "standalone");
-            out.text("role");
-            out.text(replica ? "replica" : "master");
-            out.text("modules");
-            out.array(0);
+            out.writeMapHeader(7);
+            out.writeText("server");
+            out.writeText("redis");
+            out.writeText("version");
+            out.writeText(ServerCommands.REDIS_VERSION);
+            out.writeText("proto");
+            out.writeInteger(session.isResp3 ? 3 : 2);
+            out.writeText("id");
+            out.writeInteger(session.id);
+            out.writeText("mode");
+            out.writeText(cluster ? "cluster" : "standalone");
+            out.writeText("role");
+            out.writeText(replica ? "replica" : "master");
+            out.writeText("modules");
+            out.writeArrayHeader(0);
         };
     }
 
-    private Reply client(byte[][] words) {
-        String what = RedisCommand.upper(words[1]);
-        if (what.startsWith("SET") && words[words.length - 1].length > NAME_MAX_BYTES) {
-            return TOO_LONG;
+    private Reply handleClient(byte[][] args) {
+        String subcommand = RedisCommand.toUpperCase(args[1]);
+        if (subcommand.startsWith("SET") && args[args.length - 1].length > MAX_NAME_BYTES) {
+            return NAME_TOO_LONG;
         }
-        return switch (what + "/" + words.length) {
-            case "ID/2" -> Reply.number(caller.id);
-            case "GETNAME/2" -> caller.name.isEmpty() ? Reply.NIL : Reply.text(caller.name);
+        return switch (subcommand + "/" + args.length) {
+            case "ID/2" -> Reply.ofInteger(session.id);
+            case "GETNAME/2" -> session.name.isEmpty() ? Reply.NIL : Reply.ofText(session.name);
             case "SETNAME/3" -> {
-                String name = new String(words[2], UTF_8);
+                String name = new String(args[2], UTF_8);
                 if (name.chars().anyMatch(c -> c <= ' ')) {
                     yield Reply.error("ERR Client names cannot contain spaces, newlines or special characters.");
                 }
-                caller.name = name;
+                session.name = name;
                 yield Reply.OK;
             }
-            case "SETINFO/4" -> setInfo(words[2], new String(words[3], UTF_8));
+            case "SETINFO/4" -> setLibraryInfo(args[2], new String(args[3], UTF_8));
             case "INFO/2" ->
-                Reply.text(
+                Reply.ofText(
                         ("id=%d addr=%s name=%s age=0 idle=0 flags=N db=0 sub=0 psub=0 ssub=0 multi=-1 qbuf=0 qbuf-free=0"
                                         + " argv-mem=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd=client|info user=default resp=%d"
                                         + " lib-name=%s lib-ver=%s\n")
                                 .formatted(
-                                        caller.id,
-                                        caller.address,
-                                        caller.name,
-                                        caller.three ? 3 : 2,
-                                        caller.library,
-                                        caller.libraryVersion));
+                                        session.id,
+                                        session.address,
+                                        session.name,
+                                        session.isResp3 ? 3 : 2,
+                                        session.library,
+                                        session.libraryVersion));
             case "NO-EVICT/3", "NO-TOUCH/3" -> Reply.OK;
             case "TRACKING/4" -> // OPTIN tracks nothing without CLIENT CACHING, which is rejected.
-                RedisCommand.upper(words[2]).equals("ON")
-                                && RedisCommand.upper(words[3]).equals("OPTIN")
+                RedisCommand.toUpperCase(args[2]).equals("ON")
+                                && RedisCommand.toUpperCase(args[3]).equals("OPTIN")
                         ? Reply.OK
-                        : unknownPart("client", words[1]);
-            default -> unknownPart("client", words[1]);
+                        : unknownSubcommandError("client", args[1]);
+            default -> unknownSubcommandError("client", args[1]);
         };
     }
 
-    private Reply setInfo(byte[] what, String value) {
-        switch (RedisCommand.upper(what)) {
-            case "LIB-NAME" -> caller.library = value;
-            case "LIB-VER" -> caller.libraryVersion = value;
+    private Reply setLibraryInfo(byte[] attribute, String value) {
+        switch (RedisCommand.toUpperCase(attribute)) {
+            case "LIB-NAME" -> session.library = value;
+            case "LIB-VER" -> session.libraryVersion = value;
             default -> {
-                return Reply.error("ERR Unrecognized option '" + RespDispatcher.shown(what) + "'");
+                return Reply.error("ERR Unrecognized option '" + RespDispatcher.truncateForError(attribute) + "'");
             }
         }
         return Reply.OK;
     }
 
     /** Returns the error for an unknown subcommand, worded as in Redis. */
-    static Reply unknownPart(String command, byte[] part) {
-        return Reply.error("ERR unknown subcommand or wrong number of arguments for '" + RespDispatcher.shown(part)
-                + "'. Try COMMAND DOCS " + command + ".");
+    static Reply unknownSubcommandError(String command, byte[] subcommand) {
+        return Reply.error("ERR unknown subcommand or wrong number of arguments for '"
+                + RespDispatcher.truncateForError(subcommand) + "'. Try COMMAND DOCS " + command + ".");
     }
 }

@@ -24,7 +24,7 @@ final class Glob {
     }
 
     /** Returns the literal prefix of the pattern, with which every matching key starts. */
-    byte[] prefix() {
+    byte[] literalPrefix() {
         int length = 0;
         while (length < pattern.length && "*?[\\".indexOf(pattern[length]) < 0) {
             length++;
@@ -42,7 +42,7 @@ final class Glob {
         int star = -1;
         int starText = 0;
         while (t < text.length) {
-            int after = p < pattern.length && pattern[p] != '*' ? matchOne(p, text[t]) : -1;
+            int after = p < pattern.length && pattern[p] != '*' ? matchElement(p, text[t]) : -1;
             if (after > 0) {
                 p = after;
                 t++;
@@ -66,22 +66,22 @@ final class Glob {
      * Matches the pattern element at index {@code at} against one byte. Returns the index of the next element, or -1 if
      * the byte does not match.
      */
-    private int matchOne(int at, byte b) {
+    private int matchElement(int at, byte b) {
         byte c = pattern[at];
         if (c == '?') {
             return at + 1;
         }
         if (c == '[') {
-            return matchSet(at + 1, b & 0xff);
+            return matchCharacterClass(at + 1, b & 0xff);
         }
         boolean escaped = c == '\\' && at + 1 < pattern.length;
         return pattern[escaped ? at + 1 : at] == b ? at + (escaped ? 2 : 1) : -1;
     }
 
-    private int matchSet(int from, int b) {
+    private int matchCharacterClass(int from, int b) {
         int at = from;
-        boolean not = at < pattern.length && pattern[at] == '^';
-        at += not ? 1 : 0;
+        boolean negated = at < pattern.length && pattern[at] == '^';
+        at += negated ? 1 : 0;
         boolean found = false;
         while (at < pattern.length && pattern[at] != ']') {
             at += pattern[at] == '\\' && at + 1 < pattern.length ? 1 : 0;
@@ -94,6 +94,6 @@ final class Glob {
             found |= Math.min(low, high) <= b && b <= Math.max(low, high);
             at++;
         }
-        return found == not ? -1 : Math.min(at + 1, pattern.length);
+        return found == negated ? -1 : Math.min(at + 1, pattern.length);
     }
 }

@@ -18,7 +18,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import kvctl.client.KvClient;
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.loop.RealClock;
 import kvctl.node.net.ChunkedContent;
 import kvctl.node.net.Gateway;
@@ -33,24 +33,26 @@ import kvctl.node.resp.command.RespWriter;
  * read at most one batch ahead (HAZARDS A1).
  */
 final class Pipeline extends ChannelInboundHandlerAdapter {
-    private static final int FIRST_BATCH_LIMIT = 4;
+    private static final int INITIAL_BATCH_LIMIT = 4;
     private static final int MAX_BATCH_LIMIT = 128;
 
-    private static final Reply TOO_LATE = Reply.error("TRYAGAIN earlier commands took too long: nothing was changed");
-    private static final Reply UNSETTLED = Reply.error("CLUSTERDOWN the outcome of an earlier write on this connection"
-            + " is still unknown, so this command was not run: try again, or use a new connection");
-    private static final int WRITE_BYTES = 256 << 10;
+    private static final Reply DEADLINE_EXCEEDED_ERROR =
+            Reply.error("TRYAGAIN earlier commands took too long: nothing was changed");
+    private static final Reply UNRESOLVED_WRITE_ERROR =
+            Reply.error("CLUSTERDOWN the outcome of an earlier write on this connection"
+                    + " is still unknown, so this command was not run: try again, or use a new connection");
+    private static final int WRITE_THRESHOLD_BYTES = 256 << 10;
     private static final long MAX_FLUSH_DELAY_MS = 10;
 
-    private final Gateway node;
-    private final RespDispatcher door;
+    private final Gateway gateway;
+    private final RespDispatcher dispatcher;
     private final RespReader reader = new RespReader();
 
     /** The commands that have been parsed but not yet started. */
-    private final ArrayDeque<Step> waiting = new ArrayDeque<>();
+    private final ArrayDeque<QueuedCommand> waiting = new ArrayDeque<>();
 
     private ChannelHandlerContext ctx;
-    private RespSession caller;
+    private RespSession session;
     private Transaction transaction;
     private ByteBuf in;
     private ByteBuf out;
@@ -62,36 +64,36 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
      * The maximum size of the next batch. It doubles while batches are answered completely and shrinks when they are
      * not, so that few reads are wasted.
      */
-    private int batchLimit = FIRST_BATCH_LIMIT;
+    private int batchLimit = INITIAL_BATCH_LIMIT;
 
     /** True if the last command failed at its deadline. */
     private boolean timedOut;
 
     /** When bytes were last received on the connection. */
-    private long readMs;
+    private long lastReadMs;
 
     /** When a command last completed without timing out. */
-    private long doneMs = Long.MIN_VALUE;
+    private long lastCompletedMs = Long.MIN_VALUE;
 
-    private int claimed;
-    private boolean claiming;
+    private int reservedBytes;
+    private boolean awaitingMemory;
 
     /**
      * When memory was requested for the large command that is being received. {@link #memoryWaitMs} is how long the
      * request had to wait.
      */
-    private long claimedMs;
+    private long memoryRequestedMs;
 
-    private long waitedMs;
+    private long memoryWaitMs;
 
     /**
      * The timer that closes the connection if a large command with reserved memory does not arrive completely in time.
      */
-    private Future<?> deadline;
+    private Future<?> readTimeout;
 
-    private boolean isStranger = true;
-    private boolean pumping;
-    private boolean ending;
+    private boolean isUnauthenticated = true;
+    private boolean processing;
+    private boolean closing;
 
     /**
      * True if the client has shut down its output. It may still be waiting for replies, as {@code printf ... | nc -N}
@@ -100,7 +102,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
     private boolean halfClosed;
 
     /** True if the node is shutting down, so no further commands are started. */
-    private boolean dismissed;
+    private boolean shuttingDown;
 
     /**
      * A command that is queued in the pipeline.
@@ -110,77 +112,79 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
      * @param reservedBytes the bytes of the node's memory budget that the command has reserved
      * @param arrivalMs when the command was received
      */
-    private record Step(Command command, Reply reply, Transaction transaction, int claimed, long arrivalMs) {
+    private record QueuedCommand(
+            Command command, Reply reply, Transaction transaction, int reservedBytes, long arrivalMs) {
         RedisCommand.Kind kind() {
-            return command.verb() == RedisCommand.EXEC ? RedisCommand.Kind.WRITE : command.verb().kind;
+            return command.type() == RedisCommand.EXEC ? RedisCommand.Kind.WRITE : command.type().kind;
         }
 
         boolean isBatchable() {
-            return reply == null && claimed == 0 && (command.isSingleKeyRead() || command.isPlainSet());
+            return reply == null && reservedBytes == 0 && (command.isSingleKeyRead() || command.isPlainSet());
         }
     }
 
-    Pipeline(Gateway node, RespDispatcher door) {
-        this.node = node;
-        this.door = door;
+    Pipeline(Gateway gateway, RespDispatcher dispatcher) {
+        this.gateway = gateway;
+        this.dispatcher = dispatcher;
     }
 
     @Override
     public void handlerAdded(ChannelHandlerContext added) {
         ctx = added;
-        caller = new RespSession(ctx.channel(), node.access().roleOf(""), node.changes());
-        transaction = new Transaction(node, ctx::close);
-        if (node.isFull()) {
-            end(Reply.error("ERR max number of clients reached"));
+        session = new RespSession(ctx.channel(), gateway.access().roleOf(""), gateway.routingChangeCount());
+        transaction = new Transaction(gateway, ctx::close);
+        if (gateway.isOverConnectionLimit()) {
+            replyAndClose(Reply.error("ERR max number of clients reached"));
         }
     }
 
     @Override
-    public void channelRead(ChannelHandlerContext same, Object bytes) {
+    public void channelRead(ChannelHandlerContext context, Object bytes) {
         ByteBuf more = (ByteBuf) bytes;
-        if (ending) {
+        if (closing) {
             more.release();
             return;
         }
-        readMs = RealClock.nowMs();
+        lastReadMs = RealClock.nowMs();
         in = in == null ? more : ByteToMessageDecoder.MERGE_CUMULATOR.cumulate(ctx.alloc(), in, more);
-        pump();
+        processCommands();
     }
 
     /**
      * Starts as many commands as possible, then flushes replies, applies backpressure, and closes the connection if it
      * is finished.
      */
-    private void pump() {
-        if (pumping) {
+    private void processCommands() {
+        if (processing) {
             return; // Reentrant call from a command that completed synchronously; the outer loop continues.
         }
-        pumping = true;
+        processing = true;
         boolean more = true;
         while (more) {
-            more = begin();
+            more = startNext();
         }
-        pumping = false;
+        processing = false;
         scheduleFlush();
-        if (in != null && (!in.isReadable() || ending)) {
+        if (in != null && (!in.isReadable() || closing)) {
             in.release();
             in = null;
         }
         ctx.channel()
                 .config()
-                .setAutoRead(waiting.isEmpty() && !claiming && ctx.channel().isWritable());
+                .setAutoRead(
+                        waiting.isEmpty() && !awaitingMemory && ctx.channel().isWritable());
         boolean idle = !running && ctx.channel().isWritable();
-        boolean over = dismissed || halfClosed && waiting.isEmpty() && !claiming;
-        if (over && !ending && idle) {
-            ending = true;
+        boolean finished = shuttingDown || halfClosed && waiting.isEmpty() && !awaitingMemory;
+        if (finished && !closing && idle) {
+            closing = true;
             flush();
             // The empty write closes the channel after all earlier replies have been sent.
             ctx.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(ChannelFutureListener.CLOSE);
         }
     }
 
-    private boolean begin() {
-        if (ending || dismissed || !ctx.channel().isWritable()) {
+    private boolean startNext() {
+        if (closing || shuttingDown || !ctx.channel().isWritable()) {
             return false;
         }
         readAhead();
@@ -188,15 +192,15 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
             return false;
         }
         if (waiting.peek().reply() != null) {
-            Step step = waiting.poll();
-            node.giveBack(step.claimed());
-            answer(step, step.reply());
+            QueuedCommand queued = waiting.poll();
+            gateway.releaseMemory(queued.reservedBytes());
+            sendReply(queued, queued.reply());
         } else {
-            run(takeBatch());
+            runBatch(takeBatch());
         }
-        if (isStranger && caller.role != Access.Role.NOBODY) {
-            isStranger = false;
-            node.met(ctx.channel());
+        if (isUnauthenticated && session.role != AccessPolicy.Role.NOBODY) {
+            isUnauthenticated = false;
+            gateway.markAuthenticated(ctx.channel());
         }
         return true;
     }
@@ -206,64 +210,68 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
      * what the following one is allowed to do.
      */
     private void readAhead() {
-        while (!claiming && (waiting.isEmpty() || waiting.peekLast().isBatchable() && waiting.size() < batchLimit)) {
-            Step step = read();
-            if (step == null) {
+        while (!awaitingMemory
+                && (waiting.isEmpty() || waiting.peekLast().isBatchable() && waiting.size() < batchLimit)) {
+            QueuedCommand queued = parseNext();
+            if (queued == null) {
                 return;
             }
-            waiting.add(step);
+            waiting.add(queued);
         }
     }
 
     /** Removes the next command from the queue, with those after it that can run in the same batch. */
-    private List<Step> takeBatch() {
-        int size = door.batchSize(
-                caller,
+    private List<QueuedCommand> takeBatch() {
+        int size = dispatcher.batchSize(
+                session,
                 waiting.stream()
                         .limit(batchLimit)
-                        .takeWhile(Step::isBatchable)
-                        .map(Step::command)
+                        .takeWhile(QueuedCommand::isBatchable)
+                        .map(QueuedCommand::command)
                         .iterator());
-        List<Step> steps = new ArrayList<>(size);
-        while (steps.size() < size) {
-            steps.add(waiting.poll());
+        List<QueuedCommand> batch = new ArrayList<>(size);
+        while (batch.size() < size) {
+            batch.add(waiting.poll());
         }
-        return steps;
+        return batch;
     }
 
-    private void run(List<Step> steps) {
+    private void runBatch(List<QueuedCommand> batch) {
         running = true;
-        long sinceMs = sinceMs(steps.get(0));
+        long startMs = timeLimitStartMs(batch.get(0));
         CompletableFuture<List<Reply>> replies;
         try {
-            replies = steps.size() == 1 || node.isLate(sinceMs)
-                    ? runInOrder(steps.get(0), sinceMs).thenApply(List::of)
-                    : door.runBatch(caller, steps.stream().map(Step::command).toList(), sinceMs);
+            replies = batch.size() == 1 || gateway.isPastDeadline(startMs)
+                    ? runInOrder(batch.get(0), startMs).thenApply(List::of)
+                    : dispatcher.runBatch(
+                            session, batch.stream().map(QueuedCommand::command).toList(), startMs);
         } catch (RuntimeException bug) {
             replies = CompletableFuture.failedFuture(bug);
         }
-        replies.exceptionally(failure -> Collections.nCopies(steps.size(), Reply.of(KvClient.failure(failure))))
-                .thenAccept(done -> finish(steps, done, sinceMs))
-                .exceptionally(broken -> {
+        replies.exceptionally(
+                        failure -> Collections.nCopies(batch.size(), Reply.fromException(KvClient.failure(failure))))
+                .thenAccept(done -> completeBatch(batch, done, startMs))
+                .exceptionally(writeFailure -> {
                     ctx.close(); // Closing is the only way to tell the client that a reply could not be written.
                     return null;
                 });
     }
 
     /** Runs a command once no earlier write of the connection can take effect after it. */
-    private CompletableFuture<Reply> runInOrder(Step step, long sinceMs) {
-        if (node.isLate(sinceMs)) {
-            return CompletableFuture.completedFuture(TOO_LATE);
+    private CompletableFuture<Reply> runInOrder(QueuedCommand queued, long startMs) {
+        if (gateway.isPastDeadline(startMs)) {
+            return CompletableFuture.completedFuture(DEADLINE_EXCEEDED_ERROR);
         }
-        Supplier<CompletableFuture<Reply>> run =
-                () -> door.run(caller, step.command().verb(), step.command().words(), step.transaction(), sinceMs);
-        boolean usesKeys = step.kind() == RedisCommand.Kind.READ || step.kind() == RedisCommand.Kind.WRITE;
-        if (!usesKeys || caller.unknownWrites.isEmpty()) {
+        Supplier<CompletableFuture<Reply>> run = () -> dispatcher.run(
+                session, queued.command().type(), queued.command().args(), queued.transaction(), startMs);
+        boolean usesKeys = queued.kind() == RedisCommand.Kind.READ || queued.kind() == RedisCommand.Kind.WRITE;
+        if (!usesKeys || session.unknownWrites.isEmpty()) {
             return run.get();
         }
-        return caller.unknownWrites
-                .settle(node.client(caller.channel, sinceMs))
-                .thenCompose(settled -> settled ? run.get() : CompletableFuture.completedFuture(UNSETTLED));
+        return session.unknownWrites
+                .resolve(gateway.clientForRequest(session.channel, startMs))
+                .thenCompose(
+                        settled -> settled ? run.get() : CompletableFuture.completedFuture(UNRESOLVED_WRITE_ERROR));
     }
 
     /**
@@ -272,161 +280,167 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
      * progress, the limit counts from the previous reply instead. The same rule applies to a read after a timeout, so
      * that pipelined reads do not each wait for a full timeout in sequence.
      */
-    private long sinceMs(Step step) {
+    private long timeLimitStartMs(QueuedCommand queued) {
         boolean countsFromArrival =
-                step.kind() == RedisCommand.Kind.WRITE || step.kind() == RedisCommand.Kind.READ && timedOut;
-        return countsFromArrival ? Math.max(step.arrivalMs(), doneMs) : RealClock.nowMs();
+                queued.kind() == RedisCommand.Kind.WRITE || queued.kind() == RedisCommand.Kind.READ && timedOut;
+        return countsFromArrival ? Math.max(queued.arrivalMs(), lastCompletedMs) : RealClock.nowMs();
     }
 
     /**
      * Writes the replies, which may cover only the first few of the given commands, and puts the unanswered commands
      * back in the queue.
      */
-    private void finish(List<Step> steps, List<Reply> replies, long sinceMs) {
+    private void completeBatch(List<QueuedCommand> batch, List<Reply> replies, long startMs) {
         running = false;
-        node.giveBack(steps.get(0).claimed()); // Commands in a batch of more than one never have reserved memory.
+        gateway.releaseMemory(
+                batch.get(0).reservedBytes()); // Commands in a batch of more than one never have reserved memory.
         if (ctx.isRemoved()) {
             return;
         }
-        timedOut = node.isLate(sinceMs) && replies.stream().anyMatch(Reply.Failure.class::isInstance);
-        doneMs = timedOut ? doneMs : RealClock.nowMs();
-        batchLimit = replies.size() < steps.size()
+        timedOut = gateway.isPastDeadline(startMs) && replies.stream().anyMatch(Reply.ErrorReply.class::isInstance);
+        lastCompletedMs = timedOut ? lastCompletedMs : RealClock.nowMs();
+        batchLimit = replies.size() < batch.size()
                 ? Math.max(1, replies.size())
-                : Math.min(MAX_BATCH_LIMIT, Math.max(batchLimit, 2 * steps.size()));
-        for (int i = steps.size() - 1; i >= replies.size(); i--) {
-            waiting.addFirst(steps.get(i));
+                : Math.min(MAX_BATCH_LIMIT, Math.max(batchLimit, 2 * batch.size()));
+        for (int i = batch.size() - 1; i >= replies.size(); i--) {
+            waiting.addFirst(batch.get(i));
         }
-        boolean wasPumping = pumping;
-        pumping = true; // A write can change the channel's writability, which must not start the next command yet.
+        boolean wasProcessing = processing;
+        processing = true; // A write can change the channel's writability, which must not start the next command yet.
         for (int i = 0; i < replies.size(); i++) {
-            answer(steps.get(i), replies.get(i));
+            sendReply(batch.get(i), replies.get(i));
         }
-        pumping = wasPumping;
-        pump();
+        processing = wasProcessing;
+        processCommands();
     }
 
-    private void answer(Step step, Reply reply) {
-        if (reply.bytes() > ReadBatch.MAX_VALUE_BYTES) {
+    private void sendReply(QueuedCommand queued, Reply reply) {
+        if (reply.retainedBytes() > ReadBatch.MAX_VALUE_BYTES) {
             batchLimit = 1;
         }
-        if (step.command() != null && step.command().verb() == RedisCommand.QUIT) {
-            end(reply);
-        } else if (!ending) {
-            write(reply);
+        if (queued.command() != null && queued.command().type() == RedisCommand.QUIT) {
+            replyAndClose(reply);
+        } else if (!closing) {
+            bufferReply(reply);
         }
     }
 
     /** Parses the next command from the input buffer. Returns null if no complete command is available yet. */
-    private Step read() {
+    private QueuedCommand parseNext() {
         try {
             while (in != null) {
-                byte[][] words = reader.read(in);
-                if (words != null) {
-                    return step(RedisCommand.of(words[0]), words);
+                byte[][] args = reader.read(in);
+                if (args != null) {
+                    return admitCommand(RedisCommand.fromName(args[0]), args);
                 }
-                if (reader.missing() == 0 || !claim(reader.missing())) {
+                if (reader.neededBytes() == 0 || !reserveMemory(reader.neededBytes())) {
                     return null;
                 }
             }
         } catch (RespException e) {
             Reply error = Reply.error("ERR Protocol error: " + e.getMessage());
-            return whole(new Step(new Command(RedisCommand.QUIT, new byte[0][]), error, null, claimed, readMs));
+            return finishReading(new QueuedCommand(
+                    new Command(RedisCommand.QUIT, new byte[0][]), error, null, reservedBytes, lastReadMs));
         }
         return null;
     }
 
-    private Step step(RedisCommand verb, byte[][] words) {
-        door.count();
+    private QueuedCommand admitCommand(RedisCommand type, byte[][] args) {
+        dispatcher.countCommand();
         Transaction current = transaction;
-        Reply reply = refusal(verb, words);
+        Reply reply = checkCommand(type, args);
         if (reply != null) {
-            current.refused(verb);
+            current.onCommandRejected(type);
         } else {
-            reply = current.take(verb, words);
+            reply = current.acceptCommand(type, args);
         }
-        if (current.isOver()) {
-            claimed += current.close();
-            transaction = new Transaction(node, ctx::close);
+        if (current.isFinished()) {
+            reservedBytes += current.close();
+            transaction = new Transaction(gateway, ctx::close);
         }
-        Command command = reply == null ? new Command(verb, words) : null;
-        Transaction own = reply == null && (verb == RedisCommand.EXEC || verb == RedisCommand.WATCH) ? current : null;
-        return whole(new Step(command, reply, own, claimed, readMs - waitedMs));
+        Command command = reply == null ? new Command(type, args) : null;
+        Transaction commandTxn =
+                reply == null && (type == RedisCommand.EXEC || type == RedisCommand.WATCH) ? current : null;
+        return finishReading(new QueuedCommand(command, reply, commandTxn, reservedBytes, lastReadMs - memoryWaitMs));
     }
 
-    private Step whole(Step step) {
-        claimed = 0;
-        waitedMs = 0;
-        if (deadline != null) {
-            deadline.cancel(false);
-            deadline = null;
+    private QueuedCommand finishReading(QueuedCommand queued) {
+        reservedBytes = 0;
+        memoryWaitMs = 0;
+        if (readTimeout != null) {
+            readTimeout.cancel(false);
+            readTimeout = null;
         }
-        return step;
+        return queued;
     }
 
     /**
      * Reserves memory for a large command. Returns false if the command has to wait; reading then resumes when the
      * reservation is granted or rejected.
      */
-    private boolean claim(int bytes) throws RespException {
-        if (caller.role == Access.Role.NOBODY) {
+    private boolean reserveMemory(int bytes) throws RespException {
+        if (session.role == AccessPolicy.Role.NOBODY) {
             throw new RespException("unauthenticated bulk length");
         }
-        if (claimed == 0) {
-            claimed = bytes;
-            claiming = true;
-            claimedMs = RealClock.nowMs();
-            node.takeRoom(bytes, this::granted, this::refused);
-            return !claiming;
+        if (reservedBytes == 0) {
+            reservedBytes = bytes;
+            awaitingMemory = true;
+            memoryRequestedMs = RealClock.nowMs();
+            gateway.reserveMemory(bytes, this::onMemoryGranted, this::onMemoryRejected);
+            return !awaitingMemory;
         }
-        if (node.tryRoom(bytes)) {
-            claimed += bytes;
-            reader.allow(bytes);
+        if (gateway.tryReserveMemory(bytes)) {
+            reservedBytes += bytes;
+            reader.grantBytes(bytes);
         } else {
-            reader.giveUp(Reply.NO_ROOM); // Waiting while holding a reservation could deadlock with other clients.
+            reader.skipCommand(
+                    Reply
+                            .REQUEST_BUDGET_ERROR); // Waiting while holding a reservation could deadlock with other
+                                                    // clients.
         }
         return true;
     }
 
-    private void granted() {
-        claiming = false;
-        waitedMs = RealClock.nowMs() - claimedMs;
-        reader.allow(claimed);
+    private void onMemoryGranted() {
+        awaitingMemory = false;
+        memoryWaitMs = RealClock.nowMs() - memoryRequestedMs;
+        reader.grantBytes(reservedBytes);
         if (ctx.isRemoved()) {
-            node.giveBack(claimed);
+            gateway.releaseMemory(reservedBytes);
         } else {
-            deadline = node.hurry(ctx::close);
-            ctx.executor().execute(this::pump);
+            readTimeout = gateway.scheduleReadTimeout(ctx::close);
+            ctx.executor().execute(this::processCommands);
         }
     }
 
-    private void refused() {
-        claiming = false;
-        claimed = 0;
+    private void onMemoryRejected() {
+        awaitingMemory = false;
+        reservedBytes = 0;
         if (!ctx.isRemoved()) {
-            reader.giveUp(Reply.NO_ROOM);
-            pump();
+            reader.skipCommand(Reply.REQUEST_BUDGET_ERROR);
+            processCommands();
         }
     }
 
     /** Returns the error with which a command is rejected, or null if the command may run. */
-    private Reply refusal(RedisCommand verb, byte[][] words) {
-        if (verb == null) {
-            return Reply.error(RespDispatcher.unknown(words));
-        } else if (reader.problem() != null) {
-            return Reply.error(reader.problem());
+    private Reply checkCommand(RedisCommand type, byte[][] args) {
+        if (type == null) {
+            return Reply.error(RespDispatcher.unknownCommandError(args));
+        } else if (reader.skipReason() != null) {
+            return Reply.error(reader.skipReason());
         }
-        if (!verb.fits(words.length)) {
-            return Reply.wrongNumber(verb);
+        if (!type.acceptsArgCount(args.length)) {
+            return Reply.wrongArgCountError(type);
         }
-        return caller.refusal(verb);
+        return session.checkAllowed(type);
     }
 
-    private void write(Reply reply) {
+    private void bufferReply(Reply reply) {
         if (out == null) {
             out = ctx.alloc().buffer();
         }
-        reply.to(new RespWriter(out, caller.three));
-        if (out.readableBytes() > WRITE_BYTES) {
+        reply.writeTo(new RespWriter(out, session.isResp3));
+        if (out.readableBytes() > WRITE_THRESHOLD_BYTES) {
             ByteBuf full = out;
             out = ctx.alloc().buffer(); // Replace the buffer first, because the write may call back into this handler.
             ctx.write(full);
@@ -446,9 +460,9 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
     }
 
     /** Sends a pub/sub message to this subscriber, after all replies written so far. */
-    ChannelFuture push(Reply message) {
-        if (!ending) {
-            write(message);
+    ChannelFuture pushMessage(Reply message) {
+        if (!closing) {
+            bufferReply(message);
         }
         return flush();
     }
@@ -457,9 +471,9 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
      * Sends a pub/sub message whose payload is too large to copy for each subscriber. The shared payload is written in
      * chunks after {@code head}.
      */
-    ChannelFuture push(Reply head, ChunkedContent rest) {
-        ChannelFuture written = push(head);
-        return ending ? written : ctx.writeAndFlush(rest);
+    ChannelFuture pushMessage(Reply head, ChunkedContent payload) {
+        ChannelFuture written = pushMessage(head);
+        return closing ? written : ctx.writeAndFlush(payload);
     }
 
     private ChannelFuture flush() {
@@ -472,45 +486,45 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         return written == null ? ctx.newSucceededFuture() : ctx.writeAndFlush(written);
     }
 
-    private void end(Reply last) {
-        ending = true;
-        write(last);
+    private void replyAndClose(Reply last) {
+        closing = true;
+        bufferReply(last);
         flush().addListener(ChannelFutureListener.CLOSE);
     }
 
     @Override
-    public void channelWritabilityChanged(ChannelHandlerContext same) {
-        pump();
+    public void channelWritabilityChanged(ChannelHandlerContext context) {
+        processCommands();
     }
 
     @Override
-    public void userEventTriggered(ChannelHandlerContext same, Object event) {
-        if (event instanceof ChannelInputShutdownEvent || event == Gateway.CLOSING) {
-            dismissed |= event == Gateway.CLOSING;
+    public void userEventTriggered(ChannelHandlerContext context, Object event) {
+        if (event instanceof ChannelInputShutdownEvent || event == Gateway.DRAIN_EVENT) {
+            shuttingDown |= event == Gateway.DRAIN_EVENT;
             halfClosed = true;
-            pump();
+            processCommands();
             return;
         }
-        boolean unfinished = reader.midCommand() || in != null;
+        boolean unfinished = reader.hasPartialCommand() || in != null;
         if (event instanceof IdleStateEvent
-                && !claiming
+                && !awaitingMemory
                 && waiting.isEmpty()
-                && (unfinished || caller.role == Access.Role.NOBODY)) {
+                && (unfinished || session.role == AccessPolicy.Role.NOBODY)) {
             ctx.close();
         }
     }
 
     @Override
-    public void handlerRemoved(ChannelHandlerContext same) {
-        ending = true;
-        node.giveBack(transaction.close());
-        if (!claiming) {
-            node.giveBack(claimed);
+    public void handlerRemoved(ChannelHandlerContext context) {
+        closing = true;
+        gateway.releaseMemory(transaction.close());
+        if (!awaitingMemory) {
+            gateway.releaseMemory(reservedBytes);
         }
-        waiting.forEach(step -> node.giveBack(step.claimed()));
+        waiting.forEach(queued -> gateway.releaseMemory(queued.reservedBytes()));
         waiting.clear();
-        if (deadline != null) {
-            deadline.cancel(false);
+        if (readTimeout != null) {
+            readTimeout.cancel(false);
         }
         if (in != null) {
             in.release();
@@ -523,7 +537,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
     }
 
     @Override
-    public void exceptionCaught(ChannelHandlerContext same, Throwable cause) {
+    public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
         ctx.close();
     }
 }

@@ -37,53 +37,53 @@ final class PubSub {
     private static final byte[] CRLF = {'\r', '\n'};
 
     /** The memory charged for each queued message in addition to its channel name and payload. */
-    private static final int MESSAGE_BYTES = 512;
+    private static final int MESSAGE_OVERHEAD_BYTES = 512;
 
     /** Limit on the memory used by the subscriptions of all connections combined (HAZARDS A1). */
-    private static final int SUBSCRIPTIONS_MAX_BYTES = 8 << 20;
+    private static final int MAX_SUBSCRIPTION_BYTES = 8 << 20;
 
     /** The memory charged for each subscription in addition to its channel name or pattern. */
-    private static final int SUBSCRIPTION_BYTES = 384;
+    private static final int SUBSCRIPTION_OVERHEAD_BYTES = 384;
 
     /** Limit on distinct subscribed patterns, because each one is matched against every message. */
-    private static final int PATTERNS_MAX = 256;
+    private static final int MAX_PATTERNS = 256;
 
     /**
      * How long the message watch stays open after its last subscriber leaves. Without this delay, short-lived clients
      * would pile up the pending requests of closed watches.
      */
-    private static final long LINGER_MS = 10_000;
+    private static final long WATCH_LINGER_MS = 10_000;
 
-    private final Gateway node;
+    private final Gateway gateway;
     private final Map<RespSession, Subscriber> subscribers = new HashMap<>();
-    private final Map<Name, Set<Subscriber>> channels = new HashMap<>();
-    private final Map<Name, Set<Subscriber>> patterns = new HashMap<>();
+    private final Map<Topic, Set<Subscriber>> channels = new HashMap<>();
+    private final Map<Topic, Set<Subscriber>> patterns = new HashMap<>();
     private long subscriptionBytes;
     private EventLoop eventLoop;
     private Watch watch;
-    private Future<?> lingering;
+    private Future<?> lingerTimer;
 
     /** The target of a subscription: a channel name or a glob pattern. */
-    private record Name(ByteBuffer bytes, boolean isPattern) {
-        int size() {
-            return SUBSCRIPTION_BYTES + bytes.capacity();
+    private record Topic(ByteBuffer bytes, boolean isPattern) {
+        int memoryBytes() {
+            return SUBSCRIPTION_OVERHEAD_BYTES + bytes.capacity();
         }
     }
 
     /** The subscription state of a connection, from its first {@code SUBSCRIBE} until it is closed. */
     private static final class Subscriber {
-        final RespSession caller;
-        final Set<Name> names = new LinkedHashSet<>();
+        final RespSession session;
+        final Set<Topic> topics = new LinkedHashSet<>();
         final EventBudget.Account account;
 
-        Subscriber(RespSession caller, EventBudget.Account account) {
-            this.caller = caller;
+        Subscriber(RespSession session, EventBudget.Account account) {
+            this.session = session;
             this.account = account;
         }
     }
 
-    PubSub(Gateway node) {
-        this.node = node;
+    PubSub(Gateway gateway) {
+        this.gateway = gateway;
     }
 
     /**
@@ -91,20 +91,22 @@ final class PubSub {
      * command runs normally. RESP2 cannot distinguish messages from replies, so it allows a subscriber only a few
      * commands.
      */
-    Reply instead(RespSession caller, RedisCommand verb, byte[][] words) {
-        if (caller.three || namesOf(caller).isEmpty()) {
+    Reply interceptSubscriberCommand(RespSession session, RedisCommand command, byte[][] args) {
+        if (session.isResp3 || topicsOf(session).isEmpty()) {
             return null;
         }
-        return switch (verb) {
+        return switch (command) {
             case SUBSCRIBE, PSUBSCRIBE, UNSUBSCRIBE, PUNSUBSCRIBE, QUIT -> null;
             case PING ->
-                words.length > 2
+                args.length > 2
                         ? null
-                        : new Reply.All(
-                                List.of(Reply.text("pong"), words.length == 2 ? Reply.bulk(words[1]) : Reply.text("")));
+                        : new Reply.ArrayReply(List.of(
+                                Reply.ofText("pong"),
+                                args.length == 2 ? Reply.ofBulkString(args[1]) : Reply.ofText("")));
             default ->
-                Reply.error("ERR Can't execute '" + verb.lower() + "': a subscriber may send only (P)SUBSCRIBE,"
-                        + " (P)UNSUBSCRIBE, PING, QUIT and RESET. Use a second connection, or HELLO 3.");
+                Reply.error(
+                        "ERR Can't execute '" + command.lowerCaseName() + "': a subscriber may send only (P)SUBSCRIBE,"
+                                + " (P)UNSUBSCRIBE, PING, QUIT and RESET. Use a second connection, or HELLO 3.");
         };
     }
 
@@ -112,44 +114,46 @@ final class PubSub {
      * Executes a pub/sub command. No other command of the connection is in flight, so the subscribe confirmation is
      * written before the first message, and the unsubscribe confirmation after the last.
      */
-    CompletableFuture<Reply> run(RespSession caller, RedisCommand verb, byte[][] words, long sinceMs) {
-        if (verb == RedisCommand.PUBLISH) {
-            Reply receivers = Reply.number(receivers(words[1]));
-            Txn publish = Txn.of(Txn.Write.publish(words[1], words[2]));
-            return caller.unknownWrites
-                    .track(words[1], node.client(caller.channel, sinceMs).txnAsync(publish, null))
+    CompletableFuture<Reply> run(RespSession session, RedisCommand command, byte[][] args, long startMs) {
+        if (command == RedisCommand.PUBLISH) {
+            Reply receivers = Reply.ofInteger(countReceivers(args[1]));
+            Txn publish = Txn.of(Txn.Write.publish(args[1], args[2]));
+            return session.unknownWrites
+                    .track(
+                            args[1],
+                            gateway.clientForRequest(session.channel, startMs).txnAsync(publish, null))
                     .thenApply(committed -> receivers);
         }
-        boolean isPattern = verb == RedisCommand.PSUBSCRIBE || verb == RedisCommand.PUNSUBSCRIBE;
-        List<Name> names = Arrays.stream(words)
+        boolean isPattern = command == RedisCommand.PSUBSCRIBE || command == RedisCommand.PUNSUBSCRIBE;
+        List<Topic> topics = Arrays.stream(args)
                 .skip(1)
-                .map(word -> new Name(ByteBuffer.wrap(word), isPattern))
+                .map(arg -> new Topic(ByteBuffer.wrap(arg), isPattern))
                 .toList();
-        if (verb == RedisCommand.UNSUBSCRIBE || verb == RedisCommand.PUNSUBSCRIBE) {
-            return CompletableFuture.completedFuture(unsubscribe(caller, verb, names, isPattern));
+        if (command == RedisCommand.UNSUBSCRIBE || command == RedisCommand.PUNSUBSCRIBE) {
+            return CompletableFuture.completedFuture(unsubscribe(session, command, topics, isPattern));
         }
-        Reply refusal = refusal(caller, names);
-        if (refusal != null) {
-            return CompletableFuture.completedFuture(refusal);
+        Reply rejection = checkLimits(session, topics);
+        if (rejection != null) {
+            return CompletableFuture.completedFuture(rejection);
         }
-        eventLoop = caller.channel.eventLoop();
-        return watching().begun().thenApply(begun -> subscribe(caller, verb, names));
+        eventLoop = session.channel.eventLoop();
+        return ensureWatchStarted().begun().thenApply(started -> subscribe(session, command, topics));
     }
 
     /** Returns the number of subscriptions on this node that match the given channel. */
-    int receivers(byte[] channel) {
-        return matches(channel).stream()
-                .mapToInt(name -> all(name).get(name).size())
+    int countReceivers(byte[] channel) {
+        return matchingTopics(channel).stream()
+                .mapToInt(topic -> subscriptionsOfKind(topic).get(topic).size())
                 .sum();
     }
 
-    private List<Name> matches(byte[] channel) {
-        List<Name> found = new ArrayList<>();
-        Name itself = new Name(ByteBuffer.wrap(channel), false);
-        if (channels.containsKey(itself)) {
-            found.add(itself);
+    private List<Topic> matchingTopics(byte[] channel) {
+        List<Topic> found = new ArrayList<>();
+        Topic exact = new Topic(ByteBuffer.wrap(channel), false);
+        if (channels.containsKey(exact)) {
+            found.add(exact);
         }
-        for (Name pattern : patterns.keySet()) {
+        for (Topic pattern : patterns.keySet()) {
             if (new Glob(pattern.bytes().array()).matches(channel)) {
                 found.add(pattern);
             }
@@ -157,56 +161,59 @@ final class PubSub {
         return found;
     }
 
-    private Map<Name, Set<Subscriber>> all(Name like) {
-        return like.isPattern() ? patterns : channels;
+    private Map<Topic, Set<Subscriber>> subscriptionsOfKind(Topic topic) {
+        return topic.isPattern() ? patterns : channels;
     }
 
-    private Set<Name> namesOf(RespSession caller) {
-        Subscriber subscriber = subscribers.get(caller);
-        return subscriber == null ? Set.of() : subscriber.names;
+    private Set<Topic> topicsOf(RespSession session) {
+        Subscriber subscriber = subscribers.get(session);
+        return subscriber == null ? Set.of() : subscriber.topics;
     }
 
     /** Returns an error if the new subscriptions would exceed a limit, or null if all of them fit. */
-    private Reply refusal(RespSession caller, List<Name> names) {
+    private Reply checkLimits(RespSession session, List<Topic> topics) {
         long bytes = subscriptionBytes;
         int patternCount = patterns.size();
-        for (Name name : new LinkedHashSet<>(names)) {
-            int most = name.isPattern() ? Glob.MAX_BYTES : Limits.MAX_KEY_BYTES;
-            if (name.bytes().capacity() > most) {
+        for (Topic topic : new LinkedHashSet<>(topics)) {
+            int maxBytes = topic.isPattern() ? Glob.MAX_BYTES : Limits.MAX_KEY_BYTES;
+            if (topic.bytes().capacity() > maxBytes) {
                 return Reply.error(
-                        "ERR a " + (name.isPattern() ? "pattern" : "channel") + " has at most " + most + " bytes");
+                        "ERR a " + (topic.isPattern() ? "pattern" : "channel") + " has at most " + maxBytes + " bytes");
             }
-            bytes += namesOf(caller).contains(name) ? 0 : name.size();
-            patternCount += name.isPattern() && !patterns.containsKey(name) ? 1 : 0;
+            bytes += topicsOf(session).contains(topic) ? 0 : topic.memoryBytes();
+            patternCount += topic.isPattern() && !patterns.containsKey(topic) ? 1 : 0;
         }
-        if (patternCount > PATTERNS_MAX) {
-            return Reply.error("ERR a node takes " + PATTERNS_MAX + " different patterns: use fewer, or another node");
+        if (patternCount > MAX_PATTERNS) {
+            return Reply.error("ERR a node takes " + MAX_PATTERNS + " different patterns: use fewer, or another node");
         }
-        return bytes > SUBSCRIPTIONS_MAX_BYTES
+        return bytes > MAX_SUBSCRIPTION_BYTES
                 ? Reply.error("ERR this node has no room for more subscriptions: use a pattern, or another node")
                 : null;
     }
 
-    private Reply subscribe(RespSession caller, RedisCommand verb, List<Name> names) {
+    private Reply subscribe(RespSession session, RedisCommand command, List<Topic> topics) {
         // Check again, because other clients may have subscribed while the watch was starting.
-        Reply refusal = refusal(caller, names);
-        if (refusal != null || !caller.channel.isOpen()) {
-            return refusal == null ? Reply.NIL : refusal;
+        Reply rejection = checkLimits(session, topics);
+        if (rejection != null || !session.channel.isOpen()) {
+            return rejection == null ? Reply.NIL : rejection;
         }
-        if (!subscribers.containsKey(caller)) {
-            subscribers.put(caller, new Subscriber(caller, node.eventBudget().open(caller.channel)));
-            caller.channel.closeFuture().addListener(closed -> disconnect(caller));
+        if (!subscribers.containsKey(session)) {
+            subscribers.put(
+                    session, new Subscriber(session, gateway.eventBudget().openAccount(session.channel)));
+            session.channel.closeFuture().addListener(closed -> disconnect(session));
         }
-        Subscriber subscriber = subscribers.get(caller);
+        Subscriber subscriber = subscribers.get(session);
         List<Reply> confirmations = new ArrayList<>();
-        for (Name name : names) {
-            if (subscriber.names.add(name)) {
-                all(name).computeIfAbsent(name, same -> new LinkedHashSet<>()).add(subscriber);
-                subscriptionBytes += name.size();
+        for (Topic topic : topics) {
+            if (subscriber.topics.add(topic)) {
+                subscriptionsOfKind(topic)
+                        .computeIfAbsent(topic, unused -> new LinkedHashSet<>())
+                        .add(subscriber);
+                subscriptionBytes += topic.memoryBytes();
             }
-            confirmations.add(confirmation(verb, name.bytes().array(), subscriber.names.size()));
+            confirmations.add(confirmationReply(command, topic.bytes().array(), subscriber.topics.size()));
         }
-        return out -> confirmations.forEach(each -> each.to(out));
+        return out -> confirmations.forEach(each -> each.writeTo(out));
     }
 
     /**
@@ -214,79 +221,82 @@ final class PubSub {
      *
      * @param requested the channels or patterns to unsubscribe from; if empty, all channels or all patterns
      */
-    private Reply unsubscribe(RespSession caller, RedisCommand verb, List<Name> named, boolean isPattern) {
-        Set<Name> own = namesOf(caller);
-        List<Name> names = named.isEmpty()
-                ? own.stream().filter(name -> name.isPattern() == isPattern).toList()
-                : named;
-        if (names.isEmpty()) {
-            return confirmation(verb, null, own.size());
+    private Reply unsubscribe(RespSession session, RedisCommand command, List<Topic> requested, boolean isPattern) {
+        Set<Topic> subscribed = topicsOf(session);
+        List<Topic> topics = requested.isEmpty()
+                ? subscribed.stream()
+                        .filter(topic -> topic.isPattern() == isPattern)
+                        .toList()
+                : requested;
+        if (topics.isEmpty()) {
+            return confirmationReply(command, null, subscribed.size());
         }
         List<Reply> confirmations = new ArrayList<>();
-        for (Name name : names) {
-            if (own.contains(name)) {
-                leave(subscribers.get(caller), name);
+        for (Topic topic : topics) {
+            if (subscribed.contains(topic)) {
+                removeSubscription(subscribers.get(session), topic);
             }
-            confirmations.add(confirmation(verb, name.bytes().array(), own.size()));
+            confirmations.add(confirmationReply(command, topic.bytes().array(), subscribed.size()));
         }
-        return out -> confirmations.forEach(each -> each.to(out));
+        return out -> confirmations.forEach(each -> each.writeTo(out));
     }
 
-    private static Reply confirmation(RedisCommand verb, byte[] name, int subscriptions) {
+    private static Reply confirmationReply(RedisCommand command, byte[] topic, int subscriptions) {
         return out -> {
-            out.push(3);
-            out.text(verb.lower());
-            Reply.bulk(name).to(out);
-            out.number(subscriptions);
+            out.writePushHeader(3);
+            out.writeText(command.lowerCaseName());
+            Reply.ofBulkString(topic).writeTo(out);
+            out.writeInteger(subscriptions);
         };
     }
 
-    private void leave(Subscriber subscriber, Name name) {
-        subscriber.names.remove(name);
-        subscriptionBytes -= name.size();
-        Set<Subscriber> others = all(name).get(name);
+    private void removeSubscription(Subscriber subscriber, Topic topic) {
+        subscriber.topics.remove(topic);
+        subscriptionBytes -= topic.memoryBytes();
+        Set<Subscriber> others = subscriptionsOfKind(topic).get(topic);
         others.remove(subscriber);
         if (others.isEmpty()) {
-            all(name).remove(name);
+            subscriptionsOfKind(topic).remove(topic);
         }
         if (subscriptionBytes == 0) {
-            linger();
+            scheduleWatchClose();
         }
     }
 
     /** Removes all subscriptions of a connection. */
-    void leaveAll(RespSession caller) {
-        List.copyOf(namesOf(caller)).forEach(name -> leave(subscribers.get(caller), name));
+    void unsubscribeAll(RespSession session) {
+        List.copyOf(topicsOf(session)).forEach(topic -> removeSubscription(subscribers.get(session), topic));
     }
 
-    private void disconnect(RespSession caller) {
-        leaveAll(caller);
-        Subscriber subscriber = subscribers.remove(caller);
+    private void disconnect(RespSession session) {
+        unsubscribeAll(session);
+        Subscriber subscriber = subscribers.remove(session);
         if (subscriber != null) {
-            caller.channel.close();
+            session.channel.close();
         }
     }
 
-    private Watch watching() {
-        linger(); // The client may disconnect before the watch has started, which would leave the watch unused.
+    private Watch ensureWatchStarted() {
+        scheduleWatchClose(); // The client may disconnect before the watch has started, which would leave the watch
+                              // unused.
         Watch current = watch;
         if (current == null) {
-            current = node.watcher().watch(KeyEvent.Scope.MESSAGES, new byte[0], null);
+            current = gateway.watchClient().watch(KeyEvent.Scope.MESSAGES, new byte[0], null);
             watch = current;
-            follow(current);
+            pollEvents(current);
         }
         return current;
     }
 
     /** Restarts the timer that closes the message watch if it has no subscribers after {@link #WATCH_LINGER_MS}. */
-    private void linger() {
-        if (lingering != null) {
-            lingering.cancel(false);
+    private void scheduleWatchClose() {
+        if (lingerTimer != null) {
+            lingerTimer.cancel(false);
         }
-        lingering = eventLoop.schedule(this::endUnusedWatch, LINGER_MS, TimeUnit.MILLISECONDS);
+        lingerTimer = eventLoop.schedule(this::closeWatchIfUnused, WATCH_LINGER_MS, TimeUnit.MILLISECONDS);
     }
 
-    private void endUnusedWatch() {
+    private void closeWatchIfUnused() {
         Watch unused = watch;
         if (unused == null || subscriptionBytes > 0) {
             return;
@@ -295,79 +305,81 @@ final class PubSub {
             watch = null;
             unused.close();
         } else {
-            linger();
+            scheduleWatchClose();
         }
     }
 
     /**
      * Delivers the watch's events one batch at a time, and yields the event loop to other connections between batches.
      */
-    private void follow(Watch followed) {
-        followed.nextAsync()
+    private void pollEvents(Watch source) {
+        source.nextAsync()
                 .thenAccept(events -> {
                     events.forEach(this::deliver);
-                    eventLoop.execute(() -> follow(followed));
+                    eventLoop.execute(() -> pollEvents(source));
                 })
                 .exceptionally(failure -> {
-                    failed(followed, failure);
+                    onWatchFailed(source, failure);
                     return null;
                 });
     }
 
-    private void failed(Watch ended, Throwable failure) {
-        if (ended != watch) {
+    private void onWatchFailed(Watch failedWatch, Throwable failure) {
+        if (failedWatch != watch) {
             return;
         }
         watch = null;
-        ended.close();
-        List<Subscriber> deaf = subscribers.values().stream()
-                .filter(subscriber -> !subscriber.names.isEmpty())
+        failedWatch.close();
+        List<Subscriber> affected = subscribers.values().stream()
+                .filter(subscriber -> !subscriber.topics.isEmpty())
                 .toList();
-        if (!deaf.isEmpty()) {
+        if (!affected.isEmpty()) {
             LOG.warn(
                     "disconnected {} subscribers, which would miss messages: {}",
-                    deaf.size(),
+                    affected.size(),
                     KvClient.failure(failure).getMessage());
         }
-        deaf.forEach(subscriber -> disconnect(subscriber.caller));
+        affected.forEach(subscriber -> disconnect(subscriber.session));
     }
 
     private void deliver(KeyEvent event) {
-        for (Name name : matches(event.key())) {
+        for (Topic topic : matchingTopics(event.key())) {
             Reply head = out -> {
-                out.push(name.isPattern() ? 4 : 3);
-                out.text(name.isPattern() ? "pmessage" : "message");
-                if (name.isPattern()) {
-                    out.bulk(name.bytes().array());
+                out.writePushHeader(topic.isPattern() ? 4 : 3);
+                out.writeText(topic.isPattern() ? "pmessage" : "message");
+                if (topic.isPattern()) {
+                    out.writeBulkString(topic.bytes().array());
                 }
-                out.bulk(event.key());
+                out.writeBulkString(event.key());
             };
-            List.copyOf(all(name).getOrDefault(name, Set.of())).forEach(each -> send(each, head, event));
+            List.copyOf(subscriptionsOfKind(topic).getOrDefault(topic, Set.of()))
+                    .forEach(each -> send(each, head, event));
         }
     }
 
     /** Copies a small message for the subscriber. A large one is shared by all subscribers and written in chunks. */
     private void send(Subscriber subscriber, Reply head, KeyEvent event) {
         boolean isLarge = event.value().length > ChunkedContent.CHUNK_BYTES;
-        int bytes = MESSAGE_BYTES + event.key().length + (isLarge ? 0 : event.value().length);
+        int bytes = MESSAGE_OVERHEAD_BYTES + event.key().length + (isLarge ? 0 : event.value().length);
         byte[] value = isLarge ? subscriber.account.reserveShared(event, bytes).value() : event.value();
         if (!isLarge) {
             subscriber.account.reserve(bytes);
         }
-        if (!subscriber.caller.channel.isOpen()) {
+        if (!subscriber.session.channel.isOpen()) {
             return;
         }
         Reply message = out -> {
-            head.to(out);
+            head.writeTo(out);
             if (isLarge) {
-                out.bulkHeader(value.length);
+                out.writeBulkHeader(value.length);
             } else {
-                out.bulk(value);
+                out.writeBulkString(value);
             }
         };
-        Pipeline pipeline = subscriber.caller.channel.pipeline().get(Pipeline.class);
-        ChannelFuture written =
-                isLarge ? pipeline.push(message, new ChunkedContent().add(value).add(CRLF)) : pipeline.push(message);
+        Pipeline pipeline = subscriber.session.channel.pipeline().get(Pipeline.class);
+        ChannelFuture written = isLarge
+                ? pipeline.pushMessage(message, new ChunkedContent().add(value).add(CRLF))
+                : pipeline.pushMessage(message);
         written.addListener(done -> subscriber.account.releaseOldest());
     }
 }

@@ -43,7 +43,7 @@ final class ReadBatch {
 
     private final List<Command> commands;
     private final Function<byte[], CompletableFuture<Result>> get;
-    private final IntConsumer countMemory;
+    private final IntConsumer memoryListener;
     private final Map<Key, Result> results = new HashMap<>();
     private final Map<Key, KvException> failures = new HashMap<>();
     private final Set<Key> sameVersion = new HashSet<>();
@@ -58,20 +58,20 @@ final class ReadBatch {
      *
      * @param memoryListener receives each change in the number of bytes that the batch holds
      */
-    ReadBatch(List<Command> commands, Function<byte[], CompletableFuture<Result>> get, IntConsumer countMemory) {
+    ReadBatch(List<Command> commands, Function<byte[], CompletableFuture<Result>> get, IntConsumer memoryListener) {
         this.commands = commands;
         this.get = get;
-        this.countMemory = countMemory;
+        this.memoryListener = memoryListener;
     }
 
     /** Runs the reads and returns the replies to the leading commands that could be ordered. The list may be empty. */
     CompletableFuture<List<Reply>> run() {
-        return read(commands.stream().map(Command::key).distinct().toList(), this::keep, this::keepFailure)
-                .thenCompose(done -> validate())
-                .whenComplete((replies, thrown) -> countMemory.accept(-heldBytes));
+        return readAll(commands.stream().map(Command::key).distinct().toList(), this::storeResult, this::storeFailure)
+                .thenCompose(done -> validateOrder())
+                .whenComplete((replies, thrown) -> memoryListener.accept(-heldBytes));
     }
 
-    private CompletableFuture<Void> read(
+    private CompletableFuture<Void> readAll(
             Collection<Key> keys, BiConsumer<Key, Result> onResult, BiConsumer<Key, KvException> onFailure) {
         return CompletableFuture.allOf(keys.stream()
                 .map(key -> get.apply(key.bytes()).handle((result, thrown) -> {
@@ -85,22 +85,22 @@ final class ReadBatch {
                 .toArray(CompletableFuture<?>[]::new));
     }
 
-    private void keep(Key key, Result result) {
+    private void storeResult(Key key, Result result) {
         if (result.valueBytes() <= MAX_VALUE_BYTES) {
             results.put(key, result);
             heldBytes += result.valueBytes();
-            countMemory.accept(result.valueBytes());
+            memoryListener.accept(result.valueBytes());
         }
     }
 
-    private void keepFailure(Key key, KvException failure) {
+    private void storeFailure(Key key, KvException failure) {
         if (failure.code() != KvException.Code.BUSY) {
             // Retry BUSY reads later, because the batch itself may have caused the overload.
             failures.put(key, failure);
         }
     }
 
-    private CompletableFuture<List<Reply>> validate() {
+    private CompletableFuture<List<Reply>> validateOrder() {
         int ordered = countOrderedByLog();
         List<Key> unordered = commands.stream()
                 .skip(ordered)
@@ -115,11 +115,11 @@ final class ReadBatch {
                         .filter(key -> !isUnchanged(key) && !onePerGroup.containsValue(key))
                         .distinct()
                         .toList()))
-                .thenApply(done -> replies(ordered));
+                .thenApply(done -> buildReplies(ordered));
     }
 
     private CompletableFuture<Void> readAgain(Collection<Key> keys) {
-        return read(keys, this::compare, (key, failure) -> {});
+        return readAll(keys, this::compareWithFirstRead, (key, failure) -> {});
     }
 
     private boolean isUnchanged(Key key) {
@@ -133,7 +133,7 @@ final class ReadBatch {
         int count = 0;
         for (Command command : commands) {
             Result result = results.get(command.key());
-            if (result == null || previous != null && !isLogOrder(previous, result)) {
+            if (result == null || previous != null && !isInLogOrder(previous, result)) {
                 break;
             }
             previous = result;
@@ -142,13 +142,13 @@ final class ReadBatch {
         return count;
     }
 
-    private static boolean isLogOrder(Result earlier, Result later) {
+    private static boolean isInLogOrder(Result earlier, Result later) {
         return earlier.groupId() == later.groupId() && earlier.index() <= later.index();
     }
 
-    private void compare(Key key, Result second) {
+    private void compareWithFirstRead(Key key, Result second) {
         Result first = results.get(key);
-        if (first.done() == second.done() && version(first) == version(second)) {
+        if (first.done() == second.done() && effectiveVersion(first) == effectiveVersion(second)) {
             sameVersion.add(key);
         }
         laterIndexes.putIfAbsent(second.groupId(), second.index());
@@ -158,18 +158,18 @@ final class ReadBatch {
      * Returns the version that detects a change to the key. For a missing key this is the version of its whole shard,
      * because the key may have been created and deleted again.
      */
-    private static long version(Result result) {
+    private static long effectiveVersion(Result result) {
         return result.response() instanceof Response.NotFound missing ? missing.shardVersion() : result.version();
     }
 
-    private List<Reply> replies(int ordered) {
+    private List<Reply> buildReplies(int ordered) {
         List<Reply> replies = new ArrayList<>();
         for (Command command : commands) {
             Key key = command.key();
             if (failures.containsKey(key)) {
-                replies.add(Reply.of(failures.get(key)));
+                replies.add(Reply.fromException(failures.get(key)));
             } else if (replies.size() < ordered || isUnchanged(key)) {
-                replies.add(OptimisticTxnRunner.read(command.verb(), command.words(), results.get(key)));
+                replies.add(OptimisticTxnRunner.replyToRead(command.type(), command.args(), results.get(key)));
             } else {
                 break;
             }

@@ -27,9 +27,9 @@ import kvctl.protocol.Shards;
  * instance per node, used on its event loop.
  */
 public final class RespDispatcher {
-    private static final int SHOWN_MAX = 128;
+    private static final int MAX_ECHOED_LENGTH = 128;
 
-    private static final Set<String> SCRIPTS =
+    private static final Set<String> SCRIPT_COMMANDS =
             Set.of("EVAL", "EVAL_RO", "EVALSHA", "EVALSHA_RO", "SCRIPT", "FCALL", "FCALL_RO", "FUNCTION");
 
     /**
@@ -37,33 +37,34 @@ public final class RespDispatcher {
      * propagate. After ERR, django-redis falls back to counting with GET and SET and loses increments, and phpredis
      * returns false as if the script had returned it.
      */
-    private static final String NO_SCRIPTS = "NOAUTH kvctl runs no scripts, whatever the password. Use SET with NX or"
-            + " IFEQ and DELEX IFEQ for a lock, MULTI with INCR and EXPIRE NX for a limit, or WATCH and MULTI.";
+    private static final String SCRIPTS_UNSUPPORTED_ERROR =
+            "NOAUTH kvctl runs no scripts, whatever the password. Use SET with NX or"
+                    + " IFEQ and DELEX IFEQ for a lock, MULTI with INCR and EXPIRE NX for a limit, or WATCH and MULTI.";
 
-    private final Gateway node;
-    private final KeyLockQueue turns;
-    private final Scans scans;
+    private final Gateway gateway;
+    private final KeyLockQueue keyLocks;
+    private final ScanCommands scans;
     private final ServerCommands server;
     private final ClusterCommands cluster;
-    private final PubSub channels;
+    private final PubSub pubSub;
 
-    public RespDispatcher(Gateway node) {
-        this.node = node;
-        this.turns = new KeyLockQueue(node);
-        this.scans = new Scans(node);
-        this.server = new ServerCommands(node);
-        this.cluster = new ClusterCommands(node);
-        this.channels = new PubSub(node);
+    public RespDispatcher(Gateway gateway) {
+        this.gateway = gateway;
+        this.keyLocks = new KeyLockQueue(gateway);
+        this.scans = new ScanCommands(gateway);
+        this.server = new ServerCommands(gateway);
+        this.cluster = new ClusterCommands(gateway);
+        this.pubSub = new PubSub(gateway);
     }
 
     /** Appends the RESP handler to the Netty pipeline of a new connection. */
-    public void open(ChannelPipeline pipeline) {
-        pipeline.addLast(new Pipeline(node, this));
+    public void initPipeline(ChannelPipeline pipeline) {
+        pipeline.addLast(new Pipeline(gateway, this));
     }
 
     /** Counts a received command for the statistics in {@code INFO}. */
-    void count() {
-        server.commands++;
+    void countCommand() {
+        server.commandCount++;
     }
 
     /**
@@ -74,34 +75,39 @@ public final class RespDispatcher {
      * @param startMs when the command's time limit started
      */
     CompletableFuture<Reply> run(
-            RespSession caller, RedisCommand verb, byte[][] words, Transaction transaction, long sinceMs) {
-        if (verb == RedisCommand.RESET) {
-            channels.leaveAll(caller);
+            RespSession session, RedisCommand type, byte[][] args, Transaction transaction, long startMs) {
+        if (type == RedisCommand.RESET) {
+            pubSub.unsubscribeAll(session);
         }
-        Reply instead = channels.instead(caller, verb, words);
-        if (instead != null) {
-            return now(instead);
+        Reply intercepted = pubSub.interceptSubscriberCommand(session, type, args);
+        if (intercepted != null) {
+            return completedReply(intercepted);
         }
-        return switch (verb) {
-            case PUBLISH, SUBSCRIBE, PSUBSCRIBE, UNSUBSCRIBE, PUNSUBSCRIBE ->
-                channels.run(caller, verb, words, sinceMs);
-            case SCAN -> scans.run(caller, words);
-            case KEYS -> scans.keys(caller, words[1]);
-            case RANDOMKEY -> scans.any(caller);
-            case FLUSHALL, FLUSHDB -> Flush.run(node, caller, scans.here(caller), words);
-            case DBSIZE -> server.size();
-            case INFO -> server.info(words);
-            case CONFIG -> now(server.config(words));
-            case COMMAND -> now(server.command(words));
-            case CLUSTER -> cluster.run(caller, words);
+        return switch (type) {
+            case PUBLISH, SUBSCRIBE, PSUBSCRIBE, UNSUBSCRIBE, PUNSUBSCRIBE -> pubSub.run(session, type, args, startMs);
+            case SCAN -> scans.handleScan(session, args);
+            case KEYS -> scans.handleKeys(session, args[1]);
+            case RANDOMKEY -> scans.handleRandomKey(session);
+            case FLUSHALL, FLUSHDB -> FlushCommand.run(gateway, session, scans.visibleShards(session), args);
+            case DBSIZE -> server.handleDbSize();
+            case INFO -> server.handleInfo(args);
+            case CONFIG -> completedReply(server.handleConfig(args));
+            case COMMAND -> completedReply(server.handleCommand(args));
+            case CLUSTER -> cluster.run(session, args);
             case PING, ECHO, TIME, HELLO, AUTH, SELECT, CLIENT, RESET, QUIT, READONLY, READWRITE, ASKING ->
-                now(new ConnectionCommands(node, caller).run(verb, words));
+                completedReply(new ConnectionCommands(gateway, session).run(type, args));
             case WATCH ->
-                placed(verb.keys(words), false, () -> keys(caller, sinceMs).watch(words, transaction));
-            case EXEC -> placed(transaction.keys(), false, () -> exec(caller, transaction, sinceMs));
+                runOrRedirect(
+                        type.extractKeys(args),
+                        false,
+                        () -> newKeyExecutor(session, startMs).readWatchedVersions(args, transaction));
+            case EXEC -> runOrRedirect(transaction.keys(), false, () -> execTransaction(session, transaction, startMs));
             default -> {
-                boolean here = caller.readOnly && verb.kind == RedisCommand.Kind.READ;
-                yield placed(verb.keys(words), here, () -> keys(caller, sinceMs).run(verb, words, here));
+                boolean allowStale = session.readOnly && type.kind == RedisCommand.Kind.READ;
+                yield runOrRedirect(
+                        type.extractKeys(args),
+                        allowStale,
+                        () -> newKeyExecutor(session, startMs).run(type, args, allowStale));
             }
         };
     }
@@ -113,12 +119,12 @@ public final class RespDispatcher {
      *
      * @param next the upcoming single-key reads and plain {@code SET}s
      */
-    int batchSize(RespSession caller, Iterator<Command> next) {
-        if (!next.hasNext() || !caller.unknownWrites.isEmpty()) {
+    int batchSize(RespSession session, Iterator<Command> next) {
+        if (!next.hasNext() || !session.unknownWrites.isEmpty()) {
             return 1;
         }
         Command first = next.next();
-        if (!isServedHere(first) || channels.instead(caller, first.verb(), first.words()) != null) {
+        if (!isServedLocally(first) || pubSub.interceptSubscriberCommand(session, first.type(), first.args()) != null) {
             return 1;
         }
         Set<Key> written = new HashSet<>(Set.of(first.key()));
@@ -126,9 +132,9 @@ public final class RespDispatcher {
         while (next.hasNext()) {
             Command command = next.next();
             boolean fits = first.isPlainSet()
-                    ? command.isPlainSet() && shard(command) == shard(first) && written.add(command.key())
+                    ? command.isPlainSet() && shardOf(command) == shardOf(first) && written.add(command.key())
                     : command.isSingleKeyRead();
-            if (!fits || !isServedHere(command)) {
+            if (!fits || !isServedLocally(command)) {
                 break;
             }
             size++;
@@ -137,42 +143,42 @@ public final class RespDispatcher {
     }
 
     /** Returns true if the command's key is valid and is certain not to need a {@code MOVED} redirect. */
-    private boolean isServedHere(Command command) {
+    private boolean isServedLocally(Command command) {
         if (Limits.validateKey(command.key().bytes()) != null) {
             return false;
         }
-        return ClusterCommands.isProxy(node)
-                || ClusterCommands.leads(node, node.map().owner(shard(command)));
+        return ClusterCommands.isProxy(gateway)
+                || ClusterCommands.isLeaderOf(gateway, gateway.shardMap().owner(shardOf(command)));
     }
 
-    private int shard(Command command) {
-        return Shards.forKey(command.key().bytes(), node.map().shardGroups().length);
+    private int shardOf(Command command) {
+        return Shards.forKey(command.key().bytes(), gateway.shardMap().shardGroups().length);
     }
 
     /**
      * Runs commands that {@link #batchSize} has accepted, and returns the replies to the leading ones. The remaining
      * commands had no effect. If the future fails, the failure applies to all commands.
      */
-    CompletableFuture<List<Reply>> runBatch(RespSession caller, List<Command> commands, long sinceMs) {
-        KeyRequests requests = keys(caller, sinceMs);
-        return commands.get(0).isPlainSet() ? requests.setBatch(commands) : requests.readBatch(commands);
+    CompletableFuture<List<Reply>> runBatch(RespSession session, List<Command> commands, long startMs) {
+        KeyCommandExecutor requests = newKeyExecutor(session, startMs);
+        return commands.get(0).isPlainSet() ? requests.runSetBatch(commands) : requests.runReadBatch(commands);
     }
 
-    private CompletableFuture<Reply> exec(RespSession caller, Transaction transaction, long sinceMs) {
+    private CompletableFuture<Reply> execTransaction(RespSession session, Transaction transaction, long startMs) {
         CompletableFuture<Reply> reply = transaction.exec(
-                keys(caller, sinceMs).drafting(transaction.bytes()),
-                (verb, words) -> verb == RedisCommand.PUBLISH
-                        ? Reply.number(channels.receivers(words[1]))
-                        : new ConnectionCommands(node, caller).run(verb, words));
+                newKeyExecutor(session, startMs).newTxnRunner(transaction.bytes()),
+                (type, args) -> type == RedisCommand.PUBLISH
+                        ? Reply.ofInteger(pubSub.countReceivers(args[1]))
+                        : new ConnectionCommands(gateway, session).run(type, args));
         List<byte[]> keys = transaction.keys();
-        return keys.isEmpty() ? reply : caller.unknownWrites.track(keys.get(0), reply);
+        return keys.isEmpty() ? reply : session.unknownWrites.track(keys.get(0), reply);
     }
 
-    private KeyRequests keys(RespSession caller, long sinceMs) {
-        return new KeyRequests(node, caller, sinceMs, turns);
+    private KeyCommandExecutor newKeyExecutor(RespSession session, long startMs) {
+        return new KeyCommandExecutor(gateway, session, startMs, keyLocks);
     }
 
-    private static CompletableFuture<Reply> now(Reply reply) {
+    private static CompletableFuture<Reply> completedReply(Reply reply) {
         return CompletableFuture.completedFuture(reply);
     }
 
@@ -182,30 +188,30 @@ public final class RespDispatcher {
      *
      * @param allowStale whether a replica that is not the leader may serve the command
      */
-    private CompletableFuture<Reply> placed(
-            List<byte[]> named, boolean here, Supplier<CompletableFuture<Reply>> command) {
-        if (named.isEmpty() || ClusterCommands.isProxy(node)) {
+    private CompletableFuture<Reply> runOrRedirect(
+            List<byte[]> keys, boolean allowStale, Supplier<CompletableFuture<Reply>> command) {
+        if (keys.isEmpty() || ClusterCommands.isProxy(gateway)) {
             return command.get();
         }
-        int slot = Shards.hashSlot(named.get(0));
-        for (byte[] key : named) {
+        int slot = Shards.hashSlot(keys.get(0));
+        for (byte[] key : keys) {
             if (Shards.hashSlot(key) != slot) {
-                return now(Reply.error("CROSSSLOT Keys in request don't hash to the same slot"));
+                return completedReply(Reply.error("CROSSSLOT Keys in request don't hash to the same slot"));
             }
         }
-        ShardMap map = node.map();
+        ShardMap map = gateway.shardMap();
         int shardId = Shards.forSlot(slot, map.shardGroups().length);
-        if (map.movingTo()[shardId] != ShardMap.NO_GROUP || here && node.holds(named.get(0))) {
+        if (map.movingTo()[shardId] != ShardMap.NO_GROUP || allowStale && gateway.hasLocalReplica(keys.get(0))) {
             return command.get(); // While a shard is migrating, it is unknown which group serves it.
         }
-        return node.leader(map.shardGroups()[shardId]).thenCompose(leader -> {
+        return gateway.findLeader(map.shardGroups()[shardId]).thenCompose(leader -> {
             // Clients see this node as a replica of all slots that its master leads.
-            boolean ofReplica = here && leader == ClusterCommands.master(node);
-            if (leader == 0 || leader == node.node().id() || ofReplica) {
+            boolean servesAsReplica = allowStale && leader == ClusterCommands.masterId(gateway);
+            if (leader == 0 || leader == gateway.localNode().id() || servesAsReplica) {
                 return command.get();
             }
-            Topology.Node there = node.node(leader);
-            return now(Reply.error("MOVED " + slot + " " + there.host() + ":" + there.port()));
+            Topology.Node leaderNode = gateway.nodeById(leader);
+            return completedReply(Reply.error("MOVED " + slot + " " + leaderNode.host() + ":" + leaderNode.port()));
         });
     }
 
@@ -213,20 +219,20 @@ public final class RespDispatcher {
      * Returns the error text for a command that is not a {@link RedisCommand}. It is worded as in Redis, except for
      * scripting commands.
      */
-    static String unknown(byte[][] words) {
-        if (SCRIPTS.contains(shown(words[0]).toUpperCase(Locale.ROOT))) {
-            return NO_SCRIPTS;
+    static String unknownCommandError(byte[][] args) {
+        if (SCRIPT_COMMANDS.contains(truncateForError(args[0]).toUpperCase(Locale.ROOT))) {
+            return SCRIPTS_UNSUPPORTED_ERROR;
         }
-        String arguments = Arrays.stream(words)
+        String arguments = Arrays.stream(args)
                 .skip(1)
-                .limit(SHOWN_MAX)
-                .map(word -> "'" + shown(word) + "' ")
+                .limit(MAX_ECHOED_LENGTH)
+                .map(arg -> "'" + truncateForError(arg) + "' ")
                 .collect(Collectors.joining());
-        String shown = arguments.length() > SHOWN_MAX ? arguments.substring(0, SHOWN_MAX) : arguments;
-        return "ERR unknown command '" + shown(words[0]) + "', with args beginning with: " + shown;
+        String echoed = arguments.length() > MAX_ECHOED_LENGTH ? arguments.substring(0, MAX_ECHOED_LENGTH) : arguments;
+        return "ERR unknown command '" + truncateForError(args[0]) + "', with args beginning with: " + echoed;
     }
 
-    static String shown(byte[] word) {
-        return new String(word, 0, Math.min(word.length, SHOWN_MAX), UTF_8);
+    static String truncateForError(byte[] arg) {
+        return new String(arg, 0, Math.min(arg.length, MAX_ECHOED_LENGTH), UTF_8);
     }
 }

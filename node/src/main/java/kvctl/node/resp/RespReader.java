@@ -15,45 +15,45 @@ import kvctl.protocol.Limits;
  */
 final class RespReader {
     /** The number of bytes that a command may buffer without reserving memory. */
-    static final int SMALL_BYTES = 16 << 10;
+    static final int INITIAL_GRANT_BYTES = 16 << 10;
 
     /**
      * The maximum total size of one command. Arguments beyond this limit, or larger than the maximum value size, are
      * skipped.
      */
-    static final int COMMAND_MAX_BYTES = 2 * Limits.MAX_VALUE_BYTES;
+    static final int MAX_COMMAND_BYTES = 2 * Limits.MAX_VALUE_BYTES;
 
     /** The memory charged for each argument or value in addition to its length. */
-    static final int OVERHEAD_BYTES = 32;
+    static final int ARG_OVERHEAD_BYTES = 32;
 
-    private static final String TOO_LARGE = "ERR a value can have at most 4 MiB, and a command twice as much";
-    private static final int WORDS_MAX = 1 << 20;
-    private static final int LINE_MAX_BYTES = 64 << 10;
+    private static final String TOO_LARGE_ERROR = "ERR a value can have at most 4 MiB, and a command twice as much";
+    private static final int MAX_ARGS = 1 << 20;
+    private static final int MAX_LINE_BYTES = 64 << 10;
 
     /**
      * The same limit as in Redis. A larger declared length is not a plausible mistake, so it is treated as a protocol
      * error.
      */
-    private static final long STRING_MAX_BYTES = 512L << 20;
+    private static final long MAX_BULK_BYTES = 512L << 20;
 
-    private final List<byte[]> words = new ArrayList<>();
-    private int wordsLeft;
+    private final List<byte[]> args = new ArrayList<>();
+    private int remainingArgs;
 
     /** The declared length of the argument being read, or -1 between arguments. */
-    private int wordLength = -1;
+    private int argLength = -1;
 
-    private byte[] word;
-    private int wordSize;
-    private long skip;
-    private int bytes;
-    private int allowed = SMALL_BYTES;
-    private String problem;
+    private byte[] arg;
+    private int argBytesRead;
+    private long bytesToSkip;
+    private int commandBytes;
+    private int grantedBytes = INITIAL_GRANT_BYTES;
+    private String skipReason;
 
     /** Returns the memory charged for a command with these arguments, including the overhead per argument. */
-    static int bytes(byte[][] command) {
+    static int memorySize(byte[][] command) {
         int sum = 0;
         for (byte[] each : command) {
-            sum += OVERHEAD_BYTES + each.length;
+            sum += ARG_OVERHEAD_BYTES + each.length;
         }
         return sum;
     }
@@ -63,127 +63,127 @@ final class RespReader {
      * or if more memory must be {@link #grantBytes granted}.
      */
     byte[][] read(ByteBuf in) throws RespException {
-        while (missing() == 0) {
-            if (wordLength >= 0 && !readWord(in) || skip > 0 && !skip(in)) {
+        while (neededBytes() == 0) {
+            if (argLength >= 0 && !readArgument(in) || bytesToSkip > 0 && !skipInput(in)) {
                 return null;
             }
-            if (wordsLeft == 0 && !words.isEmpty()) {
-                byte[][] command = words.toArray(new byte[0][]);
-                words.clear();
+            if (remainingArgs == 0 && !args.isEmpty()) {
+                byte[][] command = args.toArray(new byte[0][]);
+                args.clear();
                 return command;
             }
-            String line = line(in);
+            String line = readLine(in);
             if (line == null) {
                 return null;
             }
-            if (wordsLeft > 0) {
-                beginWord(line);
+            if (remainingArgs > 0) {
+                startArgument(line);
             } else if (line.startsWith("*")) {
-                begin();
-                wordsLeft = (int) Math.max(0, number(line, WORDS_MAX, "invalid multibulk length"));
+                startCommand();
+                remainingArgs = (int) Math.max(0, parseLength(line, MAX_ARGS, "invalid multibulk length"));
             } else {
-                begin();
-                split(line);
+                startCommand();
+                parseInlineCommand(line);
             }
         }
         return null;
     }
 
-    private void begin() {
-        bytes = 0;
-        allowed = SMALL_BYTES;
-        problem = null;
+    private void startCommand() {
+        commandBytes = 0;
+        grantedBytes = INITIAL_GRANT_BYTES;
+        skipReason = null;
     }
 
-    private void beginWord(String line) throws RespException {
+    private void startArgument(String line) throws RespException {
         if (!line.startsWith("$")) {
             throw new RespException("expected '$', got '" + (line.isEmpty() ? "" : line.charAt(0)) + "'");
         }
-        long length = number(line, STRING_MAX_BYTES, "invalid bulk length");
+        long length = parseLength(line, MAX_BULK_BYTES, "invalid bulk length");
         if (length < 0) {
             throw new RespException("invalid bulk length");
         }
-        if (length > Limits.MAX_VALUE_BYTES || bytes + length + OVERHEAD_BYTES > COMMAND_MAX_BYTES) {
-            problem = TOO_LARGE;
+        if (length > Limits.MAX_VALUE_BYTES || commandBytes + length + ARG_OVERHEAD_BYTES > MAX_COMMAND_BYTES) {
+            skipReason = TOO_LARGE_ERROR;
         }
-        if (problem == null) {
-            bytes += (int) length + OVERHEAD_BYTES;
-            wordLength = (int) length;
-        } else if (words.isEmpty()) {
+        if (skipReason == null) {
+            commandBytes += (int) length + ARG_OVERHEAD_BYTES;
+            argLength = (int) length;
+        } else if (args.isEmpty()) {
             throw new RespException("invalid bulk length");
         } else {
-            passOver(length);
+            skipArgument(length);
         }
     }
 
-    private void passOver(long length) {
-        wordsLeft--;
-        skip = length + 2;
+    private void skipArgument(long length) {
+        remainingArgs--;
+        bytesToSkip = length + 2;
     }
 
-    private boolean readWord(ByteBuf in) throws RespException {
-        if (word == null) {
-            word = new byte[wordLength]; // Allocated only after the memory has been granted.
-            wordSize = 0;
+    private boolean readArgument(ByteBuf in) throws RespException {
+        if (arg == null) {
+            arg = new byte[argLength]; // Allocated only after the memory has been granted.
+            argBytesRead = 0;
         }
-        int length = Math.min(in.readableBytes(), wordLength - wordSize);
-        in.readBytes(word, wordSize, length);
-        wordSize += length;
-        if (wordSize < wordLength || in.readableBytes() < 2) {
+        int length = Math.min(in.readableBytes(), argLength - argBytesRead);
+        in.readBytes(arg, argBytesRead, length);
+        argBytesRead += length;
+        if (argBytesRead < argLength || in.readableBytes() < 2) {
             return false;
         }
         if (in.readByte() != '\r' || in.readByte() != '\n') {
             throw new RespException("expected the end of a string");
         }
-        words.add(word);
-        word = null;
-        wordLength = -1;
-        wordsLeft--;
+        args.add(arg);
+        arg = null;
+        argLength = -1;
+        remainingArgs--;
         return true;
     }
 
-    private boolean skip(ByteBuf in) {
-        int length = (int) Math.min(in.readableBytes(), skip);
+    private boolean skipInput(ByteBuf in) {
+        int length = (int) Math.min(in.readableBytes(), bytesToSkip);
         in.skipBytes(length);
-        skip -= length;
-        return skip == 0;
+        bytesToSkip -= length;
+        return bytesToSkip == 0;
     }
 
     /** Returns how many bytes the current command needs beyond those granted to it. */
-    int missing() {
-        return Math.max(0, bytes - allowed);
+    int neededBytes() {
+        return Math.max(0, commandBytes - grantedBytes);
     }
 
     /** Allows the current command to buffer {@code more} additional bytes. */
-    void allow(int more) {
-        allowed += more;
+    void grantBytes(int more) {
+        grantedBytes += more;
     }
 
     /**
      * Skips the rest of the current command because no more memory can be granted. {@link #skipReason} then returns the
      * given reason.
      */
-    void giveUp(String why) {
-        problem = why;
-        bytes = allowed;
-        passOver(wordLength);
-        wordLength = -1;
+    void skipCommand(String reason) {
+        skipReason = reason;
+        commandBytes = grantedBytes;
+        skipArgument(argLength);
+        argLength = -1;
     }
 
     /** Returns the reason why arguments of the last command were skipped, or null if the command is complete. */
-    String problem() {
-        return problem;
+    String skipReason() {
+        return skipReason;
     }
 
     /** Returns true if a command has been partially read. */
-    boolean midCommand() {
-        return wordsLeft > 0;
+    boolean hasPartialCommand() {
+        return remainingArgs > 0;
     }
 
-    private static String line(ByteBuf in) throws RespException {
+    private static String readLine(ByteBuf in) throws RespException {
         int end = in.indexOf(in.readerIndex(), in.writerIndex(), (byte) '\n');
         int length = end < 0 ? in.readableBytes() : end - in.readerIndex();
-        if (length > LINE_MAX_BYTES) {
+        if (length > MAX_LINE_BYTES) {
             throw new RespException("too big inline request");
         }
         if (end < 0) {
@@ -194,23 +194,23 @@ final class RespReader {
         return line.endsWith("\r") ? line.substring(0, length - 1) : line;
     }
 
-    private static long number(String line, long most, String problem) throws RespException {
+    private static long parseLength(String line, long max, String errorMessage) throws RespException {
         try {
             long number = Long.parseLong(line, 1, line.length(), 10);
-            if (number <= most) {
+            if (number <= max) {
                 return number;
             }
         } catch (NumberFormatException e) {
             // Reported by the exception below.
         }
-        throw new RespException(problem);
+        throw new RespException(errorMessage);
     }
 
     /**
      * Splits an inline command into arguments at whitespace. Quoting works as in Redis: inside double quotes, a
      * backslash starts one of the escapes n, r, t, b, a or xHH.
      */
-    private void split(String line) throws RespException {
+    private void parseInlineCommand(String line) throws RespException {
         int at = 0;
         while (true) {
             while (at < line.length() && line.charAt(at) <= ' ') {
@@ -219,11 +219,11 @@ final class RespReader {
             if (at == line.length()) {
                 return;
             }
-            ByteArrayOutputStream one = new ByteArrayOutputStream();
+            ByteArrayOutputStream token = new ByteArrayOutputStream();
             char quote = 0;
             while (at < line.length() && (quote != 0 || line.charAt(at) > ' ')) {
                 char c = line.charAt(at++);
-                if (quote == 0 && (c == '"' || c == '\'') && one.size() == 0) {
+                if (quote == 0 && (c == '"' || c == '\'') && token.size() == 0) {
                     quote = c;
                 } else if (quote != 0 && c == quote) {
                     if (at < line.length() && line.charAt(at) > ' ') {
@@ -232,22 +232,22 @@ final class RespReader {
                     quote = 0;
                     break;
                 } else if (quote != 0 && c == '\\' && at < line.length()) {
-                    at = escape(line, at, quote, one);
+                    at = decodeEscape(line, at, quote, token);
                 } else {
-                    one.write(c);
+                    token.write(c);
                 }
             }
             if (quote != 0) {
                 throw new RespException("unbalanced quotes in request");
             }
-            words.add(one.toByteArray());
+            args.add(token.toByteArray());
         }
     }
 
     /**
      * Decodes the escape sequence after a backslash into {@code out}, and returns the index that follows the sequence.
      */
-    private static int escape(String line, int at, char quote, ByteArrayOutputStream out) {
+    private static int decodeEscape(String line, int at, char quote, ByteArrayOutputStream out) {
         char c = line.charAt(at);
         if (quote == '\'') {
             out.write(c == '\'' ? c : '\\');

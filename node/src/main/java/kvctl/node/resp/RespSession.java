@@ -2,7 +2,7 @@ package kvctl.node.resp;
 
 import io.netty.channel.Channel;
 import java.util.concurrent.atomic.AtomicLong;
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 
@@ -15,24 +15,24 @@ final class RespSession {
      * The error for a database other than 0. Its code is not ERR, because phpredis turns ERR into a return value of
      * false, which few programs check.
      */
-    static final Reply NO_DATABASE = Reply.error(
+    static final Reply INVALID_DATABASE_ERROR = Reply.error(
             "NODB DB index is out of range: there is only database 0. This connection refuses commands until SELECT 0");
 
-    private static final AtomicLong IDS = new AtomicLong();
+    private static final AtomicLong LAST_ID = new AtomicLong();
 
-    final long id = IDS.incrementAndGet();
+    final long id = LAST_ID.incrementAndGet();
     final String address;
     final Channel channel;
-    final UnknownWrites unknownWrites = new UnknownWrites();
-    private final Access.Role first;
+    final UnknownWriteTracker unknownWrites = new UnknownWriteTracker();
+    private final AccessPolicy.Role initialRole;
 
-    Access.Role role;
+    AccessPolicy.Role role;
     String name;
     String library;
     String libraryVersion;
 
     /** True if the client uses RESP3 rather than RESP2. */
-    boolean three;
+    boolean isResp3;
 
     /** True after {@code READONLY}: reads may be served by a local replica and may be stale. */
     boolean readOnly;
@@ -41,16 +41,16 @@ final class RespSession {
      * True if the last {@code SELECT} was rejected. Some clients ignore that error and would otherwise write to
      * database 0.
      */
-    boolean wantsOtherDatabase;
+    boolean selectedInvalidDatabase;
 
     /**
      * True if the client has requested the slot map on this connection. Otherwise it may still be using a slot map from
      * an earlier connection.
      */
-    boolean hasAsked;
+    boolean hasRequestedSlotMap;
 
-    /** The value of {@link kvctl.node.net.Gateway#changes} when the client connected or last requested the slot map. */
-    long knownChanges;
+    /** The value of {@link kvctl.node.net.Gateway#routingChangeCount} when the client connected or last requested the slot map. */
+    long knownChangeCount;
 
     /**
      * Creates the session of a new connection.
@@ -58,39 +58,39 @@ final class RespSession {
      * @param initialRole the role of a client that has not presented a token
      * @param changes the node's current count of leader and shard owner changes, which a new client is assumed to know
      */
-    RespSession(Channel channel, Access.Role first, long changes) {
+    RespSession(Channel channel, AccessPolicy.Role initialRole, long changes) {
         this.channel = channel;
         this.address = String.valueOf(channel.remoteAddress()).replaceFirst("^.*/", "");
-        this.first = first;
-        this.knownChanges = changes;
+        this.initialRole = initialRole;
+        this.knownChangeCount = changes;
         reset();
     }
 
     /** Returns the number of RESP connections accepted since the node started. */
-    static long count() {
-        return IDS.get();
+    static long totalConnections() {
+        return LAST_ID.get();
     }
 
     /**
      * Returns the error with which the command is rejected in this session's state, or null if the client may send it.
      */
-    Reply refusal(RedisCommand verb) {
-        if (verb.kind == RedisCommand.Kind.FIRST) {
+    Reply checkAllowed(RedisCommand command) {
+        if (command.kind == RedisCommand.Kind.NO_AUTH) {
             return null;
         }
-        if (role == Access.Role.NOBODY) {
+        if (role == AccessPolicy.Role.NOBODY) {
             return Reply.error("NOAUTH Authentication required.");
         }
-        return wantsOtherDatabase && verb != RedisCommand.SELECT ? NO_DATABASE : null;
+        return selectedInvalidDatabase && command != RedisCommand.SELECT ? INVALID_DATABASE_ERROR : null;
     }
 
     void reset() {
-        wantsOtherDatabase = false;
-        role = first;
+        selectedInvalidDatabase = false;
+        role = initialRole;
         name = "";
         library = "";
         libraryVersion = "";
-        three = false;
+        isResp3 = false;
         readOnly = false;
     }
 }

@@ -29,60 +29,64 @@ final class ServerCommands {
     /** The Redis version reported to clients, which use it to decide which commands they may send. */
     static final String REDIS_VERSION = "7.2.0";
 
-    private static final long STATUS_MS = 1000;
+    private static final long STATUS_TIMEOUT_MS = 1000;
 
-    private static final int PATTERNS_MAX = 64;
+    private static final int MAX_CONFIG_PATTERNS = 64;
 
-    private final Gateway node;
+    private final Gateway gateway;
 
     /** The number of commands that Redis clients have sent to this node, regardless of which node executed them. */
-    long commands;
+    long commandCount;
 
-    ServerCommands(Gateway node) {
-        this.node = node;
+    ServerCommands(Gateway gateway) {
+        this.gateway = gateway;
     }
 
-    private boolean isCluster() {
-        return !ClusterCommands.isProxy(node);
+    private boolean isClusterMode() {
+        return !ClusterCommands.isProxy(gateway);
     }
 
-    static Reply time() {
+    static Reply handleTime() {
         Instant now = Instant.now();
-        return new Reply.All(List.of(
-                Reply.text(Long.toString(now.getEpochSecond())), Reply.text(Integer.toString(now.getNano() / 1000))));
+        return new Reply.ArrayReply(List.of(
+                Reply.ofText(Long.toString(now.getEpochSecond())),
+                Reply.ofText(Integer.toString(now.getNano() / 1000))));
     }
 
-    CompletableFuture<Reply> size() {
-        return keys().thenApply(keys -> keys >= 0
-                ? Reply.number(keys)
-                : Reply.error("CLUSTERDOWN no replica of "
-                        + node.map().group((int) -keys).name() + " answers"));
+    CompletableFuture<Reply> handleDbSize() {
+        return countKeys()
+                .thenApply(keys -> keys >= 0
+                        ? Reply.ofInteger(keys)
+                        : Reply.error("CLUSTERDOWN no replica of "
+                                + gateway.shardMap().group((int) -keys).name() + " answers"));
     }
 
     /**
-     * Counts the keys for {@code DBSIZE} and {@code INFO}, in the same scope that {@link Scans} lists for an up-to-date
+     * Counts the keys for {@code DBSIZE} and {@code INFO}, in the same scope that {@link ScanCommands} lists for an up-to-date
      * client.
      *
      * @return the key count, or the negated id of a group if none of its replicas responds
      */
-    private CompletableFuture<Long> keys() {
-        List<CompletableFuture<NodeStatus>> asked = new ArrayList<>();
-        for (ShardMap.Node each : node.map().nodes()) {
-            if (!isCluster() || each.nodeId() == node.node().id()) {
-                asked.add(node.client().statusAsync(each.nodeId(), STATUS_MS).exceptionally(gone -> null));
+    private CompletableFuture<Long> countKeys() {
+        List<CompletableFuture<NodeStatus>> statusRequests = new ArrayList<>();
+        for (ShardMap.Node each : gateway.shardMap().nodes()) {
+            if (!isClusterMode() || each.nodeId() == gateway.localNode().id()) {
+                statusRequests.add(gateway.client()
+                        .statusAsync(each.nodeId(), STATUS_TIMEOUT_MS)
+                        .exceptionally(failure -> null));
             }
         }
-        return CompletableFuture.allOf(asked.toArray(new CompletableFuture<?>[0]))
-                .thenApply(done -> keys(asked.stream()
+        return CompletableFuture.allOf(statusRequests.toArray(new CompletableFuture<?>[0]))
+                .thenApply(done -> countKeys(statusRequests.stream()
                         .map(CompletableFuture::join)
                         .filter(Objects::nonNull)
                         .toList()));
     }
 
-    private long keys(List<NodeStatus> nodes) {
+    private long countKeys(List<NodeStatus> nodes) {
         long keys = 0;
-        boolean all = !isCluster() || ClusterCommands.master(node) != 0;
-        for (ShardMap.Group group : node.map().dataGroups()) {
+        boolean all = !isClusterMode() || ClusterCommands.masterId(gateway) != 0;
+        for (ShardMap.Group group : gateway.shardMap().dataGroups()) {
             NodeStatus.Replica best = null;
             for (NodeStatus each : nodes) {
                 for (NodeStatus.Replica replica : each.replicas()) {
@@ -90,7 +94,7 @@ final class ServerCommands {
                     best = replica.groupId() == group.groupId() && better ? replica : best;
                 }
             }
-            if (best == null && !isCluster()) {
+            if (best == null && !isClusterMode()) {
                 return -group.groupId();
             }
             keys += best == null || !all && !best.is(Role.LEADER) ? 0 : best.keys();
@@ -98,128 +102,132 @@ final class ServerCommands {
         return keys;
     }
 
-    CompletableFuture<Reply> info(byte[][] words) {
+    CompletableFuture<Reply> handleInfo(byte[][] args) {
         List<String> wanted =
-                Arrays.stream(words).skip(1).map(RedisCommand::upper).toList();
+                Arrays.stream(args).skip(1).map(RedisCommand::toUpperCase).toList();
         boolean all = wanted.isEmpty() || wanted.stream().anyMatch(List.of("ALL", "DEFAULT", "EVERYTHING")::contains);
         CompletableFuture<Long> keys =
-                all || wanted.contains("KEYSPACE") ? keys() : CompletableFuture.completedFuture(0L);
-        return node.client()
-                .statusAsync(node.node().id())
+                all || wanted.contains("KEYSPACE") ? countKeys() : CompletableFuture.completedFuture(0L);
+        return gateway.client()
+                .statusAsync(gateway.localNode().id())
                 .thenCombine(
                         keys,
-                        (status, count) -> Reply.text(sections(status, count).entrySet().stream()
+                        (status, count) -> Reply.ofText(buildInfoSections(status, count).entrySet().stream()
                                 .filter(section ->
                                         all || wanted.contains(section.getKey().toUpperCase(Locale.ROOT)))
                                 .map(section -> "# " + section.getKey() + "\r\n" + section.getValue())
                                 .collect(Collectors.joining("\r\n"))));
     }
 
-    private Map<String, String> sections(NodeStatus status, long keys) {
+    private Map<String, String> buildInfoSections(NodeStatus status, long keys) {
         Map<String, String> sections = new LinkedHashMap<>();
         sections.put(
                 "Server",
-                lines(
+                joinLines(
                         "redis_version:" + REDIS_VERSION,
-                        "redis_mode:" + (isCluster() ? "cluster" : "standalone"),
+                        "redis_mode:" + (isClusterMode() ? "cluster" : "standalone"),
                         "process_id:" + status.pid(),
-                        "tcp_port:" + node.node().port(),
+                        "tcp_port:" + gateway.localNode().port(),
                         "uptime_in_seconds:" + status.uptimeMs() / 1000,
-                        "kvctl_cluster:" + node.topology().cluster(),
+                        "kvctl_cluster:" + gateway.topology().cluster(),
                         "kvctl_node:" + status.name(),
                         "kvctl_atomic:each key for itself; several keys of one shard with MULTI"));
-        sections.put("Clients", lines("connected_clients:" + node.connections(), "blocked_clients:0"));
+        sections.put("Clients", joinLines("connected_clients:" + gateway.connectionCount(), "blocked_clients:0"));
         // The order matters: redis-cli uses the first line that starts with the field name it is looking for.
         sections.put(
                 "Memory",
-                lines("used_memory:" + status.rssBytes(), "used_memory_rss:" + status.rssBytes(), "maxmemory:0"));
+                joinLines("used_memory:" + status.rssBytes(), "used_memory_rss:" + status.rssBytes(), "maxmemory:0"));
         sections.put(
                 "Persistence",
-                lines(
+                joinLines(
                         "loading:0",
                         "rdb_bgsave_in_progress:0",
-                        "aof_enabled:" + (node.topology().isInMemory() ? 0 : 1),
+                        "aof_enabled:" + (gateway.topology().isInMemory() ? 0 : 1),
                         "aof_rewrite_in_progress:0"));
         sections.put(
                 "Stats",
-                lines("total_connections_received:" + RespSession.count(), "total_commands_processed:" + commands));
-        sections.put("Replication", replication(status));
+                joinLines(
+                        "total_connections_received:" + RespSession.totalConnections(),
+                        "total_commands_processed:" + commandCount));
+        sections.put("Replication", buildReplicationSection(status));
         // Some Redis Cluster clients check this field before they send CLUSTER, which every node supports.
-        sections.put("Cluster", lines("cluster_enabled:1"));
-        sections.put("Keyspace", keys <= 0 ? "" : lines("db0:keys=" + keys + ",expires=0,avg_ttl=0"));
+        sections.put("Cluster", joinLines("cluster_enabled:1"));
+        sections.put("Keyspace", keys <= 0 ? "" : joinLines("db0:keys=" + keys + ",expires=0,avg_ttl=0"));
         return sections;
     }
 
-    private String replication(NodeStatus status) {
-        int master = ClusterCommands.master(node);
-        long replicas = node.map().dataGroups().stream()
+    private String buildReplicationSection(NodeStatus status) {
+        int master = ClusterCommands.masterId(gateway);
+        long replicas = gateway.shardMap().dataGroups().stream()
                 .filter(group -> group.leaderId() == status.nodeId())
                 .flatMap(group -> group.nodeIds().stream())
-                .filter(each -> each != status.nodeId() && node.reaches(each))
+                .filter(each -> each != status.nodeId() && gateway.isReachable(each))
                 .distinct()
                 .count();
         long applied = status.replicas().stream()
                 .mapToLong(NodeStatus.Replica::lastApplied)
                 .sum();
-        String numbers = lines("connected_slaves:" + replicas, "master_repl_offset:" + applied);
+        String numbers = joinLines("connected_slaves:" + replicas, "master_repl_offset:" + applied);
         if (master == 0) {
-            return lines("role:master") + numbers;
+            return joinLines("role:master") + numbers;
         }
-        Topology.Node there = node.node(master);
-        String where = lines("master_host:" + there.host(), "master_port:" + there.port(), "master_link_status:up");
-        return lines("role:slave") + where + numbers;
+        Topology.Node masterNode = gateway.nodeById(master);
+        String masterLines = joinLines(
+                "master_host:" + masterNode.host(), "master_port:" + masterNode.port(), "master_link_status:up");
+        return joinLines("role:slave") + masterLines + numbers;
     }
 
-    private static String lines(String... lines) {
+    private static String joinLines(String... lines) {
         return String.join("\r\n", lines) + "\r\n";
     }
 
     /** Executes {@code CONFIG GET} for the few settings that Redis tools query on startup. */
-    Reply config(byte[][] words) {
-        if (!RedisCommand.upper(words[1]).equals("GET") || words.length < 3) {
+    Reply handleConfig(byte[][] args) {
+        if (!RedisCommand.toUpperCase(args[1]).equals("GET") || args.length < 3) {
             return Reply.error("ERR only CONFIG GET is supported: the settings of a node are in its topology");
         }
-        List<Glob> wanted = Arrays.stream(words)
+        List<Glob> wanted = Arrays.stream(args)
                 .skip(2)
-                .limit(PATTERNS_MAX)
+                .limit(MAX_CONFIG_PATTERNS)
                 .map(Glob::new)
                 .filter(glob -> glob.length() <= Glob.MAX_BYTES)
                 .toList();
-        String lasts = node.topology().isInMemory() ? "no" : "yes";
+        String appendOnly = gateway.topology().isInMemory() ? "no" : "yes";
         Map<String, String> found = new TreeMap<>(
-                Map.of("save", "", "appendonly", lasts, "maxmemory", "0", "databases", "1", "timeout", "0"));
+                Map.of("save", "", "appendonly", appendOnly, "maxmemory", "0", "databases", "1", "timeout", "0"));
         found.keySet().removeIf(name -> wanted.stream().noneMatch(glob -> glob.matches(name.getBytes(UTF_8))));
         return out -> {
-            out.map(found.size());
+            out.writeMapHeader(found.size());
             found.forEach((name, value) -> {
-                out.text(name);
-                out.text(value);
+                out.writeText(name);
+                out.writeText(value);
             });
         };
     }
 
-    Reply command(byte[][] words) {
-        String what = words.length == 1 ? "" : RedisCommand.upper(words[1]);
-        List<RedisCommand> named = words.length > 2
-                ? Arrays.stream(words).skip(2).map(RedisCommand::of).toList()
+    Reply handleCommand(byte[][] args) {
+        String subcommand = args.length == 1 ? "" : RedisCommand.toUpperCase(args[1]);
+        List<RedisCommand> requested = args.length > 2
+                ? Arrays.stream(args).skip(2).map(RedisCommand::fromName).toList()
                 : List.of(RedisCommand.values());
-        List<RedisCommand> known = named.stream().filter(Objects::nonNull).toList();
-        return switch (what) {
+        List<RedisCommand> known = requested.stream().filter(Objects::nonNull).toList();
+        return switch (subcommand) {
             case "", "INFO" ->
                 out -> {
-                    out.array(named.size());
-                    named.forEach(verb -> describe(out, verb));
+                    out.writeArrayHeader(requested.size());
+                    requested.forEach(command -> writeCommandInfo(out, command));
                 };
-            case "COUNT" -> Reply.number(RedisCommand.values().length);
+            case "COUNT" -> Reply.ofInteger(RedisCommand.values().length);
             case "LIST" ->
-                new Reply.All(
-                        known.stream().map(verb -> Reply.text(verb.lower())).toList());
+                new Reply.ArrayReply(known.stream()
+                        .map(command -> Reply.ofText(command.lowerCaseName()))
+                        .toList());
             case "DOCS" ->
                 out -> {
-                    out.map(known.size());
-                    known.forEach(verb -> document(out, verb));
+                    out.writeMapHeader(known.size());
+                    known.forEach(command -> writeCommandDocs(out, command));
                 };
-            default -> ConnectionCommands.unknownPart("command", words[1]);
+            default -> ConnectionCommands.unknownSubcommandError("command", args[1]);
         };
     }
 
@@ -227,48 +235,48 @@ final class ServerCommands {
      * Writes one {@code COMMAND INFO} entry: name, arity, flags, first key, last key and key step. The fields that
      * clients do not use (ACL categories, tips, key specifications and subcommands) are empty.
      */
-    private static void describe(RespWriter out, RedisCommand verb) {
-        if (verb == null) {
-            out.nil();
+    private static void writeCommandInfo(RespWriter out, RedisCommand command) {
+        if (command == null) {
+            out.writeNil();
             return;
         }
-        out.array(10);
-        out.text(verb.lower());
-        out.number(verb.arity);
-        out.array(1);
-        out.simple(
-                switch (verb.kind) {
+        out.writeArrayHeader(10);
+        out.writeText(command.lowerCaseName());
+        out.writeInteger(command.arity);
+        out.writeArrayHeader(1);
+        out.writeSimpleString(
+                switch (command.kind) {
                     case READ -> "readonly";
                     case WRITE -> "write";
-                    case TALK -> "fast";
-                    case FIRST -> "no_auth";
+                    case KEYLESS -> "fast";
+                    case NO_AUTH -> "no_auth";
                 });
-        out.number(verb.firstKey);
-        out.number(verb.lastKey);
-        out.number(verb.keyStep);
+        out.writeInteger(command.firstKey);
+        out.writeInteger(command.lastKey);
+        out.writeInteger(command.keyStep);
         for (int i = 0; i < 4; i++) {
-            out.array(0);
+            out.writeArrayHeader(0);
         }
     }
 
-    private static void document(RespWriter out, RedisCommand verb) {
-        out.text(verb.lower());
-        out.map(4);
-        out.text("summary");
-        out.text(verb.summary);
-        out.text("since");
-        out.text("1.0.0");
-        out.text("group");
-        out.text(verb.group);
-        out.text("arguments");
-        int count = Math.abs(verb.arity) - 1;
-        out.array(count);
+    private static void writeCommandDocs(RespWriter out, RedisCommand command) {
+        out.writeText(command.lowerCaseName());
+        out.writeMapHeader(4);
+        out.writeText("summary");
+        out.writeText(command.summary);
+        out.writeText("since");
+        out.writeText("1.0.0");
+        out.writeText("group");
+        out.writeText(command.group);
+        out.writeText("arguments");
+        int count = Math.abs(command.arity) - 1;
+        out.writeArrayHeader(count);
         for (int i = 0; i < count; i++) {
-            out.map(2);
-            out.text("name");
-            out.text(i == 0 && verb.firstKey == 1 ? "key" : "argument");
-            out.text("type");
-            out.text("string");
+            out.writeMapHeader(2);
+            out.writeText("name");
+            out.writeText(i == 0 && command.firstKey == 1 ? "key" : "argument");
+            out.writeText("type");
+            out.writeText("string");
         }
     }
 }

@@ -25,11 +25,11 @@ record SlotMap(List<Range> ranges, Map<Integer, Integer> masters) {
      * @param leader the node id of the group's leader, or 0 if it is unknown
      */
     record Range(int first, int last, int groupId, int leader) {
-        int size() {
+        int slotCount() {
             return last - first + 1;
         }
 
-        String text() {
+        String format() {
             return first == last ? Integer.toString(first) : first + "-" + last;
         }
     }
@@ -40,22 +40,22 @@ record SlotMap(List<Range> ranges, Map<Integer, Integer> masters) {
      * @param leaders the leader's node id for each group in {@link #groupsWithShards}
      * @param isReachable tests whether a node is reachable; only reachable nodes are reported as replicas
      */
-    static SlotMap of(ShardMap map, Map<Integer, Integer> leaders, IntPredicate reached) {
+    static SlotMap of(ShardMap map, Map<Integer, Integer> leaders, IntPredicate isReachable) {
         List<Range> ranges = new ArrayList<>();
         int[] owners = map.shardGroups();
         int first = 0;
         for (int slot = 1; slot <= Shards.SLOT_COUNT; slot++) {
             int owner = owners[Shards.forSlot(slot - 1, owners.length)];
-            boolean ends = slot == Shards.SLOT_COUNT || owners[Shards.forSlot(slot, owners.length)] != owner;
-            if (ends && owner != ShardMap.NO_GROUP && map.group(owner) != null) {
+            boolean endsRange = slot == Shards.SLOT_COUNT || owners[Shards.forSlot(slot, owners.length)] != owner;
+            if (endsRange && owner != ShardMap.NO_GROUP && map.group(owner) != null) {
                 ranges.add(new Range(first, slot - 1, owner, leaders.get(owner)));
             }
-            first = ends ? slot : first;
+            first = endsRange ? slot : first;
         }
         Map<Integer, Integer> masters = new TreeMap<>();
         for (Range range : ranges) {
             for (int each : map.group(range.groupId()).nodeIds()) {
-                if (range.leader() != 0 && reached.test(each) && !leaders.containsValue(each)) {
+                if (range.leader() != 0 && isReachable.test(each) && !leaders.containsValue(each)) {
                     masters.putIfAbsent(each, range.leader());
                 }
             }
@@ -64,7 +64,7 @@ record SlotMap(List<Range> ranges, Map<Integer, Integer> masters) {
     }
 
     /** Returns the ids of the groups that own at least one shard. */
-    static List<Integer> groups(ShardMap map) {
+    static List<Integer> groupsWithShards(ShardMap map) {
         return Arrays.stream(map.shardGroups())
                 .filter(each -> each != ShardMap.NO_GROUP && map.group(each) != null)
                 .distinct()
@@ -79,13 +79,13 @@ record SlotMap(List<Range> ranges, Map<Integer, Integer> masters) {
      *
      * @param nodeIds the ids of all reachable nodes
      */
-    SlotMap withOneMaster(List<Integer> nodeIds) {
-        int most = 0;
+    SlotMap withSingleMaster(List<Integer> nodeIds) {
+        int maxSlots = 0;
         int master = 0;
         for (int each : leaders()) {
-            int size = size(ledBy(each));
-            master = size > most ? each : master;
-            most = Math.max(size, most);
+            int size = countSlots(rangesLedBy(each));
+            master = size > maxSlots ? each : master;
+            maxSlots = Math.max(size, maxSlots);
         }
         if (master == 0) {
             return this;
@@ -102,7 +102,7 @@ record SlotMap(List<Range> ranges, Map<Integer, Integer> masters) {
         return ranges.stream().map(Range::leader).distinct().sorted().toList();
     }
 
-    List<Range> ledBy(int nodeId) {
+    List<Range> rangesLedBy(int nodeId) {
         return ranges.stream().filter(range -> range.leader() == nodeId).toList();
     }
 
@@ -117,7 +117,7 @@ record SlotMap(List<Range> ranges, Map<Integer, Integer> masters) {
                 .toList();
     }
 
-    static int size(List<Range> ranges) {
-        return ranges.stream().mapToInt(Range::size).sum();
+    static int countSlots(List<Range> ranges) {
+        return ranges.stream().mapToInt(Range::slotCount).sum();
     }
 }

@@ -27,13 +27,13 @@ import kvctl.protocol.Txn;
  */
 final class Transaction {
     /** Limit on queued commands, because every attempt runs all of them on the event loop (HAZARDS A1). */
-    private static final int COMMANDS_MAX = 10_000;
+    private static final int MAX_COMMANDS = 10_000;
 
     /**
      * The commands without keys that may be queued in a transaction. {@link RespDispatcher} computes their replies
      * after the writes have committed.
      */
-    private static final Set<RedisCommand> TALK = EnumSet.of(
+    private static final Set<RedisCommand> KEYLESS_COMMANDS = EnumSet.of(
             RedisCommand.PING,
             RedisCommand.ECHO,
             RedisCommand.TIME,
@@ -41,57 +41,58 @@ final class Transaction {
             RedisCommand.UNWATCH,
             RedisCommand.PUBLISH);
 
-    private static final Reply QUEUED = Reply.simple("QUEUED");
-    private static final Reply CHANGED = RespWriter::nilArray;
-    private static final String AFTER_ERRORS = "EXECABORT Transaction discarded because of previous errors.";
+    private static final Reply QUEUED = Reply.ofSimpleString("QUEUED");
+    private static final Reply WATCHED_KEY_CHANGED = RespWriter::writeNilArray;
+    private static final String PREVIOUS_ERRORS_ABORT = "EXECABORT Transaction discarded because of previous errors.";
 
-    private final Gateway node;
-    private final Runnable late;
-    private final List<Queued> commands = new ArrayList<>();
+    private final Gateway gateway;
+    private final Runnable onTimeout;
+    private final List<QueuedCommand> commands = new ArrayList<>();
 
     /** The version of each watched key, or null until the version has been read. */
     private final Map<Key, Long> watched = new LinkedHashMap<>();
 
     private final List<byte[]> keys = new ArrayList<>();
-    private boolean begun;
-    private boolean over;
+    private boolean inMulti;
+    private boolean finished;
 
     /** The error that {@code EXEC} will return, or null if the transaction can run. */
-    private String abort;
+    private String abortError;
 
     private int bytes;
-    private int room;
-    private Future<?> deadline;
+    private int reservedBytes;
+    private Future<?> timeout;
 
-    private record Queued(RedisCommand verb, byte[][] words) {}
+    private record QueuedCommand(RedisCommand type, byte[][] args) {}
 
     /**
      * Creates an empty transaction.
      *
      * @param onTimeout closes the connection if the transaction holds reserved memory for too long
      */
-    Transaction(Gateway node, Runnable late) {
-        this.node = node;
-        this.late = late;
+    Transaction(Gateway gateway, Runnable onTimeout) {
+        this.gateway = gateway;
+        this.onTimeout = onTimeout;
     }
 
     /**
      * Applies the connection's next command to the transaction state. Returns the immediate reply, such as
      * {@code QUEUED}, or null if the caller must run the command.
      */
-    Reply take(RedisCommand verb, byte[][] words) {
-        return switch (verb) {
+    Reply acceptCommand(RedisCommand type, byte[][] args) {
+        return switch (type) {
             case MULTI -> {
-                Reply reply = begun ? Reply.error("ERR MULTI calls can not be nested") : Reply.OK;
-                begun = true;
+                Reply reply = inMulti ? Reply.error("ERR MULTI calls can not be nested") : Reply.OK;
+                inMulti = true;
                 yield reply;
             }
-            case EXEC -> begun ? end(abort == null ? null : Reply.error(abort)) : without(verb);
-            case DISCARD -> begun ? end(Reply.OK) : without(verb);
-            case RESET, QUIT -> end(null);
-            case WATCH -> begun ? Reply.error("ERR WATCH inside MULTI is not allowed") : watch(words);
-            case UNWATCH -> begun ? queue(verb, words) : end(Reply.OK);
-            default -> begun ? queue(verb, words) : null;
+            case EXEC ->
+                inMulti ? finish(abortError == null ? null : Reply.error(abortError)) : withoutMultiError(type);
+            case DISCARD -> inMulti ? finish(Reply.OK) : withoutMultiError(type);
+            case RESET, QUIT -> finish(null);
+            case WATCH -> inMulti ? Reply.error("ERR WATCH inside MULTI is not allowed") : watch(args);
+            case UNWATCH -> inMulti ? enqueue(type, args) : finish(Reply.OK);
+            default -> inMulti ? enqueue(type, args) : null;
         };
     }
 
@@ -99,78 +100,80 @@ final class Transaction {
      * Records that a command was rejected before it could be queued. After {@code MULTI}, or for a {@code WATCH}, this
      * makes {@code EXEC} fail.
      */
-    void refused(RedisCommand verb) {
-        if (abort == null && (begun || verb == RedisCommand.WATCH)) {
-            abort = AFTER_ERRORS;
+    void onCommandRejected(RedisCommand type) {
+        if (abortError == null && (inMulti || type == RedisCommand.WATCH)) {
+            abortError = PREVIOUS_ERRORS_ABORT;
         }
     }
 
-    private static Reply without(RedisCommand verb) {
-        return Reply.error("ERR " + verb + " without MULTI");
+    private static Reply withoutMultiError(RedisCommand type) {
+        return Reply.error("ERR " + type + " without MULTI");
     }
 
-    private Reply end(Reply reply) {
-        over = true;
-        if (deadline != null) {
-            deadline.cancel(false);
+    private Reply finish(Reply reply) {
+        finished = true;
+        if (timeout != null) {
+            timeout.cancel(false);
         }
         return reply;
     }
 
-    boolean isOver() {
-        return over;
+    boolean isFinished() {
+        return finished;
     }
 
     /** Finishes the transaction, and returns the number of reserved bytes that the caller must release. */
     int close() {
-        end(null);
-        return room;
+        finish(null);
+        return reservedBytes;
     }
 
-    private Reply watch(byte[][] words) {
-        List<byte[]> more = RedisCommand.WATCH.keys(words).stream()
+    private Reply watch(byte[][] args) {
+        List<byte[]> newKeys = RedisCommand.WATCH.extractKeys(args).stream()
                 .filter(key -> !watched.containsKey(new Key(key)))
                 .toList();
-        if (watched.size() + more.size() > Limits.MAX_TXN_STEPS) {
-            return fail("ERR", "a connection can watch " + Limits.MAX_TXN_STEPS + " keys at most");
+        if (watched.size() + newKeys.size() > Limits.MAX_TXN_STEPS) {
+            return abortWithError("ERR", "a connection can watch " + Limits.MAX_TXN_STEPS + " keys at most");
         }
-        Reply refusal = hold(RespReader.bytes(more.toArray(byte[][]::new)));
-        if (refusal == null) {
-            more.forEach(key -> watched.put(new Key(key), null));
+        Reply rejection = reserveMemory(RespReader.memorySize(newKeys.toArray(byte[][]::new)));
+        if (rejection == null) {
+            newKeys.forEach(key -> watched.put(new Key(key), null));
             // A cross-shard error is deferred to EXEC, because clients would not send UNWATCH after an error here.
-            add(more);
+            addKeys(newKeys);
         }
-        return refusal;
+        return rejection;
     }
 
-    private Reply queue(RedisCommand verb, byte[][] words) {
-        if (!OptimisticTxn.runs(verb) && !TALK.contains(verb)) {
-            return fail("ERR", verb + " can't be part of a transaction here: send it before MULTI or after EXEC");
+    private Reply enqueue(RedisCommand type, byte[][] args) {
+        if (!OptimisticTxn.supports(type) && !KEYLESS_COMMANDS.contains(type)) {
+            return abortWithError(
+                    "ERR", type + " can't be part of a transaction here: send it before MULTI or after EXEC");
         }
-        if (abort != null) {
+        if (abortError != null) {
             return QUEUED; // The transaction will not run, so the command is not stored.
         }
-        if (commands.size() == COMMANDS_MAX) {
-            return fail("ERR", "a transaction can have " + COMMANDS_MAX + " commands at most");
+        if (commands.size() == MAX_COMMANDS) {
+            return abortWithError("ERR", "a transaction can have " + MAX_COMMANDS + " commands at most");
         }
-        Reply refusal = hold(RespReader.bytes(words));
-        if (refusal == null) {
-            commands.add(new Queued(verb, words));
-            refusal = add(verb == RedisCommand.PUBLISH ? List.of(words[1]) : verb.keys(words));
+        Reply rejection = reserveMemory(RespReader.memorySize(args));
+        if (rejection == null) {
+            commands.add(new QueuedCommand(type, args));
+            rejection = addKeys(type == RedisCommand.PUBLISH ? List.of(args[1]) : type.extractKeys(args));
         }
-        return refusal == null ? QUEUED : refusal;
+        return rejection == null ? QUEUED : rejection;
     }
 
     /**
      * Adds keys to the transaction. Returns null if they are in the same shard as the earlier keys, otherwise a
      * {@code CROSSSLOT} error.
      */
-    private Reply add(List<byte[]> more) {
-        for (byte[] key : more) {
+    private Reply addKeys(List<byte[]> newKeys) {
+        for (byte[] key : newKeys) {
             keys.add(key);
-            String apart = Txn.apart(List.of(keys.get(0), key), node.map().shardGroups().length);
-            if (apart != null) {
-                return fail("CROSSSLOT", apart);
+            String crossShardError =
+                    Txn.apart(List.of(keys.get(0), key), gateway.shardMap().shardGroups().length);
+            if (crossShardError != null) {
+                return abortWithError("CROSSSLOT", crossShardError);
             }
         }
         return null;
@@ -180,19 +183,19 @@ final class Transaction {
      * Reserves memory for queued data, with the same budget and timeout as a large command (HAZARDS A1). Returns null
      * on success, otherwise the error reply.
      */
-    private Reply hold(int more) {
-        if (bytes + more > RespReader.COMMAND_MAX_BYTES) {
-            return fail("ERR", "the commands of a transaction can have 8 MiB at most");
+    private Reply reserveMemory(int addedBytes) {
+        if (bytes + addedBytes > RespReader.MAX_COMMAND_BYTES) {
+            return abortWithError("ERR", "the commands of a transaction can have 8 MiB at most");
         }
-        int needed = Math.max(0, bytes + more - RespReader.SMALL_BYTES) - room;
-        if (needed > 0 && !node.tryRoom(needed)) {
-            abort = AFTER_ERRORS;
-            return Reply.error(Reply.NO_ROOM);
+        int needed = Math.max(0, bytes + addedBytes - RespReader.INITIAL_GRANT_BYTES) - reservedBytes;
+        if (needed > 0 && !gateway.tryReserveMemory(needed)) {
+            abortError = PREVIOUS_ERRORS_ABORT;
+            return Reply.error(Reply.REQUEST_BUDGET_ERROR);
         }
-        bytes += more;
-        room += needed;
-        if (room > 0 && deadline == null) {
-            deadline = node.hurry(late);
+        bytes += addedBytes;
+        reservedBytes += needed;
+        if (reservedBytes > 0 && timeout == null) {
+            timeout = gateway.scheduleReadTimeout(onTimeout);
         }
         return null;
     }
@@ -201,8 +204,8 @@ final class Transaction {
      * Aborts the transaction and returns an error. {@code EXEC} repeats the reason, because many clients show only the
      * reply to {@code EXEC}.
      */
-    private Reply fail(String code, String reason) {
-        abort = abort == null ? "EXECABORT Transaction discarded because of: " + reason : abort;
+    private Reply abortWithError(String code, String reason) {
+        abortError = abortError == null ? "EXECABORT Transaction discarded because of: " + reason : abortError;
         return Reply.error(code + " " + reason);
     }
 
@@ -219,7 +222,7 @@ final class Transaction {
      * Records the version of a watched key. Only the first version is kept, because a later {@code WATCH} must not hide
      * a change.
      */
-    void saw(byte[] key, long version) {
+    void recordWatchedVersion(byte[] key, long version) {
         watched.putIfAbsent(new Key(key), version);
     }
 
@@ -228,17 +231,20 @@ final class Transaction {
      *
      * @param keylessHandler computes the reply to a command without keys
      */
-    CompletableFuture<Reply> exec(OptimisticTxnRunner drafting, BiFunction<RedisCommand, byte[][], Reply> talk) {
+    CompletableFuture<Reply> exec(
+            OptimisticTxnRunner runner, BiFunction<RedisCommand, byte[][], Reply> keylessHandler) {
         Reply[] replies = new Reply[commands.size()];
-        return drafting.run(draft -> draft(draft, replies)).thenApply(outcome -> {
+        return runner.run(txn -> runAttempt(txn, replies)).thenApply(outcome -> {
             if (outcome != Reply.OK) {
                 return outcome;
             }
             for (int i = 0; i < replies.length; i++) {
-                Queued command = commands.get(i);
-                replies[i] = OptimisticTxn.runs(command.verb) ? replies[i] : talk.apply(command.verb, command.words);
+                QueuedCommand command = commands.get(i);
+                replies[i] = OptimisticTxn.supports(command.type)
+                        ? replies[i]
+                        : keylessHandler.apply(command.type, command.args);
             }
-            return new Reply.All(List.of(replies));
+            return new Reply.ArrayReply(List.of(replies));
         });
     }
 
@@ -246,26 +252,26 @@ final class Transaction {
      * Runs one attempt of the queued commands and fills in {@code replies}. Returns OK, or a nil array if a watched key
      * has changed.
      */
-    private Reply draft(OptimisticTxn draft, Reply[] replies) {
-        if (watched.containsValue(null) || !draft.hasVersions(watched)) {
-            return CHANGED;
+    private Reply runAttempt(OptimisticTxn txn, Reply[] replies) {
+        if (watched.containsValue(null) || !txn.hasVersions(watched)) {
+            return WATCHED_KEY_CHANGED;
         }
         long repliedBytes = 0;
-        for (int i = 0; i < replies.length && !draft.isRefused(); i++) {
-            Queued command = commands.get(i);
-            if (command.verb == RedisCommand.PUBLISH) {
-                draft.publish(command.words[1], command.words[2]);
+        for (int i = 0; i < replies.length && !txn.isRejected(); i++) {
+            QueuedCommand command = commands.get(i);
+            if (command.type == RedisCommand.PUBLISH) {
+                txn.publish(command.args[1], command.args[2]);
             }
             try {
-                replies[i] = OptimisticTxn.runs(command.verb) ? draft.answer(command.verb, command.words) : Reply.NIL;
-            } catch (OptimisticTxn.Stop lacksKey) {
+                replies[i] = OptimisticTxn.supports(command.type) ? txn.execute(command.type, command.args) : Reply.NIL;
+            } catch (OptimisticTxn.AttemptAbortedException missingKey) {
                 // Continue the attempt, so that the missing keys of all commands are fetched together.
                 replies[i] = Reply.NIL;
             }
-            repliedBytes += replies[i].bytes();
+            repliedBytes += replies[i].retainedBytes();
         }
-        if (repliedBytes > OptimisticTxnRunner.VALUES_MAX_BYTES) {
-            throw draft.refuse("ERR the replies of a transaction can have 8 MiB at most: nothing was written");
+        if (repliedBytes > OptimisticTxnRunner.MAX_READ_BYTES) {
+            throw txn.reject("ERR the replies of a transaction can have 8 MiB at most: nothing was written");
         }
         return Reply.OK;
     }

@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
 import kvctl.check.TxnHistory;
 import kvctl.node.control.DiskWatermarks;
 import kvctl.node.core.ReplicaClock;
-import kvctl.node.sim.Coverage.Operation;
+import kvctl.node.sim.FaultCoverage.Operation;
 import kvctl.protocol.Change;
 import kvctl.protocol.ShardMap;
 import kvctl.sim.ChaosInjector;
@@ -33,186 +33,183 @@ final class ClusterChaos implements ChaosInjector.Target {
      * Number of groups at which a planned join is replaced by a leave. The limit is raised to the initial group count
      * plus one if that is larger.
      */
-    private static final int GROUPS_MAX = 4;
+    private static final int MAX_GROUPS = 4;
 
-    private static final int CLIENT_CUT_MS = 700;
-    private static final int JUMP_EVERY_MS = 700;
-    private static final int FULL_MAX_US = 3_000_000;
-    private static final int USUAL_DISK_US = 300;
+    private static final int CLIENT_PARTITION_MS = 700;
+    private static final int CLOCK_JUMP_INTERVAL_MS = 700;
+    private static final int MAX_DISK_FULL_US = 3_000_000;
+    private static final int DEFAULT_DISK_LATENCY_US = 300;
 
     /** Smallest mean delay on client connections that counts as an injected fault. */
-    private static final int CLIENT_DELAY_MS = 5;
+    private static final int MIN_CLIENT_DELAY_FAULT_MS = 5;
 
     private final KvCluster cluster;
     private final Simulation simulation;
     private final ShardSwarm swarm;
-    private final CoverageTracker underway;
+    private final CoverageTracker coverage;
     private final ChaosInjector chaos;
     private final RandomGenerator random;
-    private final List<KvCluster.Client> administrators = new ArrayList<>();
-    private final List<Made> made = new ArrayList<>();
-    private final List<TxnHistory.Jump> jumps = new ArrayList<>();
-    private int joined;
+    private final List<KvCluster.Client> adminClients = new ArrayList<>();
+    private final List<PendingChange> pendingChanges = new ArrayList<>();
+    private final List<TxnHistory.Jump> clockJumps = new ArrayList<>();
+    private int lastGroupNumber;
 
     /** A configuration change that the controller has committed, but whose shard migrations may still be running. */
-    private record Made(Operation change, long number) {}
+    private record PendingChange(Operation reconfigurationFault, long number) {}
 
     /**
      * Creates the fault injector for a cluster.
      *
      * @param replay the recorded fault schedule to replay, or null to generate random faults from the seed
      */
-    ClusterChaos(KvCluster cluster, ShardSwarm swarm, ChaosInjector.Replay again) {
+    ClusterChaos(KvCluster cluster, ShardSwarm swarm, ChaosInjector.Replay replay) {
         this.cluster = cluster;
         this.simulation = cluster.simulation();
         this.swarm = swarm;
-        this.underway = cluster.underway();
-        this.chaos = new ChaosInjector(simulation, this, swarm.links(), swarm.faults(), again);
-        chaos.setListener(underway);
-        cluster.checks().onChange(this::endChanges);
+        this.coverage = cluster.coverageTracker();
+        this.chaos = new ChaosInjector(simulation, this, swarm.links(), swarm.faults(), replay);
+        chaos.setListener(coverage);
+        cluster.invariantChecker().onChange(this::finishCompletedChanges);
         this.random = simulation.newRandom("changes");
-        this.joined = swarm.groups();
-        administrators.add(cluster.client());
-        administrators.add(cluster.client());
+        this.lastGroupNumber = swarm.groups();
+        adminClients.add(cluster.newClient());
+        adminClients.add(cluster.newClient());
     }
 
     /** Returns the number of faults injected so far, excluding link faults. */
-    int count() {
+    int faultCount() {
         return chaos.faultCount();
     }
 
     /** Returns the schedule of all faults and admin requests issued so far. */
-    FaultSchedule timetable() {
+    FaultSchedule faultSchedule() {
         return chaos.schedule();
     }
 
     /** Gives every node its own clock offset and drift. Must be called before the nodes start. */
-    void setClocks() {
+    void initClocks() {
         chaos.randomizeClocks();
     }
 
-    void begin() {
+    void start() {
         chaos.start();
-        setClientLinks();
-        chaos.injectPeriodically(swarm.changeMs(), this::change);
-        chaos.injectPeriodically(swarm.steerMs(), this::steer);
-        chaos.injectPeriodically(swarm.clientCutMs(), this::cutClient);
+        applyClientLinkFaults();
+        chaos.injectPeriodically(swarm.changeMs(), this::reconfigurationFault);
+        chaos.injectPeriodically(swarm.steerMs(), this::migrationControlFault);
+        chaos.injectPeriodically(swarm.clientCutMs(), this::clientPartitionFault);
         RandomGenerator disks = simulation.newRandom("full disks");
-        chaos.injectPeriodically(disks, disks.nextInt(3) == 0 ? swarm.clientCutMs() : 0, () -> fillDisk(disks));
+        chaos.injectPeriodically(disks, disks.nextInt(3) == 0 ? swarm.clientCutMs() : 0, () -> fullDiskFault(disks));
     }
 
     /** Starts injecting forward clock jumps, in half of all seeds. Must be called after {@link #startIfDown}. */
-    void beginJumps() {
+    void startClockJumps() {
         RandomGenerator clocks = simulation.newRandom("jumps");
-        chaos.injectPeriodically(clocks, clocks.nextBoolean() ? JUMP_EVERY_MS : 0, () -> jumpClock(clocks));
+        chaos.injectPeriodically(
+                clocks, clocks.nextBoolean() ? CLOCK_JUMP_INTERVAL_MS : 0, () -> clockJumpFault(clocks));
     }
 
     /** Returns the clock jumps injected so far. */
-    List<TxnHistory.Jump> jumps() {
-        return jumps;
+    List<TxnHistory.Jump> clockJumps() {
+        return clockJumps;
     }
 
-    private Fault jumpClock(RandomGenerator dice) {
-        int nodeId = dice.nextInt(1, nodeIds().size() + 1);
+    private Fault clockJumpFault(RandomGenerator rng) {
+        int nodeId = rng.nextInt(1, nodeIds().size() + 1);
         // Replicas cap a clock step at this value, so a longer jump would have no further effect.
-        long ms = dice.nextLong(1, ReplicaClock.LONGEST_STEP_MS + 1);
+        long ms = rng.nextLong(1, ReplicaClock.MAX_STEP_MS + 1);
         return Fault.withoutRepair(
-                Fault.Kind.CLOCK, "clock of %s jumps %d ms ahead".formatted(name(nodeId), ms), on -> {
-                    long nowNs = of(on).simulation().nowUs() * 1000;
-                    ((ClusterChaos) on).jumps.add(new TxnHistory.Jump(nowNs, nowNs, ms));
-                    on.process(nodeId).advanceClock(ms);
+                Fault.Kind.CLOCK, "clock of %s jumps %d ms ahead".formatted(nodeName(nodeId), ms), target -> {
+                    long nowNs = clusterOf(target).simulation().nowUs() * 1000;
+                    ((ClusterChaos) target).clockJumps.add(new TxnHistory.Jump(nowNs, nowNs, ms));
+                    target.process(nodeId).advanceClock(ms);
                     return Fault.NO_REPAIR;
                 });
     }
 
-    private void setClientLinks() {
+    private void applyClientLinkFaults() {
         boolean drops = chaos.registerPermanentFault(
                 Fault.Kind.CLIENT_DROP,
                 swarm.clientLoss() > 0,
                 "clients: a request or answer in %.0f breaks their connection".formatted(1 / swarm.clientLoss()));
         boolean delays = chaos.registerPermanentFault(
                 Fault.Kind.CLIENT_DELAY,
-                swarm.clientDelayMs() >= CLIENT_DELAY_MS,
+                swarm.clientDelayMs() >= MIN_CLIENT_DELAY_FAULT_MS,
                 "clients: requests and answers are some " + swarm.clientDelayMs() + " ms on their way");
-        boolean usual = swarm.clientDelayMs() < CLIENT_DELAY_MS;
-        long meanUs = (delays || usual ? swarm.clientDelayMs() * 1000L : 0) + 200;
+        boolean normalDelay = swarm.clientDelayMs() < MIN_CLIENT_DELAY_FAULT_MS;
+        long meanUs = (delays || normalDelay ? swarm.clientDelayMs() * 1000L : 0) + 200;
         LinkFaults links = new LinkFaults(100, meanUs, drops ? swarm.clientLoss() : 0, 0, 0, 0, 0);
-        cluster.clients().forEach(client -> client.transport().faults(links));
+        cluster.clients().forEach(client -> client.transport().setLinkFaults(links));
     }
 
     /** Stops injecting faults and heals all links, disks and processes. */
-    void end() {
+    void stopAndHeal() {
         cluster.healLinks();
         cluster.servers().forEach(server -> server.disk().setFreeBytes(Long.MAX_VALUE));
-        freeMoves();
+        resumeMigrations();
         chaos.stopAndHeal();
-        underway.end();
+        coverage.stop();
     }
 
     /**
      * Resumes and unthrottles shard migrations. This repeats periodically, because an earlier pause request may still
      * be in flight.
      */
-    private void freeMoves() {
-        if (!cluster.map().steering().equals(ShardMap.Steering.FREE)) {
-            administrators.get(0).kv().steerMovesAsync(false, 0);
+    private void resumeMigrations() {
+        if (!cluster.shardMap().steering().equals(ShardMap.Steering.FREE)) {
+            adminClients.get(0).kv().steerMovesAsync(false, 0);
         }
-        simulation.schedule(100_000, this::freeMoves);
+        simulation.schedule(100_000, this::resumeMigrations);
     }
 
     // --- configuration changes ---
 
-    private Fault change() {
-        Change change = next();
-        int asks = random.nextInt(2);
-        return asked(text(change), on -> on.ask(asks, change));
+    private Fault reconfigurationFault() {
+        Change change = randomChange();
+        int adminIndex = random.nextInt(2);
+        return adminRequestFault(describeChange(change), target -> target.requestChange(adminIndex, change));
     }
 
-    private void ask(int administrator, Change change) {
+    private void requestChange(int adminIndex, Change change) {
         Operation operation = change instanceof Change.Join
                 ? Operation.JOIN
                 : change instanceof Change.Leave ? Operation.LEAVE : Operation.MOVE;
-        underway.begins(operation);
-        administrators
-                .get(administrator)
-                .kv()
-                .reconfigureAsync(change, 0, false)
-                .whenComplete((reply, thrown) -> {
-                    if (thrown == null) {
-                        made.add(new Made(operation, reply.after().number()));
-                        endChanges();
-                    } else {
-                        underway.ends(operation);
-                    }
-                });
+        coverage.operationStarted(operation);
+        adminClients.get(adminIndex).kv().reconfigureAsync(change, 0, false).whenComplete((reply, thrown) -> {
+            if (thrown == null) {
+                pendingChanges.add(new PendingChange(operation, reply.after().number()));
+                finishCompletedChanges();
+            } else {
+                coverage.operationFinished(operation);
+            }
+        });
     }
 
     /** Reports a configuration change as finished to the coverage tracker once all of its shards have migrated. */
-    private void endChanges() {
-        ShardMap newest = cluster.map();
-        made.removeIf(each -> {
-            boolean over = newest.number() > each.number || newest.number() == each.number && newest.moves() == 0;
-            if (over) {
-                underway.ends(each.change);
+    private void finishCompletedChanges() {
+        ShardMap newest = cluster.shardMap();
+        pendingChanges.removeIf(each -> {
+            boolean finished = newest.number() > each.number || newest.number() == each.number && newest.moves() == 0;
+            if (finished) {
+                coverage.operationFinished(each.reconfigurationFault);
             }
-            return over;
+            return finished;
         });
     }
 
     /** Counts the operation as in progress, for coverage, until its request completes. */
-    private void during(Operation operation, CompletableFuture<?> asked) {
-        underway.begins(operation);
-        asked.whenComplete((reply, thrown) -> underway.ends(operation));
+    private void trackOperation(Operation operation, CompletableFuture<?> request) {
+        coverage.operationStarted(operation);
+        request.whenComplete((reply, thrown) -> coverage.operationFinished(operation));
     }
 
-    private static Fault asked(String text, Consumer<ClusterChaos> what) {
-        return Fault.withoutRepair(Fault.Kind.ASKED, text, on -> {
-            what.accept((ClusterChaos) on);
+    private static Fault adminRequestFault(String text, Consumer<ClusterChaos> action) {
+        return Fault.withoutRepair(Fault.Kind.ASKED, text, target -> {
+            action.accept((ClusterChaos) target);
             return Fault.NO_REPAIR;
         });
     }
 
-    private String text(Change change) {
+    private String describeChange(Change change) {
         if (change instanceof Change.Join join) {
             return "join "
                     + join.groups().stream()
@@ -225,24 +222,24 @@ final class ClusterChaos implements ChaosInjector.Target {
         return "move " + move.shardId() + " " + move.group();
     }
 
-    private Change next() {
-        List<ShardMap.Group> groups = cluster.map().dataGroups();
-        String one = groups.get(random.nextInt(groups.size())).name();
+    private Change randomChange() {
+        List<ShardMap.Group> groups = cluster.shardMap().dataGroups();
+        String groupName = groups.get(random.nextInt(groups.size())).name();
         switch (random.nextInt(5)) {
             case 0, 1 -> {
-                if (groups.size() < Math.max(GROUPS_MAX, swarm.groups() + 1)) {
+                if (groups.size() < Math.max(MAX_GROUPS, swarm.groups() + 1)) {
                     return new Change.Join(List.of(newGroup()));
                 }
-                return new Change.Leave(List.of(one));
+                return new Change.Leave(List.of(groupName));
             }
             case 2, 3 -> {
                 if (groups.size() > 1) {
-                    return new Change.Leave(List.of(one));
+                    return new Change.Leave(List.of(groupName));
                 }
                 return new Change.Join(List.of(newGroup(), newGroup()));
             }
             default -> {
-                return new Change.Move(random.nextInt(swarm.shards()), one);
+                return new Change.Move(random.nextInt(swarm.shards()), groupName);
             }
         }
     }
@@ -250,35 +247,36 @@ final class ClusterChaos implements ChaosInjector.Target {
     private Change.NewGroup newGroup() {
         List<Integer> nodes = chaos.shuffledNodeIds();
         int size = random.nextInt(4) == 0 ? 1 : 3;
-        return new Change.NewGroup("g" + ++joined, nodes.subList(0, size), 1 + random.nextInt(2));
+        return new Change.NewGroup("g" + ++lastGroupNumber, nodes.subList(0, size), 1 + random.nextInt(2));
     }
 
-    private Fault steer() {
+    private Fault migrationControlFault() {
         long bytesPerS = random.nextBoolean() ? 0 : 200_000;
-        int asks = random.nextInt(2);
+        int adminIndex = random.nextInt(2);
         boolean pause = random.nextInt(3) == 0;
         String rate = bytesPerS == 0 ? "" : ", throttled to " + bytesPerS / 1000 + " kB/s";
         String text = (pause ? "migrate pause" : "migrate resume") + rate;
-        return asked(
+        return adminRequestFault(
                 text,
-                on -> on.during(
-                        Operation.STEER, on.administrators.get(asks).kv().steerMovesAsync(pause, bytesPerS)));
+                target -> target.trackOperation(
+                        Operation.STEER,
+                        target.adminClients.get(adminIndex).kv().steerMovesAsync(pause, bytesPerS)));
     }
 
-    private Fault cutClient() {
+    private Fault clientPartitionFault() {
         int number = random.nextInt(cluster.clients().size());
         List<Integer> order = chaos.shuffledNodeIds();
         Set<Integer> from = new TreeSet<>(order.subList(0, 1 + random.nextInt(order.size())));
         String text = "client " + number + " is cut from " + chaos.formatNodeNames(List.copyOf(from));
-        return Fault.of(Fault.Kind.CLIENT_CUT, text, Fault.randomDuration(CLIENT_CUT_MS), on -> {
-            SimTransport client = of(on).clients().get(number).transport();
-            client.cutFrom(from);
-            return () -> client.cutFrom(Set.of());
+        return Fault.of(Fault.Kind.CLIENT_CUT, text, Fault.randomDuration(CLIENT_PARTITION_MS), target -> {
+            SimTransport client = clusterOf(target).clients().get(number).transport();
+            client.partitionFrom(from);
+            return () -> client.partitionFrom(Set.of());
         });
     }
 
-    private static KvCluster of(ChaosInjector.Target on) {
-        return ((ClusterChaos) on).cluster;
+    private static KvCluster clusterOf(ChaosInjector.Target target) {
+        return ((ClusterChaos) target).cluster;
     }
 
     // --- fault injection target ---
@@ -300,13 +298,13 @@ final class ClusterChaos implements ChaosInjector.Target {
 
     /** Returns the leader of a randomly chosen group, or 0 if that group has none. */
     @Override
-    public int findLeader(RandomGenerator dice) {
-        return cluster.leader(anyGroup(dice).groupId());
+    public int findLeader(RandomGenerator rng) {
+        return cluster.leader(randomGroup(rng).groupId());
     }
 
-    private ShardMap.Group anyGroup(RandomGenerator dice) {
-        List<ShardMap.Group> groups = cluster.map().groups();
-        return groups.get(dice.nextInt(groups.size()));
+    private ShardMap.Group randomGroup(RandomGenerator rng) {
+        List<ShardMap.Group> groups = cluster.shardMap().groups();
+        return groups.get(rng.nextInt(groups.size()));
     }
 
     @Override
@@ -315,18 +313,18 @@ final class ClusterChaos implements ChaosInjector.Target {
     }
 
     @Override
-    public Fault createRollbackFault(int nodeId, RandomGenerator dice) {
-        if (!mayForget(nodeId)) {
+    public Fault createRollbackFault(int nodeId, RandomGenerator rng) {
+        if (!canRollBack(nodeId)) {
             return null;
         }
-        int commits = 1 + dice.nextInt(10);
-        String text = "kill %s, and its disk comes back %d commits older".formatted(name(nodeId), commits);
-        Fault.Step part = ChaosInjector.downtimeStep(nodeId, on -> {
-            boolean may = ((ClusterChaos) on).mayForget(nodeId);
-            if (may) {
-                of(on).server(nodeId).forget(commits);
+        int commits = 1 + rng.nextInt(10);
+        String text = "kill %s, and its disk comes back %d commits older".formatted(nodeName(nodeId), commits);
+        Fault.Step part = ChaosInjector.downtimeStep(nodeId, target -> {
+            boolean allowed = ((ClusterChaos) target).canRollBack(nodeId);
+            if (allowed) {
+                clusterOf(target).server(nodeId).crashAndRollBackDisk(commits);
             }
-            return may;
+            return allowed;
         });
         return new Fault(Fault.Kind.ROLLBACK, text, List.of(part));
     }
@@ -335,13 +333,13 @@ final class ClusterChaos implements ChaosInjector.Target {
      * Returns whether the node's disk may be rolled back without losing committed data. Data survives only while a
      * majority still has it, so only one node at a time may be recovering, and never the only member of a group.
      */
-    private boolean mayForget(int nodeId) {
-        boolean alone = cluster.map().groups().stream()
+    private boolean canRollBack(int nodeId) {
+        boolean soleMember = cluster.shardMap().groups().stream()
                 .anyMatch(group -> group.nodeIds().equals(List.of(nodeId)));
-        return !alone && cluster.servers().stream().noneMatch(this::mayBeForgetful);
+        return !soleMember && cluster.servers().stream().noneMatch(this::mayBeRecovering);
     }
 
-    private String name(int nodeId) {
+    private String nodeName(int nodeId) {
         return chaos.formatNodeNames(List.of(nodeId));
     }
 
@@ -350,36 +348,36 @@ final class ClusterChaos implements ChaosInjector.Target {
      * is assumed to be. A running node may have hard state for a group that it has not learned about yet, so its
      * storage is checked too.
      */
-    private boolean mayBeForgetful(SimServer server) {
+    private boolean mayBeRecovering(SimServer server) {
         return !server.isUp()
-                || cluster.map().groups().stream()
+                || cluster.shardMap().groups().stream()
                         .anyMatch(group -> server.storage().isRecovering(group.groupId()))
                 || server.core().groups().stream()
                         .anyMatch(groupId -> server.core().status(groupId).recovering());
     }
 
     @Override
-    public Fault createDiskErrorFault(int nodeId, RandomGenerator dice) {
-        int n = 1 + dice.nextInt(20);
-        boolean write = dice.nextBoolean();
-        String text = "disk of %s fails at %s %d from now".formatted(name(nodeId), write ? "write" : "sync", n);
-        return Fault.withoutRepair(Fault.Kind.DISK_ERROR, text, on -> {
+    public Fault createDiskErrorFault(int nodeId, RandomGenerator rng) {
+        int n = 1 + rng.nextInt(20);
+        boolean write = rng.nextBoolean();
+        String text = "disk of %s fails at %s %d from now".formatted(nodeName(nodeId), write ? "write" : "sync", n);
+        return Fault.withoutRepair(Fault.Kind.DISK_ERROR, text, target -> {
             if (write) {
-                of(on).server(nodeId).disk().failNthWrite(n);
+                clusterOf(target).server(nodeId).disk().failNthWrite(n);
             } else {
-                of(on).server(nodeId).disk().failNthSync(n);
+                clusterOf(target).server(nodeId).disk().failNthSync(n);
             }
             return Fault.NO_REPAIR;
         });
     }
 
-    private Fault fillDisk(RandomGenerator dice) {
-        int nodeId = dice.nextInt(1, nodeIds().size() + 1);
-        boolean full = dice.nextBoolean();
-        String text = "disk of %s %s full".formatted(name(nodeId), full ? "is" : "is nearly");
-        return Fault.of(Fault.Kind.FULL_DISK, text, each -> each.nextLong(FULL_MAX_US), on -> {
-            MemoryDisk disk = of(on).server(nodeId).disk();
-            disk.setFreeBytes(full ? 0 : DiskWatermarks.LITTLE_DISK_BYTES - 1);
+    private Fault fullDiskFault(RandomGenerator rng) {
+        int nodeId = rng.nextInt(1, nodeIds().size() + 1);
+        boolean full = rng.nextBoolean();
+        String text = "disk of %s %s full".formatted(nodeName(nodeId), full ? "is" : "is nearly");
+        return Fault.of(Fault.Kind.FULL_DISK, text, each -> each.nextLong(MAX_DISK_FULL_US), target -> {
+            MemoryDisk disk = clusterOf(target).server(nodeId).disk();
+            disk.setFreeBytes(full ? 0 : DiskWatermarks.DISK_LOW_WATERMARK_BYTES - 1);
             return () -> disk.setFreeBytes(Long.MAX_VALUE);
         });
     }
@@ -391,16 +389,16 @@ final class ClusterChaos implements ChaosInjector.Target {
 
     @Override
     public void setDiskLatency(int nodeId, long meanUs) {
-        cluster.server(nodeId).diskLatency(meanUs == 0 ? USUAL_DISK_US : meanUs);
+        cluster.server(nodeId).setDiskLatency(meanUs == 0 ? DEFAULT_DISK_LATENCY_US : meanUs);
     }
 
     @Override
-    public Fault createLeaderTransfer(RandomGenerator dice) {
-        ShardMap.Group group = anyGroup(dice);
-        int to = group.nodeIds().get(dice.nextInt(group.nodeIds().size()));
-        return asked(
-                group.name() + " is to be led by " + name(to),
-                on -> on.during(
-                        Operation.TRANSFER, on.administrators.get(0).kv().transferAsync(group.groupId(), to)));
+    public Fault createLeaderTransfer(RandomGenerator rng) {
+        ShardMap.Group group = randomGroup(rng);
+        int to = group.nodeIds().get(rng.nextInt(group.nodeIds().size()));
+        return adminRequestFault(
+                group.name() + " is to be led by " + nodeName(to),
+                target -> target.trackOperation(
+                        Operation.TRANSFER, target.adminClients.get(0).kv().transferAsync(group.groupId(), to)));
     }
 }

@@ -23,18 +23,18 @@ public final class ClusterRun {
      * Time allowed for convergence after all faults are removed. A client may first have to wait for its request
      * timeout, and a node for its next poll of the shard map.
      */
-    private static final long CONVERGE_MS = 30_000;
+    private static final long CONVERGENCE_TIMEOUT_MS = 30_000;
 
-    private static final int REPORT_ROWS = 120;
+    private static final int REPORT_TRACE_ROWS = 120;
 
     private final Options options;
     private final Simulation simulation;
     private final ShardSwarm swarm;
     private final KvCluster cluster;
-    private final Load load;
+    private final SimWorkload load;
 
     /** The transactional workload, which runs instead of the plain one. Null in a run without transactions. */
-    private final TxnLoad txns;
+    private final SimTxnWorkload txnWorkload;
 
     private final ClusterChaos chaos;
 
@@ -45,33 +45,33 @@ public final class ClusterRun {
      * @param faultNumbers the faults to inject, by their numbers in the seed's {@link FaultSchedule}, or null for all
      *     of them
      */
-    public record Options(long seed, ClusterSize shape, boolean txn, Set<Integer> only) {
+    public record Options(long seed, ClusterSize size, boolean txn, Set<Integer> withOnlyFaults) {
         /** Returns options that run the seed with all of its faults and without transactions. */
-        public static Options of(long seed, ClusterSize shape) {
-            return new Options(seed, shape, false, null);
+        public static Options of(long seed, ClusterSize size) {
+            return new Options(seed, size, false, null);
         }
 
         public Options withTxn(boolean newTxn) {
-            return new Options(seed, shape, newTxn, only);
+            return new Options(seed, size, newTxn, withOnlyFaults);
         }
 
-        public Options only(Collection<Integer> numbers) {
-            return new Options(seed, shape, txn, Set.copyOf(numbers));
+        public Options withOnlyFaults(Collection<Integer> numbers) {
+            return new Options(seed, size, txn, Set.copyOf(numbers));
         }
 
         /** Returns the command line that replays this run. The caller appends the seed number. */
-        String again() {
-            String faults = only == null
+        String replayCommand() {
+            String faults = withOnlyFaults == null
                     ? ""
                     : "--only "
-                            + (only.isEmpty()
+                            + (withOnlyFaults.isEmpty()
                                     ? "none"
-                                    : only.stream()
+                                    : withOnlyFaults.stream()
                                             .sorted()
                                             .map(String::valueOf)
                                             .collect(Collectors.joining(",")))
                             + " ";
-            return "kvctl simulate --trace " + (txn ? "--txn " : "") + shape.options() + faults + "--seed ";
+            return "kvctl simulate --trace " + (txn ? "--txn " : "") + size.toCommandLineOptions() + faults + "--seed ";
         }
     }
 
@@ -80,32 +80,32 @@ public final class ClusterRun {
      *
      * @param replay the recorded fault schedule to replay, or null to generate random faults from the seed
      */
-    private ClusterRun(Options options, FaultSchedule again) {
+    private ClusterRun(Options options, FaultSchedule replay) {
         this.options = options;
         this.simulation = new Simulation(options.seed());
-        this.swarm = ShardSwarm.draw(simulation.newRandom("swarm"), options.shape());
+        this.swarm = ShardSwarm.generate(simulation.newRandom("swarm"), options.size());
         this.cluster = new KvCluster(simulation, swarm.topology(), swarm.pace(), true);
-        cluster.clientTimeout(swarm.patienceMs());
-        this.load =
-                new Load(cluster, swarm.load()).readingAtNodes(swarm.faults().areLeasesSafe());
-        this.txns = options.txn() ? new TxnLoad(cluster, swarm, load.clients()) : null;
+        cluster.withClientTimeout(swarm.patienceMs());
+        this.load = new SimWorkload(cluster, swarm.load())
+                .withDirectReads(swarm.faults().areLeasesSafe());
+        this.txnWorkload = options.txn() ? new SimTxnWorkload(cluster, swarm, load.clients()) : null;
         this.chaos = new ClusterChaos(
-                cluster, swarm, again == null ? null : new ChaosInjector.Replay(again, options.only()));
+                cluster, swarm, replay == null ? null : new ChaosInjector.Replay(replay, options.withOnlyFaults()));
     }
 
     private static ClusterRun of(Options options) {
-        return new ClusterRun(options, options.only() == null ? null : timetable(options));
+        return new ClusterRun(options, options.withOnlyFaults() == null ? null : recordFaultSchedule(options));
     }
 
     /**
      * Runs the seed with all of its faults and returns their schedule. If the seed fails, the schedule ends at the
      * failure.
      */
-    public static FaultSchedule timetable(Options options) {
-        ClusterRun all =
-                new ClusterRun(Options.of(options.seed(), options.shape()).withTxn(options.txn()), null);
-        all.run(0);
-        return all.chaos.timetable();
+    public static FaultSchedule recordFaultSchedule(Options options) {
+        ClusterRun fullRun =
+                new ClusterRun(Options.of(options.seed(), options.size()).withTxn(options.txn()), null);
+        fullRun.run(0);
+        return fullRun.chaos.faultSchedule();
     }
 
     /**
@@ -113,22 +113,22 @@ public final class ClusterRun {
      * trace.
      */
     public static SeedResult run(long seed) {
-        return run(Options.of(seed, ClusterSize.DRAWN), new Coverage());
+        return run(Options.of(seed, ClusterSize.RANDOM), new FaultCoverage());
     }
 
     /**
      * Runs a seed and adds the pairs of operation and fault that overlapped to {@code coverage}. If the run fails, the
      * outcome includes the end of the trace.
      */
-    public static SeedResult run(Options options, Coverage coverage) {
+    public static SeedResult run(Options options, FaultCoverage coverage) {
         ClusterRun run = of(options);
         SeedResult outcome = run.run(0);
-        coverage.add(run.cluster.underway());
-        return outcome.violation() == null ? outcome : recorded(options, REPORT_ROWS);
+        coverage.addRun(run.cluster.coverageTracker());
+        return outcome.violation() == null ? outcome : runWithTrace(options, REPORT_TRACE_ROWS);
     }
 
     /** Runs a seed and returns an outcome that includes the last {@code rows} rows of its trace. */
-    public static SeedResult recorded(Options options, int rows) {
+    public static SeedResult runWithTrace(Options options, int rows) {
         return of(options).run(rows);
     }
 
@@ -136,76 +136,81 @@ public final class ClusterRun {
      * Replays the faults that {@code options} selects from a schedule that was recorded with the same seed and cluster
      * size.
      */
-    static SeedResult again(Options options, FaultSchedule timetable) {
-        return new ClusterRun(options, timetable).run(0);
+    static SeedResult replay(Options options, FaultSchedule schedule) {
+        return new ClusterRun(options, schedule).run(0);
     }
 
     private SeedResult run(int rows) {
         if (rows > 0) {
-            cluster.recordTrace();
+            cluster.enableTraceRecording();
         }
-        RuleViolation breach = null;
+        RuleViolationException violation = null;
         try {
-            begin();
+            start();
             cluster.runFor(swarm.chaosMs());
-            converge();
-        } catch (RuleViolation broken) {
-            breach = broken;
+            healAndVerify();
+        } catch (RuleViolationException e) {
+            violation = e;
         }
         return new SeedResult(
                 options.seed(),
                 swarm,
-                breach,
+                violation,
                 simulation.eventCount(),
                 simulation.nowUs() / 1000,
                 simulation.trace().hash(),
                 counts(),
-                options.again(),
+                options.replayCommand(),
                 rows > 0 ? simulation.trace().tail(rows) : "");
     }
 
     private List<SeedResult.Counter> counts() {
         List<SeedResult.Counter> counts = new ArrayList<>();
-        counts.add(new SeedResult.Counter("configurations", cluster.checks().configurations()));
-        counts.add(new SeedResult.Counter("moves", cluster.checks().finishedMoves()));
-        if (txns == null) {
-            counts.add(new SeedResult.Counter("requests done", load.done()));
-            counts.add(new SeedResult.Counter("unknown", load.unknown()));
+        counts.add(new SeedResult.Counter(
+                "configurations", cluster.invariantChecker().configurationCount()));
+        counts.add(new SeedResult.Counter("moves", cluster.invariantChecker().completedMigrations()));
+        if (txnWorkload == null) {
+            counts.add(new SeedResult.Counter("requests done", load.completedCount()));
+            counts.add(new SeedResult.Counter("unknown", load.unknownCount()));
         }
-        counts.add(new SeedResult.Counter("faults", chaos.count()));
-        counts.addAll(txns == null ? List.of(new SeedResult.Counter("reads at nodes", load.atNodes())) : txns.counts());
+        counts.add(new SeedResult.Counter("faults", chaos.faultCount()));
+        counts.addAll(
+                txnWorkload == null
+                        ? List.of(new SeedResult.Counter("reads at nodes", load.directReadCount()))
+                        : txnWorkload.counts());
         return counts;
     }
 
-    private void begin() {
-        chaos.setClocks();
+    private void start() {
+        chaos.initClocks();
         cluster.startAll();
         if (swarm.filler() > 0) {
-            load.fill(swarm.filler(), swarm.fillerBytes());
+            load.preload(swarm.filler(), swarm.fillerBytes());
         }
-        chaos.begin();
-        if (txns == null) {
+        chaos.start();
+        if (txnWorkload == null) {
             load.start();
         } else {
-            chaos.beginJumps();
-            txns.start(options.only() != null && options.only().isEmpty());
+            chaos.startClockJumps();
+            txnWorkload.start(
+                    options.withOnlyFaults() != null && options.withOnlyFaults().isEmpty());
         }
     }
 
-    private void converge() {
+    private void healAndVerify() {
         load.stop();
-        if (txns != null) {
-            txns.stop();
+        if (txnWorkload != null) {
+            txnWorkload.stop();
         }
-        chaos.end();
+        chaos.stopAndHeal();
         simulation.trace().addComment(simulation.nowUs(), () -> "everything heals");
-        if (txns == null) {
-            cluster.awaitQuiet(CONVERGE_MS);
+        if (txnWorkload == null) {
+            cluster.awaitQuiescenceAndVerify(CONVERGENCE_TIMEOUT_MS);
         } else {
-            txns.verify(chaos.jumps(), CONVERGE_MS);
+            txnWorkload.verify(chaos.clockJumps(), CONVERGENCE_TIMEOUT_MS);
         }
-        load.clients().forEach(client -> client.kv().setRequestTimeoutMs(CONVERGE_MS));
+        load.clients().forEach(client -> client.kv().setRequestTimeoutMs(CONVERGENCE_TIMEOUT_MS));
         load.verify();
-        cluster.awaitQuiet(CONVERGE_MS);
+        cluster.awaitQuiescenceAndVerify(CONVERGENCE_TIMEOUT_MS);
     }
 }

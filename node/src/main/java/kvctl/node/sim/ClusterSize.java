@@ -9,17 +9,17 @@ package kvctl.node.sim;
  */
 public record ClusterSize(int nodes, int groups) {
     /** The smallest number of nodes. Each group needs three replicas. */
-    public static final int NODES_MIN = 3;
+    public static final int MIN_NODES = 3;
 
-    public static final int NODES_MAX = 9;
-    public static final int GROUPS_MIN = 1;
-    public static final int GROUPS_MAX = 8;
+    public static final int MAX_NODES = 9;
+    public static final int MIN_GROUPS = 1;
+    public static final int MAX_GROUPS = 8;
 
     /** Lets the seed choose both the number of nodes and the number of groups. */
-    public static final ClusterSize DRAWN = new ClusterSize(0, 0);
+    public static final ClusterSize RANDOM = new ClusterSize(0, 0);
 
     /** Returns the {@code kvctl simulate} options that request this size, each followed by a space. */
-    public String options() {
+    public String toCommandLineOptions() {
         return (nodes == 0 ? "" : "--nodes " + nodes + " ") + (groups == 0 ? "" : "--groups " + groups + " ");
     }
 }

@@ -2,7 +2,7 @@ package kvctl.node.sim;
 
 import java.util.HashMap;
 import java.util.Map;
-import kvctl.node.sim.Coverage.Operation;
+import kvctl.node.sim.FaultCoverage.Operation;
 import kvctl.raft.Message;
 import kvctl.sim.ChaosInjector;
 import kvctl.sim.Fault;
@@ -12,31 +12,31 @@ import kvctl.sim.Fault;
  * that has overlapped so far.
  */
 final class CoverageTracker implements ChaosInjector.FaultListener {
-    private final int[] operations = new int[Operation.values().length];
-    private final int[] faults = new int[Fault.Kind.values().length];
-    private final Map<Long, Operation> shards = new HashMap<>();
+    private final int[] operationCounts = new int[Operation.values().length];
+    private final int[] faultCounts = new int[Fault.Kind.values().length];
+    private final Map<Long, Operation> shardPhases = new HashMap<>();
 
     /** Bit set of the fault kinds that are currently active, indexed by ordinal. */
-    private long inForce;
+    private long activeFaults;
 
     /** For each operation, the bit set of fault kinds that it has overlapped with. */
-    private final long[] met = new long[Operation.values().length];
+    private final long[] overlaps = new long[Operation.values().length];
 
-    private boolean over;
-    private long snapshots;
-    private long votesAsked;
+    private boolean stopped;
+    private long snapshotChunksSent;
+    private long voteRequestsSent;
 
-    long votesAsked() {
-        return votesAsked;
+    long voteRequestsSent() {
+        return voteRequestsSent;
     }
 
     /** Returns the number of snapshot chunks sent so far. */
-    long snapshots() {
-        return snapshots;
+    long snapshotChunksSent() {
+        return snapshotChunksSent;
     }
 
-    boolean met(Operation operation, Fault.Kind fault) {
-        return (met[operation.ordinal()] >> fault.ordinal() & 1) != 0;
+    boolean hasOverlapped(Operation operation, Fault.Kind fault) {
+        return (overlaps[operation.ordinal()] >> fault.ordinal() & 1) != 0;
     }
 
     /**
@@ -46,76 +46,76 @@ final class CoverageTracker implements ChaosInjector.FaultListener {
     @Override
     public void onFaultStarted(Fault.Kind kind) {
         if (kind != Fault.Kind.ROLLBACK) {
-            add(kind);
+            activateFault(kind);
         }
     }
 
     @Override
     public void onFaultEnded(Fault.Kind kind) {
         if (kind != Fault.Kind.ROLLBACK) {
-            remove(kind);
+            deactivateFault(kind);
         }
     }
 
     /** Records that a node's disk was rolled back and has lost writes that the node had acknowledged. */
-    void forgot() {
-        add(Fault.Kind.ROLLBACK);
+    void rollbackStarted() {
+        activateFault(Fault.Kind.ROLLBACK);
     }
 
     /** Records that all replicas on a rolled-back disk have recovered. */
-    void recovered() {
-        remove(Fault.Kind.ROLLBACK);
+    void rollbackRecovered() {
+        deactivateFault(Fault.Kind.ROLLBACK);
     }
 
     /** Stops tracking when all faults are removed. No further overlaps are recorded after this call. */
-    void end() {
-        over = true;
-        inForce = 0;
+    void stop() {
+        stopped = true;
+        activeFaults = 0;
     }
 
-    private void add(Fault.Kind kind) {
-        if (over) {
+    private void activateFault(Fault.Kind kind) {
+        if (stopped) {
             return;
         }
-        faults[kind.ordinal()]++;
-        inForce |= 1L << kind.ordinal();
-        for (int operation = 0; operation < operations.length; operation++) {
-            if (operations[operation] > 0) {
-                met[operation] |= inForce;
+        faultCounts[kind.ordinal()]++;
+        activeFaults |= 1L << kind.ordinal();
+        for (int operation = 0; operation < operationCounts.length; operation++) {
+            if (operationCounts[operation] > 0) {
+                overlaps[operation] |= activeFaults;
             }
         }
     }
 
-    private void remove(Fault.Kind kind) {
-        if (!over && --faults[kind.ordinal()] == 0) {
-            inForce &= ~(1L << kind.ordinal());
+    private void deactivateFault(Fault.Kind kind) {
+        if (!stopped && --faultCounts[kind.ordinal()] == 0) {
+            activeFaults &= ~(1L << kind.ordinal());
         }
     }
 
-    void begins(Operation operation) {
-        operations[operation.ordinal()]++;
-        sees(operation);
+    void operationStarted(Operation operation) {
+        operationCounts[operation.ordinal()]++;
+        recordOverlap(operation);
     }
 
-    void ends(Operation operation) {
-        operations[operation.ordinal()]--;
+    void operationFinished(Operation operation) {
+        operationCounts[operation.ordinal()]--;
     }
 
     /**
      * Records that the operation overlaps with all currently active faults. Instantaneous operations call only this
      * method.
      */
-    private void sees(Operation operation) {
-        met[operation.ordinal()] |= inForce;
+    private void recordOverlap(Operation operation) {
+        overlaps[operation.ordinal()] |= activeFaults;
     }
 
-    void sent(Message message) {
+    void messageSent(Message message) {
         if (message instanceof Message.RequestVote) {
-            votesAsked++;
-            sees(Operation.ELECTION);
+            voteRequestsSent++;
+            recordOverlap(Operation.ELECTION);
         } else if (message instanceof Message.InstallSnapshot) {
-            snapshots++;
-            sees(Operation.SNAPSHOT);
+            snapshotChunksSent++;
+            recordOverlap(Operation.SNAPSHOT);
         }
     }
 
@@ -124,15 +124,15 @@ final class CoverageTracker implements ChaosInjector.FaultListener {
      *
      * @param operation the new phase, or null if the shard is not migrating in this group
      */
-    void shard(int groupId, int shardId, Operation operation) {
+    void setMigrationPhase(int groupId, int shardId, Operation operation) {
         long key = (long) groupId << 32 | shardId;
-        Operation before = operation == null ? shards.remove(key) : shards.put(key, operation);
+        Operation before = operation == null ? shardPhases.remove(key) : shardPhases.put(key, operation);
         if (before != operation) {
             if (before != null) {
-                ends(before);
+                operationFinished(before);
             }
             if (operation != null) {
-                begins(operation);
+                operationStarted(operation);
             }
         }
     }

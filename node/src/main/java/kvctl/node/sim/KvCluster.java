@@ -14,7 +14,7 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
-import kvctl.node.core.Core;
+import kvctl.node.core.NodeCore;
 import kvctl.node.kv.KvMachine;
 import kvctl.node.kv.ShardState;
 import kvctl.node.migration.MigrationLimits;
@@ -45,7 +45,7 @@ public final class KvCluster {
         private final int clientId;
         private final SimTransport transport;
         private final KvClient kv;
-        private boolean watches;
+        private boolean isWatchClient;
 
         Client(int clientId, SimTransport transport, KvClient kv) {
             this.clientId = clientId;
@@ -68,15 +68,15 @@ public final class KvCluster {
 
     private final Simulation simulation;
     private final Topology topology;
-    private final SimNetwork<Envelope> network;
-    private final CoverageTracker underway = new CoverageTracker();
-    private final ClusterChecks checks;
+    private final SimNetwork<PeerPacket> network;
+    private final CoverageTracker coverageTracker = new CoverageTracker();
+    private final ClusterInvariantChecker invariantChecker;
     private final TreeMap<Integer, SimServer> servers = new TreeMap<>();
     private final Map<String, SimServer> byAddress = new HashMap<>();
     private final List<Client> clients = new ArrayList<>();
-    private final Map<Long, Hashed> hashed = new HashMap<>();
+    private final Map<Long, CachedHash> hashCache = new HashMap<>();
     private final Client admin;
-    private Consumer<? super SimServer> onDiskFailure;
+    private Consumer<? super SimServer> diskFailureHandler;
     private long clientTimeoutMs = CLIENT_TIMEOUT_MS;
 
     /**
@@ -85,88 +85,88 @@ public final class KvCluster {
      * @param compareHashes whether to compare hashes of the replicas' full states while the cluster runs, which is slow
      *     when the states are large
      */
-    public KvCluster(Simulation simulation, Topology topology, boolean hashing) {
-        this(simulation, topology, MigrationLimits.DEFAULT, hashing);
+    public KvCluster(Simulation simulation, Topology topology, boolean compareHashes) {
+        this(simulation, topology, MigrationLimits.DEFAULT, compareHashes);
     }
 
     /**
      * Creates a cluster with custom migration limits, which control how shard migrations are split into steps. The
      * nodes are not started.
      */
-    public KvCluster(Simulation simulation, Topology topology, MigrationLimits pace, boolean hashing) {
+    public KvCluster(Simulation simulation, Topology topology, MigrationLimits limits, boolean compareHashes) {
         this.simulation = simulation;
         this.topology = topology;
-        this.checks = new ClusterChecks(topology.shardMap(), hashing, underway);
+        this.invariantChecker = new ClusterInvariantChecker(topology.shardMap(), compareHashes, coverageTracker);
         this.network = new SimNetwork<>(simulation, topology.nodes().size(), (from, to, envelope) -> {}, this::receive);
-        this.onDiskFailure = SimServer::start;
-        Watch watch = new Watch();
+        this.diskFailureHandler = SimServer::start;
+        ServerListener listener = new ServerListener();
         for (Topology.Node node : topology.nodes()) {
-            SimServer server = new SimServer(topology, node.id(), pace, simulation, this::send, watch);
+            SimServer server = new SimServer(topology, node.id(), limits, simulation, this::send, listener);
             servers.put(node.id(), server);
             byAddress.put(node.address(), server);
         }
         // Real nodes connect to each other when they first start, so every node knows all of its peers from the
         // beginning.
-        servers.values().forEach(one -> servers.values().forEach(one::talksTo));
-        this.admin = client();
+        servers.values().forEach(one -> servers.values().forEach(one::handshakeWith));
+        this.admin = newClient();
     }
 
     /**
      * Sends a packet over the simulated network. Nodes that were added to the cluster later are not simulated, so
      * packets to them are dropped.
      */
-    private void send(int from, int to, Envelope envelope) {
+    private void send(int from, int to, PeerPacket envelope) {
         if (servers.containsKey(to)) {
             network.send(from, to, envelope);
         }
     }
 
-    private void receive(int from, int to, Envelope envelope) {
+    private void receive(int from, int to, PeerPacket envelope) {
         SimServer server = servers.get(to);
-        if (server.isUp() && server.talksTo(servers.get(from))) {
+        if (server.isUp() && server.handshakeWith(servers.get(from))) {
             server.receive(from, envelope);
         }
     }
 
-    private final class Watch implements SimServer.Watcher {
-        private final Set<Integer> lost = new HashSet<>();
+    private final class ServerListener implements SimServer.Listener {
+        private final Set<Integer> lostWrites = new HashSet<>();
         private final Set<Integer> recovering = new HashSet<>();
 
         @Override
-        public void stepped(SimServer server) {
-            checks.stepped(server);
-            if (!lost.isEmpty() && lost.remove(server.nodeId())) {
-                underway.onFaultEnded(Fault.Kind.LOST_WRITES);
+        public void onIterationFinished(SimServer server) {
+            invariantChecker.checkNode(server);
+            if (!lostWrites.isEmpty() && lostWrites.remove(server.nodeId())) {
+                coverageTracker.onFaultEnded(Fault.Kind.LOST_WRITES);
             }
             if (recovering.contains(server.nodeId())
                     && server.storage().groupIds().stream().noneMatch(server.storage()::isRecovering)) {
                 recovering.remove(server.nodeId());
-                underway.recovered();
+                coverageTracker.rollbackRecovered();
             }
         }
 
         @Override
-        public void crashed(SimServer server, int lostTasks) {
-            if (lostTasks > 0 && lost.add(server.nodeId())) {
-                underway.onFaultStarted(Fault.Kind.LOST_WRITES);
+        public void onCrashed(SimServer server, int lostTasks) {
+            if (lostTasks > 0 && lostWrites.add(server.nodeId())) {
+                coverageTracker.onFaultStarted(Fault.Kind.LOST_WRITES);
             }
         }
 
         @Override
-        public void forgot(SimServer server) {
+        public void onDiskRolledBack(SimServer server) {
             if (recovering.add(server.nodeId())) {
-                underway.forgot();
+                coverageTracker.rollbackStarted();
             }
         }
 
         @Override
-        public void sent(Message message) {
-            underway.sent(message);
+        public void onMessageSent(Message message) {
+            coverageTracker.messageSent(message);
         }
 
         @Override
-        public void diskFailed(SimServer server) {
-            onDiskFailure.accept(server);
+        public void onDiskFailed(SimServer server) {
+            diskFailureHandler.accept(server);
         }
     }
 
@@ -184,12 +184,12 @@ public final class KvCluster {
         return network;
     }
 
-    CoverageTracker underway() {
-        return underway;
+    CoverageTracker coverageTracker() {
+        return coverageTracker;
     }
 
-    ClusterChecks checks() {
-        return checks;
+    ClusterInvariantChecker invariantChecker() {
+        return invariantChecker;
     }
 
     public SimServer server(int nodeId) {
@@ -210,14 +210,14 @@ public final class KvCluster {
     }
 
     /** Sets the request timeout of clients that are created after this call. */
-    public KvCluster clientTimeout(long ms) {
+    public KvCluster withClientTimeout(long ms) {
         clientTimeoutMs = ms;
         return this;
     }
 
     /** Creates a client that has the addresses of all nodes. */
-    public Client client() {
-        return clientAt(0);
+    public Client newClient() {
+        return newColocatedClient(0);
     }
 
     /**
@@ -226,14 +226,14 @@ public final class KvCluster {
      *
      * @param nodeId the node that the client is co-located with, or 0 for none
      */
-    public Client clientAt(int place) {
+    public Client newColocatedClient(int nodeId) {
         int clientId = clients.size();
         SimTransport transport = new SimTransport(simulation, clientId, byAddress::get);
         KvClient kv = KvClient.builder()
                 .endpoints(topology.nodes().stream().map(Topology.Node::address).toList())
                 .clusterId(topology.cluster())
                 .name("c" + clientId)
-                .at(place)
+                .at(nodeId)
                 .requestTimeoutMs(clientTimeoutMs)
                 .build(transport);
         Client client = new Client(clientId, transport, kv);
@@ -242,9 +242,9 @@ public final class KvCluster {
     }
 
     /** Creates a client for watches. Its in-flight requests do not prevent the cluster from counting as quiescent. */
-    Client watchingClient() {
-        Client client = client();
-        client.watches = true;
+    Client newWatchClient() {
+        Client client = newClient();
+        client.isWatchClient = true;
         return client;
     }
 
@@ -252,27 +252,27 @@ public final class KvCluster {
      * Sets the handler that is called when an injected disk fault has crashed a node. By default the node is restarted
      * immediately.
      */
-    void onDiskFailure(Consumer<? super SimServer> reaction) {
-        onDiskFailure = reaction;
+    void onDiskFailure(Consumer<? super SimServer> handler) {
+        diskFailureHandler = handler;
     }
 
     /**
      * Makes the nodes behave as CLI commands expect: they accept fault injection requests, their replicas use the same
      * clock as on a real node, and a node whose disk fails stays down. Must be called before the nodes start.
      */
-    public KvCluster obeyCommands() {
-        servers.values().forEach(SimServer::obeyCommands);
-        onDiskFailure = stopped -> {};
+    public KvCluster enableFaultCommands() {
+        servers.values().forEach(SimServer::enableFaultCommands);
+        diskFailureHandler = stopped -> {};
         return this;
     }
 
     /** Enables recording of the simulation trace as text. */
-    public KvCluster recordTrace() {
-        simulation.trace().startRecording(servers.size(), this::stateOf);
+    public KvCluster enableTraceRecording() {
+        simulation.trace().startRecording(servers.size(), this::describeNode);
         return this;
     }
 
-    private String stateOf(int nodeId) {
+    private String describeNode(int nodeId) {
         SimServer server = servers.get(nodeId);
         if (!server.isUp() || server.core() == null) {
             return "down";
@@ -312,8 +312,8 @@ public final class KvCluster {
         network.setFaults(LinkFaults.NONE);
         network.healAll();
         clients.forEach(client -> {
-            client.transport().faults(LinkFaults.NONE);
-            client.transport().cutFrom(Set.of());
+            client.transport().setLinkFaults(LinkFaults.NONE);
+            client.transport().partitionFrom(Set.of());
         });
     }
 
@@ -324,7 +324,7 @@ public final class KvCluster {
     }
 
     /** Advances virtual time until {@code goal} holds, and returns whether it did so within {@code limitMs}. */
-    public boolean until(BooleanSupplier goal, long limitMs) {
+    public boolean runUntil(BooleanSupplier goal, long limitMs) {
         return simulation.runUntil(goal, limitMs * 1000);
     }
 
@@ -332,8 +332,9 @@ public final class KvCluster {
      * Advances virtual time until {@code goal} holds, and throws a {@link RuleViolationException} if that takes longer
      * than {@code limitMs}.
      */
-    public void await(String what, BooleanSupplier goal, long limitMs) {
-        RuleViolation.unless(until(goal, limitMs), Rule.CONVERGENCE, "no %s within %d ms: %s", what, limitMs, this);
+    public void await(String description, BooleanSupplier goal, long limitMs) {
+        RuleViolationException.throwUnless(
+                runUntil(goal, limitMs), ClusterRule.CONVERGENCE, "no %s within %d ms: %s", description, limitMs, this);
     }
 
     /** Advances virtual time until a client's future completes, then returns its result or throws its failure. */
@@ -364,7 +365,7 @@ public final class KvCluster {
      * Returns the replica with the highest version of the shard among those that are up and serve it, or null if there
      * is none.
      */
-    KvMachine newest(int shard) {
+    KvMachine mostAdvancedReplica(int shard) {
         KvMachine newest = null;
         for (SimServer server : servers.values()) {
             for (int groupId : server.isUp() ? server.core().groups() : List.<Integer>of()) {
@@ -372,7 +373,7 @@ public final class KvCluster {
                         groupId == ShardMap.CONTROLLER ? null : server.core().machine(groupId);
                 if (machine != null
                         && machine.serves(shard)
-                        && (newest == null || machine.version(shard) > newest.version(shard))) {
+                        && (newest == null || machine.shardVersion(shard) > newest.shardVersion(shard))) {
                     newest = machine;
                 }
             }
@@ -381,28 +382,28 @@ public final class KvCluster {
     }
 
     /** Returns the latest shard map that any controller replica has applied. */
-    public ShardMap map() {
-        return checks.newest();
+    public ShardMap shardMap() {
+        return invariantChecker.latestMap();
     }
 
     /** Returns the id of the named group in the latest shard map, or 0 if there is no such group. */
     public int groupId(String name) {
-        ShardMap.Group group = map().group(name);
+        ShardMap.Group group = shardMap().group(name);
         return group == null ? 0 : group.groupId();
     }
 
     // --- configuration changes ---
 
     /** Submits a configuration change once, without retrying it. */
-    public CompletableFuture<Response.Reconfigured> change(Change change) {
+    public CompletableFuture<Response.Reconfigured> submitChange(Change change) {
         return admin.kv().reconfigureAsync(change, 0, false);
     }
 
-    public static Change join(String name, Integer... nodeIds) {
+    public static Change joinChange(String name, Integer... nodeIds) {
         return new Change.Join(List.of(new Change.NewGroup(name, List.of(nodeIds), 1)));
     }
 
-    public static Change leave(String... names) {
+    public static Change leaveChange(String... names) {
         return new Change.Leave(List.of(names));
     }
 
@@ -413,32 +414,35 @@ public final class KvCluster {
     public Response.Reconfigured reconfigure(Change change, long limitMs) {
         long endUs = simulation.nowUs() + limitMs * 1000;
         while (true) {
-            CompletableFuture<Response.Reconfigured> asked = change(change);
-            await("answer of the controller", asked::isDone, 2 * CLIENT_TIMEOUT_MS);
-            if (!asked.isCompletedExceptionally()) {
-                return asked.join();
+            CompletableFuture<Response.Reconfigured> request = submitChange(change);
+            await("answer of the controller", request::isDone, 2 * CLIENT_TIMEOUT_MS);
+            if (!request.isCompletedExceptionally()) {
+                return request.join();
             }
-            KvException why =
-                    asked.handle((made, thrown) -> KvClient.failure(thrown)).join();
-            boolean again = why.code().retryable() && simulation.nowUs() < endUs;
-            RuleViolation.unless(again, Rule.CONVERGENCE, "%s is refused: %s; %s", change, why.getMessage(), this);
+            KvException failure = request.handle((response, thrown) -> KvClient.failure(thrown))
+                    .join();
+            boolean canRetry = failure.code().retryable() && simulation.nowUs() < endUs;
+            RuleViolationException.throwUnless(
+                    canRetry, ClusterRule.CONVERGENCE, "%s is refused: %s; %s", change, failure.getMessage(), this);
             runFor(20);
         }
     }
 
     /** Waits until all shard migrations of the latest configuration have finished. */
-    public void awaitComplete(long limitMs) {
-        await("complete configuration", () -> map().moves() == 0, limitMs);
+    public void awaitMigrations(long limitMs) {
+        await("complete configuration", () -> shardMap().moves() == 0, limitMs);
     }
 
     /** Waits until every group has its desired members. */
-    public void awaitMembers(long limitMs) {
+    public void awaitDesiredMembership(long limitMs) {
         await(
                 "members",
                 () -> servers.values().stream()
                         .filter(server -> server.isRunning() && server.core().controller() != null)
-                        .anyMatch(server -> server.core().controller().roster().isDone()
-                                && server.core().controller().map().revision() == map().revision()),
+                        .anyMatch(server ->
+                                server.core().controller().desiredMembership().isComplete()
+                                        && server.core().controller().map().revision()
+                                                == shardMap().revision()),
                 limitMs);
     }
 
@@ -448,60 +452,62 @@ public final class KvCluster {
      * Waits until no requests or migrations are in progress and all replicas are identical, then checks shard ownership
      * and key counts.
      */
-    public void awaitQuiet(long limitMs) {
-        awaitSettled(limitMs);
+    public void awaitQuiescenceAndVerify(long limitMs) {
+        awaitQuiescence(limitMs);
         // Forces rehashing, because a state that changed without a log entry is detected only by reading it again.
-        hashed.clear();
-        map().groups().forEach(this::equal);
-        checkKeys();
+        hashCache.clear();
+        shardMap().groups().forEach(this::replicasConverged);
+        checkOwnershipAndKeyCounts();
     }
 
     /**
      * Waits until the cluster is quiescent, like {@link #awaitQuiescenceAndVerify}, but skips the final checks, which
      * assume that no key is about to expire.
      */
-    void awaitSettled(long limitMs) {
-        await("quiet", this::quiet, limitMs);
+    void awaitQuiescence(long limitMs) {
+        await("quiet", this::isQuiescent, limitMs);
     }
 
-    private boolean quiet() {
-        ShardMap map = map();
+    private boolean isQuiescent() {
+        ShardMap map = shardMap();
         if (map.moves() > 0) {
             return false;
         }
         for (Client client : clients) {
-            if (client.kv().inFlight() > 0 && !client.watches) {
+            if (client.kv().inFlight() > 0 && !client.isWatchClient) {
                 return false;
             }
         }
         for (SimServer server : servers.values()) {
-            if (!server.isRunning() || server.core().map().revision() != map.revision() || !holdsWhatItShould(server)) {
+            if (!server.isRunning()
+                    || server.core().map().revision() != map.revision()
+                    || !hostsAssignedGroups(server)) {
                 return false;
             }
         }
         for (ShardMap.Group group : map.groups()) {
-            if (!equal(group)) {
+            if (!replicasConverged(group)) {
                 return false;
             }
         }
         return true;
     }
 
-    private static boolean holdsWhatItShould(SimServer server) {
-        List<Integer> named = server.core().map().groups().stream()
+    private static boolean hostsAssignedGroups(SimServer server) {
+        List<Integer> assigned = server.core().map().groups().stream()
                 .filter(group -> group.nodeIds().contains(server.nodeId()))
                 .map(ShardMap.Group::groupId)
                 .sorted()
                 .toList();
-        return server.core().groups().equals(named)
-                && server.storage().groupIds().equals(named);
+        return server.core().groups().equals(assigned)
+                && server.storage().groupIds().equals(assigned);
     }
 
-    private boolean equal(ShardMap.Group group) {
+    private boolean replicasConverged(ShardMap.Group group) {
         long applied = -1;
         long hash = 0;
         for (int nodeId : group.nodeIds()) {
-            Core core = servers.get(nodeId).core();
+            NodeCore core = servers.get(nodeId).core();
             RaftStatus status = core.status(group.groupId());
             if (status.recovering()
                     || status.lastApplied() != status.lastLogIndex()
@@ -513,20 +519,20 @@ public final class KvCluster {
                 continue;
             }
             KvMachine machine = core.machine(group.groupId());
-            for (ShardState shard : machine.shards()) {
+            for (ShardState shard : machine.shardStates()) {
                 if (shard.status() != ShardState.Status.SERVING) {
                     return false;
                 }
             }
-            long own = stateHash(servers.get(nodeId), group.groupId(), applied);
-            RuleViolation.unless(
-                    nodeId == group.nodeIds().get(0) || own == hash,
-                    Rule.EQUAL_REPLICAS,
+            long replicaHash = stateHash(servers.get(nodeId), group.groupId(), applied);
+            RuleViolationException.throwUnless(
+                    nodeId == group.nodeIds().get(0) || replicaHash == hash,
+                    ClusterRule.EQUAL_REPLICAS,
                     "n%d has another state of %s at index %d",
                     nodeId,
                     group.name(),
                     applied);
-            hash = own;
+            hash = replicaHash;
         }
         return true;
     }
@@ -535,24 +541,24 @@ public final class KvCluster {
      * Checks that every shard is served only by the group that the shard map names, and that its key counter matches
      * the rows it has.
      */
-    private void checkKeys() {
-        ShardMap map = map();
+    private void checkOwnershipAndKeyCounts() {
+        ShardMap map = shardMap();
         for (ShardMap.Group group : map.dataGroups()) {
             KvMachine machine = servers.get(group.nodeIds().get(0)).core().machine(group.groupId());
             for (int shard = 0; shard < map.shardGroups().length; shard++) {
                 boolean owned = map.shardGroups()[shard] == group.groupId();
-                RuleViolation.unless(
+                RuleViolationException.throwUnless(
                         machine.serves(shard) == owned,
-                        Rule.NO_LEFTOVERS,
+                        ClusterRule.NO_LEFTOVERS,
                         "shard %d of group %d is %s",
                         shard,
                         map.shardGroups()[shard],
-                        machine.shard(shard));
-                long counted = machine.keys(shard);
-                long found = ClusterChecks.rows(machine, shard);
-                RuleViolation.unless(
+                        machine.shardState(shard));
+                long counted = machine.keyCount(shard);
+                long found = ClusterInvariantChecker.countRows(machine, shard);
+                RuleViolationException.throwUnless(
                         counted == found,
-                        Rule.KEYS_CONSERVED,
+                        ClusterRule.KEYS_CONSERVED,
                         "shard %d counts %d keys and has %d in %s",
                         shard,
                         counted,
@@ -563,7 +569,7 @@ public final class KvCluster {
     }
 
     /** A cached hash of a replica's state, with the counters that identify the moment at which it was computed. */
-    private record Hashed(int incarnation, long applied, long steps, long hash) {}
+    private record CachedHash(int incarnation, long applied, long steps, long hash) {}
 
     /**
      * Returns the hash of a replica's state, cached because hashing reads the whole state. The state changes only when
@@ -572,15 +578,15 @@ public final class KvCluster {
     private long stateHash(SimServer server, int groupId, long applied) {
         KvMachine machine = server.core().machine(groupId);
         long key = (long) server.nodeId() << 32 | groupId;
-        Hashed known = hashed.get(key);
-        if (known == null
-                || known.incarnation != server.incarnation()
-                || known.applied != applied
-                || known.steps != machine.moveSteps()) {
-            known = new Hashed(server.incarnation(), applied, machine.moveSteps(), machine.stateHash());
-            hashed.put(key, known);
+        CachedHash cached = hashCache.get(key);
+        if (cached == null
+                || cached.incarnation != server.incarnation()
+                || cached.applied != applied
+                || cached.steps != machine.migrationStepCount()) {
+            cached = new CachedHash(server.incarnation(), applied, machine.migrationStepCount(), machine.stateHash());
+            hashCache.put(key, cached);
         }
-        return known.hash;
+        return cached.hash;
     }
 
     /** Returns the total number of bytes stored by all nodes that are up. */
@@ -593,12 +599,12 @@ public final class KvCluster {
 
     @Override
     public String toString() {
-        ShardMap map = map();
+        ShardMap map = shardMap();
         StringBuilder text = new StringBuilder("at " + simulation.nowUs() / 1000 + " ms, configuration ");
         text.append(map.number()).append(", revision ").append(map.revision());
         text.append(", ").append(map.moves()).append(" moves left");
         for (SimServer server : servers.values()) {
-            text.append("\n    n").append(server.nodeId()).append(' ').append(stateOf(server.nodeId()));
+            text.append("\n    n").append(server.nodeId()).append(' ').append(describeNode(server.nodeId()));
             if (server.isUp()) {
                 text.append("map ").append(server.core().map().revision());
                 text.append(" stored ").append(server.storage().groupIds());
@@ -612,10 +618,10 @@ public final class KvCluster {
                     .append(") on ");
             text.append(group.nodeIds()).append(", leader n").append(leader(group.groupId()));
             for (int shard = 0; shard < map.shardGroups().length; shard++) {
-                ClusterChecks.GroupView view = checks.group(group.groupId());
+                ClusterInvariantChecker.GroupView view = invariantChecker.group(group.groupId());
                 if (view.status(shard) != ShardState.Status.GONE) {
                     text.append(", ").append(shard).append(' ').append(view.status(shard));
-                    text.append('/').append(view.shards[shard].number());
+                    text.append('/').append(view.shards[shard].configNumber());
                     text.append(map.movingTo()[shard] == 0 ? "" : " to " + map.movingTo()[shard]);
                 }
             }

@@ -20,8 +20,12 @@ import kvctl.sim.SeedResult;
  * @param outcome the outcome of a run with only the remaining faults, including the end of its trace
  */
 public record ScheduleShrinker(
-        List<FaultSchedule.InjectedFault> faults, int of, int runs, boolean isMinimal, SeedResult outcome) {
-    private static final int ROWS = 40;
+        List<FaultSchedule.InjectedFault> faults,
+        int originalFaultCount,
+        int runs,
+        boolean isMinimal,
+        SeedResult outcome) {
+    private static final int TRACE_ROWS = 40;
 
     /**
      * Searches for the smallest set of faults that reproduces the failure of a seed.
@@ -32,35 +36,42 @@ public record ScheduleShrinker(
      * @throws IllegalStateException if replaying the full schedule does not reproduce the failure, which indicates a
      *     bug in the simulator
      */
-    public static ScheduleShrinker of(ClusterRun.Options options, int runsMax, BooleanSupplier stop) {
-        SeedResult first = ClusterRun.run(options, new Coverage());
-        if (!(first.violation() instanceof RuleViolation breach)) {
+    public static ScheduleShrinker shrink(ClusterRun.Options options, int maxRuns, BooleanSupplier stop) {
+        SeedResult first = ClusterRun.run(options, new FaultCoverage());
+        if (!(first.violation() instanceof RuleViolationException violation)) {
             return null;
         }
-        FaultSchedule timetable = ClusterRun.timetable(options);
+        FaultSchedule schedule = ClusterRun.recordFaultSchedule(options);
         List<Integer> all = new ArrayList<>();
-        for (FaultSchedule.InjectedFault row : timetable.injectedFaults()) {
-            if (options.only() == null || options.only().contains(row.number())) {
+        for (FaultSchedule.InjectedFault row : schedule.injectedFaults()) {
+            if (options.withOnlyFaults() == null || options.withOnlyFaults().contains(row.number())) {
                 all.add(row.number());
             }
         }
-        if (!breaks(options.only(all), timetable, breach.rule())) {
+        if (!violatesRule(options.withOnlyFaults(all), schedule, violation.rule())) {
             throw new IllegalStateException("seed " + options.seed() + " breaks nothing when it is done again");
         }
-        DeltaDebugger fewest = DeltaDebugger.minimize(
-                all, kept -> !stop.getAsBoolean() && breaks(options.only(kept), timetable, breach.rule()), runsMax);
-        Set<Integer> left = Set.copyOf(fewest.remaining());
-        List<FaultSchedule.InjectedFault> faults = timetable.injectedFaults().stream()
-                .filter(row -> left.contains(row.number()))
+        DeltaDebugger minimized = DeltaDebugger.minimize(
+                all,
+                subset -> !stop.getAsBoolean()
+                        && violatesRule(options.withOnlyFaults(subset), schedule, violation.rule()),
+                maxRuns);
+        Set<Integer> remaining = Set.copyOf(minimized.remaining());
+        List<FaultSchedule.InjectedFault> faults = schedule.injectedFaults().stream()
+                .filter(row -> remaining.contains(row.number()))
                 .toList();
-        boolean isMinimal = fewest.isMinimal() && !stop.getAsBoolean();
+        boolean isMinimal = minimized.isMinimal() && !stop.getAsBoolean();
         return new ScheduleShrinker(
-                faults, all.size(), fewest.attempts(), isMinimal, ClusterRun.recorded(options.only(left), ROWS));
+                faults,
+                all.size(),
+                minimized.attempts(),
+                isMinimal,
+                ClusterRun.runWithTrace(options.withOnlyFaults(remaining), TRACE_ROWS));
     }
 
-    private static boolean breaks(ClusterRun.Options options, FaultSchedule timetable, Rule rule) {
-        return ClusterRun.again(options, timetable).violation() instanceof RuleViolation breach
-                && breach.rule() == rule;
+    private static boolean violatesRule(ClusterRun.Options options, FaultSchedule schedule, ClusterRule rule) {
+        return ClusterRun.replay(options, schedule).violation() instanceof RuleViolationException violation
+                && violation.rule() == rule;
     }
 
     /** Returns a readable report with the remaining faults, the violated rule and the command that replays the run. */
@@ -69,7 +80,7 @@ public record ScheduleShrinker(
         text.append("shortest schedule of seed ").append(outcome.seed()).append(" that was found: ");
         text.append(faults.size())
                 .append(" of ")
-                .append(of)
+                .append(originalFaultCount)
                 .append(" faults, after ")
                 .append(runs)
                 .append(" runs");

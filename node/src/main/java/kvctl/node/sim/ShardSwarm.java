@@ -48,61 +48,65 @@ public record ShardSwarm(
         int changeMs,
         int steerMs,
         int clientCutMs,
-        Load.Options load,
+        SimWorkload.Options load,
         int filler,
         int fillerBytes,
         MigrationLimits pace,
         int patienceMs,
         boolean onOneMachine) {
-    private static final int HEARTBEAT_MS = 50;
-    private static final int ELECTION_MS = 200;
+    private static final int HEARTBEAT_INTERVAL_MS = 50;
+    private static final int ELECTION_TIMEOUT_MS = 200;
     private static final int FIRST_PORT = 7101;
 
     /**
      * Generates the random parameters for a seed. Values that {@code size} fixes are still generated and then
      * discarded, so that fixing them does not change the other parameters.
      */
-    public static ShardSwarm draw(RandomGenerator random, ClusterSize shape) {
-        SwarmRandom dice = new SwarmRandom(random, ELECTION_MS);
+    public static ShardSwarm generate(RandomGenerator random, ClusterSize size) {
+        SwarmRandom swarmRandom = new SwarmRandom(random, ELECTION_TIMEOUT_MS);
         return new ShardSwarm(
-                asked(shape.nodes(), dice.oneOf(3, 3, 4, 5)),
-                asked(shape.groups(), dice.oneOf(1, 2, 3)),
-                Math.max(shape.groups(), dice.oneOf(2, 5, 8)),
-                dice.oneOf(1_500, 2_500, 4_000),
-                dice.oneOf(4, 20, 100, 10_000),
-                LinkFaults.generate(dice),
-                FaultRates.generate(dice),
-                dice.zeroOrUpTo(0.05),
-                dice.oneOf(0, 1, 10),
-                dice.oneOf(150, 400, 1_000),
-                dice.zeroOrOneOf(700),
-                dice.zeroOrOneOf(500),
-                new Load.Options(
-                        1 + random.nextInt(4), dice.oneOf(2, 8, 30), dice.oneOf(0, 10, 40), 0.35, dice.zeroOrUpTo(0.5)),
-                dice.oneOf(0, 40, 120),
-                dice.oneOf(1, 30, 300),
+                requestedOrRandom(size.nodes(), swarmRandom.oneOf(3, 3, 4, 5)),
+                requestedOrRandom(size.groups(), swarmRandom.oneOf(1, 2, 3)),
+                Math.max(size.groups(), swarmRandom.oneOf(2, 5, 8)),
+                swarmRandom.oneOf(1_500, 2_500, 4_000),
+                swarmRandom.oneOf(4, 20, 100, 10_000),
+                LinkFaults.generate(swarmRandom),
+                FaultRates.generate(swarmRandom),
+                swarmRandom.zeroOrUpTo(0.05),
+                swarmRandom.oneOf(0, 1, 10),
+                swarmRandom.oneOf(150, 400, 1_000),
+                swarmRandom.zeroOrOneOf(700),
+                swarmRandom.zeroOrOneOf(500),
+                new SimWorkload.Options(
+                        1 + random.nextInt(4),
+                        swarmRandom.oneOf(2, 8, 30),
+                        swarmRandom.oneOf(0, 10, 40),
+                        0.35,
+                        swarmRandom.zeroOrUpTo(0.5)),
+                swarmRandom.oneOf(0, 40, 120),
+                swarmRandom.oneOf(1, 30, 300),
                 new MigrationLimits(
-                        dice.oneOf(1, 2, 8),
-                        dice.oneOf(1, 200, 2_000, 64 << 10),
-                        dice.oneOf(0, 3, 64),
-                        dice.oneOf(3, 50),
+                        swarmRandom.oneOf(1, 2, 8),
+                        swarmRandom.oneOf(1, 200, 2_000, 64 << 10),
+                        swarmRandom.oneOf(0, 3, 64),
+                        swarmRandom.oneOf(3, 50),
                         2_000),
-                dice.oneOf(300, 1_000, 4_000),
-                dice.oneOf(0, 0, 1) == 1);
+                swarmRandom.oneOf(300, 1_000, 4_000),
+                swarmRandom.oneOf(0, 0, 1) == 1);
     }
 
-    private static int asked(int number, int drawn) {
-        return number == 0 ? drawn : number;
+    private static int requestedOrRandom(int requested, int randomValue) {
+        return requested == 0 ? randomValue : requested;
     }
 
     /**
      * Returns the initial topology. Each group has three replicas, and the controller runs on the first three nodes.
      */
     public Topology topology() {
-        List<Topology.Group> made = new ArrayList<>();
+        List<Topology.Group> entries = new ArrayList<>();
         for (int group = 1; group <= groups; group++) {
             int first = group - 1;
-            made.add(new Topology.Group(
+            entries.add(new Topology.Group(
                     group,
                     "g" + group,
                     IntStream.range(0, 3)
@@ -111,7 +115,7 @@ public record ShardSwarm(
                             .boxed()
                             .toList()));
         }
-        return topology(shards, nodes, snapshotEntries, 16 << 20, made, onOneMachine);
+        return topology(shards, nodes, snapshotEntries, 16 << 20, entries, onOneMachine);
     }
 
     /**
@@ -131,17 +135,22 @@ public record ShardSwarm(
             List<Topology.Group> groups,
             boolean onOneMachine) {
         Topology.Settings settings = new Topology.Settings(
-                Topology.Settings.DEFAULT.heapBytes(), snapshotEntries, snapshotBytes, HEARTBEAT_MS, ELECTION_MS, true);
+                Topology.Settings.DEFAULT.heapBytes(),
+                snapshotEntries,
+                snapshotBytes,
+                HEARTBEAT_INTERVAL_MS,
+                ELECTION_TIMEOUT_MS,
+                true);
         return topology(shards, nodes, settings, groups, onOneMachine);
     }
 
     /** Creates a simulated topology whose nodes use the given settings, including their timing. */
     public static Topology topology(
             int shards, int nodes, Topology.Settings settings, List<Topology.Group> groups, boolean onOneMachine) {
-        List<Topology.Node> made = IntStream.rangeClosed(1, nodes)
+        List<Topology.Node> entries = IntStream.rangeClosed(1, nodes)
                 .mapToObj(id -> new Topology.Node(
                         id, "n" + id, onOneMachine ? "127.0.0.1" : "127.0.0." + id, FIRST_PORT + id - 1, settings))
                 .toList();
-        return new Topology("sim", shards, made, List.of(1, 2, 3), groups, Topology.Service.DEFAULT);
+        return new Topology("sim", shards, entries, List.of(1, 2, 3), groups, Topology.Service.DEFAULT);
     }
 }

@@ -12,7 +12,7 @@ import java.util.function.LongConsumer;
 import java.util.random.RandomGenerator;
 import kvctl.node.auth.KnownPeers;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.core.Core;
+import kvctl.node.core.NodeCore;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.fault.SimFaults;
 import kvctl.node.loop.InboundMessage;
@@ -33,47 +33,47 @@ import kvctl.storage.StorageException;
 import kvctl.storage.StorageIdentity;
 
 /**
- * A simulated node process. It runs the real {@link Core} in an event loop like the production one, with a simulated
+ * A simulated node process. It runs the real {@link NodeCore} in an event loop like the production one, with a simulated
  * network and disk, and can be killed at any point of an iteration.
  */
 public final class SimServer extends SimProcess {
-    private static final long TIMER_GRID_MS = 20;
-    private static final long WATCH_EVERY_MS = 20;
-    private static final long MAINTAIN_EVERY_MS = 1000;
-    private static final long SLOW_SYNC_STEP_US = 2_000;
-    private static final long WIPED = 1_000_000;
+    private static final long TIMER_GRANULARITY_MS = 20;
+    private static final long LEADER_POLL_INTERVAL_MS = 20;
+    private static final long MAINTENANCE_INTERVAL_MS = 1000;
+    private static final long SLOW_SYNC_POLL_US = 2_000;
+    private static final long WIPE_INCARNATION_STEP = 1_000_000;
 
     /** Interval between the handshake attempts of a node that its peers reject. */
-    private static final long DIAL_MS = 500;
+    private static final long RECONNECT_INTERVAL_MS = 500;
 
     /** Receives the lifecycle events and the outgoing Raft messages of a simulated node. */
-    interface Watcher {
+    interface Listener {
         /** Called after the node has started and after each event-loop iteration. */
-        void stepped(SimServer server);
+        void onIterationFinished(SimServer server);
 
         /** Called after an injected disk fault has crashed the process. */
-        void diskFailed(SimServer server);
+        void onDiskFailed(SimServer server);
 
         /**
          * Called when the process has crashed.
          *
          * @param lostTasks the number of tasks that the storage's background thread had not finished
          */
-        void crashed(SimServer server, int lostTasks);
+        void onCrashed(SimServer server, int lostTasks);
 
         /** Called when the node's disk is rolled back to an older state. */
-        void forgot(SimServer server);
+        void onDiskRolledBack(SimServer server);
 
-        void sent(Message message);
+        void onMessageSent(Message message);
     }
 
     /** Passes the node's outgoing packets to the simulated network. */
-    interface Sender {
-        void send(int from, int to, Envelope envelope);
+    interface PacketSender {
+        void send(int from, int to, PeerPacket envelope);
     }
 
     /** Storage settings with small log segments, so that a run rolls over many segments. */
-    private static final StorageConfig STORAGE = new StorageConfig(
+    private static final StorageConfig STORAGE_CONFIG = new StorageConfig(
             StorageConfig.DEFAULT.cacheBytes(),
             StorageConfig.DEFAULT.lockWaitMs(),
             StorageConfig.DEFAULT.snapshotIdleTimeoutMs(),
@@ -81,57 +81,57 @@ public final class SimServer extends SimProcess {
             256 << 10);
 
     private final Topology topology;
-    private final MigrationLimits pace;
+    private final MigrationLimits migrationLimits;
     private final Topology.Node self;
-    private final Sender sender;
-    private final Watcher watcher;
-    private final RandomGenerator dice;
+    private final PacketSender sender;
+    private final Listener listener;
+    private final RandomGenerator rng;
     private MemoryDisk disk = new MemoryDisk();
     private KnownPeers peers = new KnownPeers();
-    private long born;
+    private long diskIncarnation;
     private final List<SimTransport.Connection> connections = new ArrayList<>();
-    private final List<Runnable> unsent = new ArrayList<>();
+    private final List<Runnable> outbox = new ArrayList<>();
 
     private Storage storage;
-    private Core core;
+    private NodeCore core;
 
     /** The faults injected by CLI commands. They are discarded when the process restarts. */
     private SimFaults faults;
 
-    private boolean obeysCommands;
+    private boolean faultCommandsEnabled;
     private boolean isDiskFilled;
 
     /** True while the disk is syncing the writes of the current iteration. */
     private boolean saving;
 
     /** True if a peer has rejected this node's handshake. */
-    private boolean refused;
+    private boolean rejected;
 
-    private long refusedAtMs;
+    private long rejectedAtMs;
 
-    private boolean outside;
-    private final Set<Integer> met = new TreeSet<>();
-    private int forgot;
+    private boolean outsideCluster;
+    private final Set<Integer> connectedPeers = new TreeSet<>();
+    private int diskLossCount;
     private long diskMeanUs = 300;
-    private long watchedMs;
-    private long maintainedMs;
-    private long leadersSeen;
+    private long lastLeaderPollMs;
+    private long lastMaintenanceMs;
+    private long lastLeadersHash;
 
     SimServer(
             Topology topology,
             int nodeId,
-            MigrationLimits pace,
+            MigrationLimits migrationLimits,
             Simulation simulation,
-            Sender sender,
-            Watcher watcher) {
+            PacketSender sender,
+            Listener listener) {
         super(simulation, nodeId, "n" + nodeId);
         this.topology = topology;
-        this.pace = pace;
+        this.migrationLimits = migrationLimits;
         this.self = topology.node(nodeId);
         this.sender = sender;
-        this.watcher = watcher;
-        this.dice = simulation.newRandom("server " + nodeId);
-        this.born = nodeId;
+        this.listener = listener;
+        this.rng = simulation.newRandom("server " + nodeId);
+        this.diskIncarnation = nodeId;
     }
 
     public String address() {
@@ -139,7 +139,7 @@ public final class SimServer extends SimProcess {
     }
 
     /** Returns the node's core, or null while the process is down. */
-    public Core core() {
+    public NodeCore core() {
         return core;
     }
 
@@ -153,7 +153,7 @@ public final class SimServer extends SimProcess {
     }
 
     /** Sets the mean time that the disk takes to sync an iteration's writes. */
-    void diskLatency(long meanUs) {
+    void setDiskLatency(long meanUs) {
         diskMeanUs = meanUs;
     }
 
@@ -162,26 +162,27 @@ public final class SimServer extends SimProcess {
     @Override
     public void start() {
         beginStartup();
-        faults = new SimFaults(self.id(), self.name(), topology.nodes().size(), new Host());
-        if (obeysCommands) {
+        faults = new SimFaults(self.id(), self.name(), topology.nodes().size(), new FaultHost());
+        if (faultCommandsEnabled) {
             faults.useReplicaClock();
         }
-        obeyFullDisk();
-        guarded(() -> {
+        applyFullDiskFault();
+        runGuarded(() -> {
             StorageIdentity identity = new StorageIdentity(topology.cluster(), self.name(), self.id());
-            storage = Storage.openSimulated(disk, identity, born, STORAGE);
-            SplittableRandom random = new SplittableRandom(dice.nextLong());
-            Core.Ports ports = new Core.Ports(storage, new Links(), random, this::facts);
-            core = new Core(topology, self.id(), pace, ports, nowMs());
-            watchedMs = nowMs();
-            maintainedMs = nowMs();
-            watcher.stepped(this);
+            storage = Storage.openSimulated(disk, identity, diskIncarnation, STORAGE_CONFIG);
+            SplittableRandom random = new SplittableRandom(rng.nextLong());
+            NodeCore.Dependencies ports =
+                    new NodeCore.Dependencies(storage, new PeerLinks(), random, this::processStats);
+            core = new NodeCore(topology, self.id(), migrationLimits, ports, nowMs());
+            lastLeaderPollMs = nowMs();
+            lastMaintenanceMs = nowMs();
+            listener.onIterationFinished(this);
             finishStartup();
         });
     }
 
-    private Core.Facts facts() {
-        return new Core.Facts(0, 0, 0, 0, faults.inForce().ids(), "");
+    private NodeCore.ProcessDetails processStats() {
+        return new NodeCore.ProcessDetails(0, 0, 0, 0, faults.faultRegistry().activeFaultIds(), "");
     }
 
     /**
@@ -190,14 +191,14 @@ public final class SimServer extends SimProcess {
      */
     void crash() {
         if (saving) {
-            disk.tearNextWrite(dice);
+            disk.tearNextWrite(rng);
             try {
                 core.save();
             } catch (StorageException e) {
                 // Expected: the torn write is the last thing that the process does.
             }
         }
-        crash(dice.nextInt(disk.pendingTaskCount() + 1));
+        crash(rng.nextInt(disk.pendingTaskCount() + 1));
     }
 
     /**
@@ -206,74 +207,74 @@ public final class SimServer extends SimProcess {
      *
      * @return the number of synced commits that were lost
      */
-    int forget(int syncedCommits) {
+    int crashAndRollBackDisk(int syncedCommits) {
         crash(0);
-        forgot++;
-        watcher.forgot(this);
+        diskLossCount++;
+        listener.onDiskRolledBack(this);
         return disk.crashAndLoseWrites(syncedCommits);
     }
 
     /** Kills the process and replaces its data directory with a backup (HAZARDS D20). */
-    void putBack(MemoryDisk backup) {
+    void crashAndRestoreDisk(MemoryDisk backup) {
         crash(0);
-        forgot++;
+        diskLossCount++;
         disk = backup;
     }
 
     /**
      * Kills the process and empties its data directory, so that the node restarts as a new incarnation (HAZARDS D11).
      */
-    public void wipe() {
+    public void crashAndWipeDisk() {
         crash(0);
-        forgot++;
+        diskLossCount++;
         disk = new MemoryDisk();
         peers = new KnownPeers();
-        refused = false;
-        outside = true;
-        met.clear();
-        born += WIPED;
+        rejected = false;
+        outsideCluster = true;
+        connectedPeers.clear();
+        diskIncarnation += WIPE_INCARNATION_STEP;
     }
 
     /**
      * Simulates the peer handshake between two nodes. Returns true if they accept each other, which requires that each
      * still has the incarnation that the other one knows, if they have met before.
      */
-    boolean talksTo(SimServer other) {
-        boolean both = accepts(other) & other.accepts(this);
-        if (both) {
-            met.add(other.nodeId());
-            other.met.add(nodeId());
+    boolean handshakeWith(SimServer other) {
+        boolean accepted = acceptsPeer(other) & other.acceptsPeer(this);
+        if (accepted) {
+            connectedPeers.add(other.nodeId());
+            other.connectedPeers.add(nodeId());
         } else {
-            met.remove(other.nodeId());
-            other.met.remove(nodeId());
+            connectedPeers.remove(other.nodeId());
+            other.connectedPeers.remove(nodeId());
         }
-        return both;
+        return accepted;
     }
 
-    private boolean accepts(SimServer other) {
-        if (peers.accepts(other.nodeId(), other.born)) {
+    private boolean acceptsPeer(SimServer other) {
+        if (peers.verifyOrRecordIncarnation(other.nodeId(), other.diskIncarnation)) {
             return true;
         }
-        other.refused = true;
-        if (other.outside && nowMs() - other.refusedAtMs >= DIAL_MS) {
-            other.refusedAtMs = nowMs();
-            execute(nowMs ->
-                    core.receive(nodeId(), new ControlMessage.Lost(other.nodeId(), other.born, nodeId()), nowMs));
+        other.rejected = true;
+        if (other.outsideCluster && nowMs() - other.rejectedAtMs >= RECONNECT_INTERVAL_MS) {
+            other.rejectedAtMs = nowMs();
+            execute(nowMs -> core.receive(
+                    nodeId(), new ControlMessage.Lost(other.nodeId(), other.diskIncarnation, nodeId()), nowMs));
         }
         return false;
     }
 
     /** Returns how many times the disk has been rolled back, restored from a backup or wiped. */
-    int forgot() {
-        return forgot;
+    int diskLossCount() {
+        return diskLossCount;
     }
 
     private void crash(int finished) {
         core = null;
         storage = null;
         saving = false;
-        unsent.clear();
-        watcher.crashed(this, disk.pendingTaskCount() - finished);
+        outbox.clear();
+        listener.onCrashed(this, disk.pendingTaskCount() - finished);
         disk.crash(finished);
         terminate("crash");
         closeConnections();
@@ -281,16 +282,16 @@ public final class SimServer extends SimProcess {
 
     // --- input ---
 
-    void receive(int from, Envelope envelope) {
-        if (isUp() && !faults.inForce().cutFrom(from)) {
-            InboundMessage mail = envelope.open(from);
+    void receive(int from, PeerPacket envelope) {
+        if (isUp() && !faults.faultRegistry().isCutFrom(from)) {
+            InboundMessage inbound = envelope.decode(from);
             execute(nowMs -> {
-                if (mail.note() == null) {
-                    core.receive(mail.groupId(), from, mail.message(), nowMs);
-                } else if (mail.note() instanceof ControlMessage.Probe probe) {
-                    faults.inForce().probeArrived(from, probe.number());
+                if (inbound.controlMessage() == null) {
+                    core.receive(inbound.groupId(), from, inbound.message(), nowMs);
+                } else if (inbound.controlMessage() instanceof ControlMessage.Probe probe) {
+                    faults.faultRegistry().recordProbeArrival(from, probe.number());
                 } else {
-                    core.receive(from, mail.note(), nowMs);
+                    core.receive(from, inbound.controlMessage(), nowMs);
                 }
             });
         }
@@ -300,21 +301,21 @@ public final class SimServer extends SimProcess {
      * Submits a client request along the same path as a request from the network. Fault injection requests bypass the
      * event loop, so that a node whose disk hangs can still be healed.
      */
-    void take(PendingRequest pending) {
-        if (obeysCommands && pending.request() instanceof Request.OfFaults request) {
-            scheduleBackgroundTask(0, () -> faults.answer(request, pending::answer));
+    void submitRequest(PendingRequest pending) {
+        if (faultCommandsEnabled && pending.request() instanceof Request.OfFaults request) {
+            scheduleBackgroundTask(0, () -> faults.handleRequest(request, pending::respond));
         } else if (pending.request() instanceof Request.NoteBackup) {
-            scheduleBackgroundTask(0, () -> pending.answer(new Response.Ok()));
+            scheduleBackgroundTask(0, () -> pending.respond(new Response.Ok()));
         } else {
-            execute(nowMs -> core.take(pending, nowMs(), nowMs));
+            execute(nowMs -> core.handleRequest(pending, nowMs(), nowMs));
         }
     }
 
     /**
      * Makes the node accept fault injection requests from its next start on; see {@link KvCluster#enableFaultCommands}.
      */
-    void obeyCommands() {
-        obeysCommands = true;
+    void enableFaultCommands() {
+        faultCommandsEnabled = true;
     }
 
     /** Returns the command-injected faults of the running process, or of the last one if the node is down. */
@@ -332,22 +333,22 @@ public final class SimServer extends SimProcess {
         }
     }
 
-    void opened(SimTransport.Connection connection) {
+    void addConnection(SimTransport.Connection connection) {
         connections.add(connection);
     }
 
-    void closed(SimTransport.Connection connection) {
+    void removeConnection(SimTransport.Connection connection) {
         connections.remove(connection);
     }
 
     /** Closes all client connections. */
     void closeConnections() {
-        List<SimTransport.Connection> lost = List.copyOf(connections);
+        List<SimTransport.Connection> open = List.copyOf(connections);
         connections.clear();
-        lost.forEach(SimTransport.Connection::lost);
+        open.forEach(SimTransport.Connection::onServerClosed);
     }
 
-    HelloReply welcome() {
+    HelloReply createHelloReply() {
         return new HelloReply.Accepted(
                 Hello.VERSION, topology.cluster(), self.id(), self.name(), storage.incarnation(), core.map());
     }
@@ -356,20 +357,20 @@ public final class SimServer extends SimProcess {
 
     @Override
     protected void runIteration() {
-        guarded(() -> {
-            long nowMs = faults.replicaMs();
+        runGuarded(() -> {
+            long nowMs = faults.replicaTimeMs();
             long skippedMs = faults.takeSkippedMs();
             if (skippedMs > 0) {
-                core.skip(skippedMs);
+                core.reportSkippedTime(skippedMs);
             }
             processInputs(nowMs);
             core.prepare(nowMs);
-            send();
-            saving = core.hasSaves();
+            flushOutbox();
+            saving = core.hasUnsavedState();
             if (saving) {
-                awaitSync(50 + Simulation.sampleExponential(dice, diskMeanUs), nowMs());
+                awaitSync(50 + Simulation.sampleExponential(rng, diskMeanUs), nowMs());
             } else {
-                finish();
+                finishIteration();
             }
         });
     }
@@ -380,10 +381,10 @@ public final class SimServer extends SimProcess {
      */
     private void awaitSync(long us, long sinceMs) {
         awaitDisk(us, () -> {}, () -> {
-            if (nowMs() - sinceMs < faults.syncMs()) {
-                awaitSync(SLOW_SYNC_STEP_US, sinceMs);
+            if (nowMs() - sinceMs < faults.syncDelayMs()) {
+                awaitSync(SLOW_SYNC_POLL_US, sinceMs);
             } else {
-                guarded(this::save);
+                runGuarded(this::save);
             }
         });
     }
@@ -394,53 +395,57 @@ public final class SimServer extends SimProcess {
      */
     private void save() {
         saving = false;
-        if (faults.failsSyncs()) {
+        if (faults.shouldFailSyncs()) {
             disk.failNthSync(1);
         }
         core.save();
-        awaitDisk(1 + Simulation.sampleExponential(dice, diskMeanUs / 8), () -> {}, () -> guarded(this::finish));
+        awaitDisk(
+                1 + Simulation.sampleExponential(rng, diskMeanUs / 8),
+                () -> {},
+                () -> runGuarded(this::finishIteration));
     }
 
     /**
      * Sends the buffered outgoing messages. As in the production event loop, a phase of the iteration that fails midway
      * has sent none of its messages.
      */
-    private void send() {
-        unsent.forEach(Runnable::run);
-        unsent.clear();
+    private void flushOutbox() {
+        outbox.forEach(Runnable::run);
+        outbox.clear();
     }
 
-    private void finish() {
+    private void finishIteration() {
         markIdle();
-        long nowMs = faults.replicaMs();
+        long nowMs = faults.replicaTimeMs();
         core.finish(nowMs);
-        send();
+        flushOutbox();
         // Must run before anything can fail, because peers are about to act on the messages just sent.
-        watcher.stepped(this);
-        watchLeaders(nowMs);
-        if (nowMs - maintainedMs >= MAINTAIN_EVERY_MS) {
-            maintainedMs = nowMs;
-            core.maintain(nowMs);
+        listener.onIterationFinished(this);
+        refreshMapOnLeaderChange(nowMs);
+        if (nowMs - lastMaintenanceMs >= MAINTENANCE_INTERVAL_MS) {
+            lastMaintenanceMs = nowMs;
+            core.runMaintenance(nowMs);
         }
         long dueMs = core.nextDeadlineMs();
-        sleepUntil(faults.sleep(dueMs <= nowMs ? 0 : onGrid(Math.min(dueMs, nowMs + 1000)) - nowMs));
+        sleepUntil(faults.recordSleep(dueMs <= nowMs ? 0 : roundUpToTimerTick(Math.min(dueMs, nowMs + 1000)) - nowMs));
     }
 
-    private long onGrid(long dueMs) {
-        return dueMs + Math.floorMod(self.id() * 7L - dueMs, TIMER_GRID_MS);
+    private long roundUpToTimerTick(long dueMs) {
+        return dueMs + Math.floorMod(self.id() * 7L - dueMs, TIMER_GRANULARITY_MS);
     }
 
-    private void watchLeaders(long nowMs) {
-        if (nowMs - watchedMs < WATCH_EVERY_MS) {
+    private void refreshMapOnLeaderChange(long nowMs) {
+        if (nowMs - lastLeaderPollMs < LEADER_POLL_INTERVAL_MS) {
             return;
         }
-        watchedMs = nowMs;
-        long leaders = 0;
+        lastLeaderPollMs = nowMs;
+        long leadersHash = 0;
         for (int groupId : core.groups()) {
-            leaders = leaders * 31 + groupId * 17L + core.status(groupId).leaderId();
+            leadersHash =
+                    leadersHash * 31 + groupId * 17L + core.status(groupId).leaderId();
         }
-        if (leaders != leadersSeen) {
-            leadersSeen = leaders;
+        if (leadersHash != lastLeadersHash) {
+            lastLeadersHash = leadersHash;
             core.refreshMap();
         }
     }
@@ -449,21 +454,21 @@ public final class SimServer extends SimProcess {
      * Runs a step of the node. An injected disk failure crashes the process, while any other failure ends the
      * simulation run.
      */
-    private void guarded(Runnable part) {
+    private void runGuarded(Runnable step) {
         try {
-            part.run();
+            step.run();
         } catch (StorageException e) {
-            if (!injected(e)) {
-                throw new RuleViolation(Rule.NODE_INVARIANT, "n" + nodeId() + ": " + e.getMessage(), e);
+            if (!isInjectedFault(e)) {
+                throw new RuleViolationException(ClusterRule.NODE_INVARIANT, "n" + nodeId() + ": " + e.getMessage(), e);
             }
             crash();
-            watcher.diskFailed(this);
+            listener.onDiskFailed(this);
         } catch (IllegalStateException | IllegalArgumentException | NullPointerException e) {
-            throw new RuleViolation(Rule.NODE_INVARIANT, "n" + nodeId() + ": " + e, e);
+            throw new RuleViolationException(ClusterRule.NODE_INVARIANT, "n" + nodeId() + ": " + e, e);
         }
     }
 
-    private static boolean injected(Throwable e) {
+    private static boolean isInjectedFault(Throwable e) {
         Throwable cause = e;
         while (cause.getCause() != null) {
             cause = cause.getCause();
@@ -471,16 +476,16 @@ public final class SimServer extends SimProcess {
         return cause.getMessage() != null && cause.getMessage().startsWith("injected");
     }
 
-    private void post(int to, Envelope envelope) {
-        faults.toNode(to).pass(envelope.bytes().length, () -> sender.send(nodeId(), to, envelope));
+    private void sendPacket(int to, PeerPacket envelope) {
+        faults.linkToNode(to).send(envelope.bytes().length, () -> sender.send(nodeId(), to, envelope));
     }
 
     /**
      * Applies or removes a command-injected full-disk fault. Without such a fault, a free space limit that a test set
      * directly on the disk is left unchanged.
      */
-    private void obeyFullDisk() {
-        long freeBytes = faults.inForce().disk().freeBytes(Long.MAX_VALUE);
+    private void applyFullDiskFault() {
+        long freeBytes = faults.faultRegistry().diskFaults().freeBytes(Long.MAX_VALUE);
         if (isDiskFilled || freeBytes == 0) {
             disk.setFreeBytes(freeBytes);
         }
@@ -488,65 +493,65 @@ public final class SimServer extends SimProcess {
     }
 
     /** Gives {@link SimFaults} access to this process's clock, disk and connections. */
-    private final class Host implements SimFaults.Host {
+    private final class FaultHost implements SimFaults.Host {
         @Override
         public long nowMs() {
             return SimServer.this.nowMs();
         }
 
         @Override
-        public void later(long ms, Runnable task) {
+        public void schedule(long ms, Runnable task) {
             scheduleBackgroundTask(ms, task);
         }
 
         @Override
-        public void obey() {
-            obeyFullDisk();
-            List.copyOf(connections).forEach(SimTransport.Connection::obey);
+        public void onFaultsChanged() {
+            applyFullDiskFault();
+            List.copyOf(connections).forEach(SimTransport.Connection::onFaultsChanged);
         }
 
         @Override
-        public void probe(int to, long number) {
-            post(to, Envelope.of(new ControlMessage.Probe(number)));
+        public void sendProbe(int to, long number) {
+            sendPacket(to, PeerPacket.of(new ControlMessage.Probe(number)));
         }
     }
 
-    private final class Links implements Core.Links {
+    private final class PeerLinks implements NodeCore.PeerTransport {
         @Override
         public void send(int groupId, int to, Message message) {
-            unsent.add(() -> {
-                watcher.sent(message);
-                post(to, Envelope.of(groupId, message));
+            outbox.add(() -> {
+                listener.onMessageSent(message);
+                sendPacket(to, PeerPacket.of(groupId, message));
             });
         }
 
         @Override
-        public void send(int to, ControlMessage note) {
-            unsent.add(() -> post(to, Envelope.of(note)));
+        public void send(int to, ControlMessage message) {
+            outbox.add(() -> sendPacket(to, PeerPacket.of(message)));
         }
 
         @Override
-        public boolean isRefused() {
-            return refused;
+        public boolean isRejectedByPeer() {
+            return rejected;
         }
 
         @Override
-        public boolean reachesOther(int nodeId, long incarnation) {
-            return met.contains(nodeId) && peers.knowsOther(nodeId, incarnation);
+        public boolean isConnectedWithOtherDisk(int nodeId, long incarnation) {
+            return connectedPeers.contains(nodeId) && peers.hasOtherIncarnation(nodeId, incarnation);
         }
 
         @Override
-        public boolean hasMet(int nodeId) {
-            return met.contains(nodeId);
+        public boolean hasHandshakedWith(int nodeId) {
+            return connectedPeers.contains(nodeId);
         }
 
         @Override
-        public void know(List<ShardMap.Node> nodes, SortedMap<Integer, Long> incarnations, boolean isOutside) {
+        public void updatePeers(List<ShardMap.Node> nodes, SortedMap<Integer, Long> incarnations, boolean isOutside) {
             Map<Integer, String> names = new TreeMap<>();
             nodes.forEach(node -> names.put(node.nodeId(), node.name()));
-            peers.know(names, incarnations, false, isOutside);
-            outside = isOutside;
-            refused = false;
+            peers.updateMembership(names, incarnations, false, isOutside);
+            outsideCluster = isOutside;
+            rejected = false;
         }
     }
 }

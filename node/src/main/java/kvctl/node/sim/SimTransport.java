@@ -8,7 +8,7 @@ import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import kvctl.client.Transport;
 import kvctl.node.core.PendingRequest;
-import kvctl.node.fault.Faults;
+import kvctl.node.fault.FaultRegistry;
 import kvctl.node.fault.SimFaults;
 import kvctl.protocol.Frame;
 import kvctl.protocol.Hello;
@@ -26,13 +26,13 @@ import kvctl.sim.Trace;
 final class SimTransport implements Transport {
     private static final long EPOCH_MS = 1_700_000_000_000L;
     private static final int FRAME_BYTES = 100;
-    private static final long LEARNS_LOSS_US = 300_000;
+    private static final long MEAN_LOSS_DETECTION_US = 300_000;
 
     private final Simulation simulation;
     private final int clientId;
     private final Function<String, SimServer> servers;
-    private final RandomGenerator dice;
-    private final RandomGenerator links;
+    private final RandomGenerator clientRandom;
+    private final RandomGenerator linkRandom;
     private final long epochOffsetMs;
     private final Set<Integer> unreachable = new TreeSet<>();
     private LinkFaults faults = LinkFaults.NONE;
@@ -50,18 +50,18 @@ final class SimTransport implements Transport {
         this.simulation = simulation;
         this.clientId = clientId;
         this.servers = servers;
-        this.dice = simulation.newRandom("client " + clientId);
-        this.links = simulation.newRandom("links of client " + clientId);
-        this.epochOffsetMs = dice.nextInt(10_000);
+        this.clientRandom = simulation.newRandom("client " + clientId);
+        this.linkRandom = simulation.newRandom("links of client " + clientId);
+        this.epochOffsetMs = clientRandom.nextInt(10_000);
     }
 
     /** Sets the link faults of all of this client's connections. Reordering and duplication do not apply to them. */
-    void faults(LinkFaults newFaults) {
+    void setLinkFaults(LinkFaults newFaults) {
         faults = newFaults;
     }
 
     /** Partitions the client from exactly the given nodes, in both directions. */
-    void cutFrom(Set<Integer> nodeIds) {
+    void partitionFrom(Set<Integer> nodeIds) {
         unreachable.clear();
         unreachable.addAll(nodeIds);
     }
@@ -78,11 +78,11 @@ final class SimTransport implements Transport {
 
     @Override
     public RandomGenerator random() {
-        return dice;
+        return clientRandom;
     }
 
     @Override
-    public void start(Runnable wakeUp, Consumer<Throwable> broken) {
+    public void start(Runnable wakeUp, Consumer<Throwable> onFailure) {
         wake = wakeUp;
     }
 
@@ -91,16 +91,16 @@ final class SimTransport implements Transport {
         if (stopped) {
             return false;
         }
-        simulation.schedule(0, () -> call(task));
+        simulation.schedule(0, () -> runCallback(task));
         return true;
     }
 
-    private void call(Runnable callback) {
+    private void runCallback(Runnable callback) {
         inCallback = true;
         try {
             callback.run();
         } catch (IllegalStateException | IllegalArgumentException | NullPointerException e) {
-            throw new RuleViolation(Rule.NODE_INVARIANT, "client " + clientId + ": " + e, e);
+            throw new RuleViolationException(ClusterRule.NODE_INVARIANT, "client " + clientId + ": " + e, e);
         } finally {
             inCallback = false;
         }
@@ -117,7 +117,7 @@ final class SimTransport implements Transport {
         simulation.schedule((atMs - nowMs()) * 1000, () -> {
             if (!stopped && wakeAtMs == atMs) {
                 wakeAtMs = Long.MAX_VALUE;
-                call(wake);
+                runCallback(wake);
             }
         });
     }
@@ -137,74 +137,74 @@ final class SimTransport implements Transport {
      */
     final class Connection implements Link, PendingRequest.ResponseSink {
         private final SimServer server;
-        private final int place;
+        private final int colocatedNodeId;
         private final Listener listener;
 
         /**
          * The path that applies the node's injected faults to requests. Null until the server has accepted the
          * connection, and for a client that is not co-located with a node.
          */
-        private SimFaults.Way requests;
+        private SimFaults.SimulatedLink requestPath;
 
-        private SimFaults.Way answers;
+        private SimFaults.SimulatedLink responsePath;
         private long toServerUs;
         private long toClientUs;
         private boolean closed;
         private boolean broken;
-        private boolean willLearn;
+        private boolean lossDetectionScheduled;
 
         /** True once an injected partition has dropped a frame of this connection. */
-        private boolean spoiled;
+        private boolean droppedByPartition;
 
         /**
          * Opens a connection and starts the handshake.
          *
          * @param colocatedNodeId the node that the client is co-located with, or 0 for none
          */
-        Connection(SimServer server, int place, Listener listener) {
+        Connection(SimServer server, int colocatedNodeId, Listener listener) {
             this.server = server;
-            this.place = place;
+            this.colocatedNodeId = colocatedNodeId;
             this.listener = listener;
-            toServer(() -> {
+            sendToServer(() -> {
                 if (server.isUp()) {
-                    server.opened(this);
-                    requests = place == 0 ? null : server.faults().fromClientAt(place);
-                    answers = place == 0 ? null : server.faults().toClientAt(place);
+                    server.addConnection(this);
+                    requestPath = colocatedNodeId == 0 ? null : server.faults().newClientRequestLink(colocatedNodeId);
+                    responsePath = colocatedNodeId == 0 ? null : server.faults().newClientResponseLink(colocatedNodeId);
                     server.execute(nowMs -> {
-                        HelloReply reply = server.welcome();
-                        toClient(() -> listener.opened((HelloReply.Accepted) reply));
+                        HelloReply reply = server.createHelloReply();
+                        sendToClient(() -> listener.opened((HelloReply.Accepted) reply));
                     });
                 } else {
-                    toClient(() -> end(Closed.REFUSED, "refused the connection"));
+                    sendToClient(() -> closeAndNotify(Closed.REFUSED, "refused the connection"));
                 }
             });
         }
 
         @Override
-        public boolean send(Frame.Ask ask) {
-            comment(() -> SimText.of(ask.request()));
-            toServer(() -> {
+        public boolean send(Frame.Ask frame) {
+            addTraceComment(() -> TraceFormatter.format(frame.request()));
+            sendToServer(() -> {
                 if (server.isUp()) {
-                    long deadlineMs = server.nowMs() + ask.timeLeftMs();
-                    pass(
-                            requests,
-                            () -> server.take(new PendingRequest(
-                                    this, ask.correlationId(), ask.request(), deadlineMs, FRAME_BYTES)));
+                    long deadlineMs = server.nowMs() + frame.timeLeftMs();
+                    forwardVia(
+                            requestPath,
+                            () -> server.submitRequest(new PendingRequest(
+                                    this, frame.correlationId(), frame.request(), deadlineMs, FRAME_BYTES)));
                 }
             });
             return true;
         }
 
-        private static void pass(SimFaults.Way way, Runnable onward) {
-            if (way == null) {
-                onward.run();
+        private static void forwardVia(SimFaults.SimulatedLink path, Runnable delivery) {
+            if (path == null) {
+                delivery.run();
             } else {
-                way.pass(FRAME_BYTES, onward);
+                path.send(FRAME_BYTES, delivery);
             }
         }
 
         @Override
-        public void answer(PendingRequest pending, Response response) {
+        public void respond(PendingRequest pending, Response response) {
             long digest = Trace.mix(
                     pending.correlationId(), response.getClass().getName().length());
             simulation
@@ -213,9 +213,10 @@ final class SimTransport implements Transport {
                             simulation.nowUs(),
                             server.nodeId(),
                             Trace.mix(digest, clientId),
-                            () -> "n" + server.nodeId() + " > c" + clientId + " " + SimText.of(pending.request()) + ": "
-                                    + SimText.of(response));
-            pass(answers, () -> toClient(() -> listener.answered(pending.correlationId(), response)));
+                            () -> "n" + server.nodeId() + " > c" + clientId + " "
+                                    + TraceFormatter.format(pending.request()) + ": "
+                                    + TraceFormatter.format(response));
+            forwardVia(responsePath, () -> sendToClient(() -> listener.answered(pending.correlationId(), response)));
         }
 
         @Override
@@ -226,47 +227,47 @@ final class SimTransport implements Transport {
         @Override
         public void close() {
             closed = true;
-            server.closed(this);
+            server.removeConnection(this);
         }
 
-        private void comment(Supplier<String> what) {
+        private void addTraceComment(Supplier<String> text) {
             simulation
                     .trace()
-                    .addComment(simulation.nowUs(), () -> "c" + clientId + " > n" + server.nodeId() + " " + what.get());
+                    .addComment(simulation.nowUs(), () -> "c" + clientId + " > n" + server.nodeId() + " " + text.get());
         }
 
         /** Notifies the client that the server has closed its side of the connection. */
-        void lost() {
-            toClient(() -> end(Closed.LOST, "closed the connection"));
+        void onServerClosed() {
+            sendToClient(() -> closeAndNotify(Closed.LOST, "closed the connection"));
             broken = true;
         }
 
-        private void end(Closed kind, String reason) {
-            comment(() -> reason);
+        private void closeAndNotify(Closed kind, String reason) {
+            addTraceComment(() -> reason);
             closed = true;
             listener.closed(kind, reason);
         }
 
-        private void toServer(Runnable arrival) {
-            if (!passes(true)) {
+        private void sendToServer(Runnable arrival) {
+            if (!canSend(true)) {
                 return;
             }
             toServerUs = Math.max(toServerUs, simulation.nowUs() + delayUs());
             simulation.schedule(toServerUs - simulation.nowUs(), () -> {
-                if (!broken && reaches(true)) {
+                if (!broken && canDeliver(true)) {
                     arrival.run();
                 }
             });
         }
 
-        private void toClient(Runnable arrival) {
-            if (!passes(false)) {
+        private void sendToClient(Runnable arrival) {
+            if (!canSend(false)) {
                 return;
             }
             toClientUs = Math.max(toClientUs, simulation.nowUs() + delayUs());
             simulation.schedule(toClientUs - simulation.nowUs(), () -> {
-                if (!closed && !stopped && reaches(false)) {
-                    call(arrival);
+                if (!closed && !stopped && canDeliver(false)) {
+                    runCallback(arrival);
                 }
             });
         }
@@ -275,44 +276,44 @@ final class SimTransport implements Transport {
          * Returns whether an injected partition blocks the given direction. As with a real node, the client is not
          * notified until the partition heals.
          */
-        private boolean isCut(boolean isToServer) {
-            if (place == 0 || !server.isUp()) {
+        private boolean isPartitioned(boolean isToServer) {
+            if (colocatedNodeId == 0 || !server.isUp()) {
                 return false;
             }
-            Faults inForce = server.faults().inForce();
-            return isToServer ? inForce.cutFrom(place) : inForce.cutTo(place);
+            FaultRegistry activeFaults = server.faults().faultRegistry();
+            return isToServer ? activeFaults.isCutFrom(colocatedNodeId) : activeFaults.isCutTo(colocatedNodeId);
         }
 
-        private boolean isSwallowed(boolean isToServer) {
-            boolean isCut = isCut(isToServer);
-            if (isCut && !spoiled) {
-                spoiled = true;
-                server.closed(this);
+        private boolean dropIfPartitioned(boolean isToServer) {
+            boolean isPartitioned = isPartitioned(isToServer);
+            if (isPartitioned && !droppedByPartition) {
+                droppedByPartition = true;
+                server.removeConnection(this);
                 // Registers the connection with the server even if the dropped frame was its handshake.
-                server.opened(this);
+                server.addConnection(this);
             }
-            return isCut;
+            return isPartitioned;
         }
 
         /**
          * Reacts to a change of the server's injected faults: closes the connection if it lost a frame to a partition
          * that has now healed.
          */
-        void obey() {
-            if (spoiled && !isCut(true) && !isCut(false)) {
-                server.closed(this);
-                lost();
+        void onFaultsChanged() {
+            if (droppedByPartition && !isPartitioned(true) && !isPartitioned(false)) {
+                server.removeConnection(this);
+                onServerClosed();
             }
         }
 
-        private boolean reaches(boolean isToServer) {
-            if (isSwallowed(isToServer)) {
+        private boolean canDeliver(boolean isToServer) {
+            if (dropIfPartitioned(isToServer)) {
                 return false;
             }
             if (!unreachable.contains(server.nodeId())) {
                 return true;
             }
-            breakOff();
+            breakConnection();
             return false;
         }
 
@@ -320,37 +321,37 @@ final class SimTransport implements Transport {
          * Returns whether a frame that is sent now gets through. If it does not, nothing more is delivered on this
          * connection.
          */
-        private boolean passes(boolean isToServer) {
-            if (broken || closed || isSwallowed(isToServer)) {
+        private boolean canSend(boolean isToServer) {
+            if (broken || closed || dropIfPartitioned(isToServer)) {
                 return false;
             }
-            if (unreachable.contains(server.nodeId()) || links.nextDouble() < faults.loss()) {
-                breakOff();
+            if (unreachable.contains(server.nodeId()) || linkRandom.nextDouble() < faults.loss()) {
+                breakConnection();
                 return false;
             }
             return true;
         }
 
-        private void breakOff() {
+        private void breakConnection() {
             if (!broken) {
                 broken = true;
-                server.closed(this);
+                server.removeConnection(this);
             }
-            if (willLearn) {
+            if (lossDetectionScheduled) {
                 return;
             }
             // The client must find out even if the lost frame was the notification that the server closed the
             // connection.
-            willLearn = true;
-            simulation.schedule(Simulation.sampleExponential(links, LEARNS_LOSS_US), () -> {
+            lossDetectionScheduled = true;
+            simulation.schedule(Simulation.sampleExponential(linkRandom, MEAN_LOSS_DETECTION_US), () -> {
                 if (!closed && !stopped) {
-                    call(() -> end(Closed.LOST, "lost the connection"));
+                    runCallback(() -> closeAndNotify(Closed.LOST, "lost the connection"));
                 }
             });
         }
 
         private long delayUs() {
-            return faults.delayMinUs() + Simulation.sampleExponential(links, faults.delayMeanUs());
+            return faults.delayMinUs() + Simulation.sampleExponential(linkRandom, faults.delayMeanUs());
         }
     }
 }

@@ -18,13 +18,13 @@ public record HttpPaths(String get, String put, String delete) {
      * @throws IllegalArgumentException if the template is invalid; the message completes a sentence that starts with
      *     the setting's name
      */
-    static String checked(String text, String usual) {
+    static String parseTemplate(String text, String defaultTemplate) {
         String request = text.strip().replaceFirst("\\s+", " ");
         if (!request.matches("[A-Z]+ /[!-~]*") || !request.contains(KEY)) {
             throw new IllegalArgumentException(
-                    "must be a method and a path with {key}, such as '" + usual + "', not '" + text + "'.");
+                    "must be a method and a path with {key}, such as '" + defaultTemplate + "', not '" + text + "'.");
         }
-        boolean isPut = usual.equals(DEFAULT.put());
+        boolean isPut = defaultTemplate.equals(DEFAULT.put());
         String rest = request.replace(KEY, "");
         if ((isPut ? rest.replace(VALUE, "") : rest).matches(".*[{}].*")) {
             throw new IllegalArgumentException(

@@ -31,7 +31,7 @@ public record Program(String command, String folder, Protocol speaks, int startM
         HTTP;
 
         public String word() {
-            return TopologyValues.word(this);
+            return TopologyValues.formatEnum(this);
         }
 
         /**
@@ -41,7 +41,7 @@ public record Program(String command, String folder, Protocol speaks, int startM
          *     the setting's name
          */
         public static Protocol of(String word) {
-            return TopologyValues.oneOf(word, values());
+            return TopologyValues.parseEnum(word, values());
         }
     }
 
@@ -62,16 +62,16 @@ public record Program(String command, String folder, Protocol speaks, int startM
      */
     public String misfit(String setting) {
         if (hasPort()) {
-            return has("port")
+            return hasPlaceholder("port")
                     ? null
                     : "A program that speaks " + speaks.word()
                             + " needs {port} in its command, to know where to listen.";
         }
-        return has("port") || has("peers")
+        return hasPlaceholder("port") || hasPlaceholder("peers")
                 ? String.format(
                         Locale.ROOT,
                         "%s needs a program with a port of its own: add '%sresp' or '%shttp'.",
-                        has("port") ? "{port}" : "{peers}",
+                        hasPlaceholder("port") ? "{port}" : "{peers}",
                         setting,
                         setting)
                 : null;
@@ -81,8 +81,8 @@ public record Program(String command, String folder, Protocol speaks, int startM
      * Returns true if the command contains the placeholder. Braces after a dollar sign denote a shell variable and do
      * not count.
      */
-    private boolean has(String word) {
-        return command.replace("${", "").contains("{" + word + "}");
+    private boolean hasPlaceholder(String name) {
+        return command.replace("${", "").contains("{" + name + "}");
     }
 
     /** Returns true if the command is given its node's data directory through the {@code {data}} placeholder. */
@@ -94,7 +94,7 @@ public record Program(String command, String folder, Protocol speaks, int startM
      * Returns a copy whose working directory is resolved against {@code baseDir}, so that it does not depend on the
      * current directory.
      */
-    Program beside(Path other) {
-        return new Program(command, other.resolve(folder).normalize().toString(), speaks, startMs, paths);
+    Program resolveAgainst(Path baseDir) {
+        return new Program(command, baseDir.resolve(folder).normalize().toString(), speaks, startMs, paths);
     }
 }

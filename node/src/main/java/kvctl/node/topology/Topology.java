@@ -71,8 +71,8 @@ public record Topology(
             String newHost = (hasPort ? address.substring(0, colon) : address).replaceAll("^\\[|]$", "");
             try {
                 return at(
-                        TopologyValues.host(newHost),
-                        hasPort ? TopologyValues.wholeNumber(address.substring(colon + 1), 1, 65535) : port);
+                        TopologyValues.parseHost(newHost),
+                        hasPort ? TopologyValues.parseInt(address.substring(colon + 1), 1, 65535) : port);
             } catch (IllegalArgumentException e) {
                 return null;
             }
@@ -91,16 +91,18 @@ public record Topology(
          * name is reused.
          */
         public String firstName() {
-            return removed && name.endsWith(mark()) ? name.substring(0, name.length() - mark().length()) : name;
+            return removed && name.endsWith(removedSuffix())
+                    ? name.substring(0, name.length() - removedSuffix().length())
+                    : name;
         }
 
-        private Node makingRoomFor(String next) {
-            return removed && name.equals(next)
-                    ? new Node(id, name + mark(), host, port, settings, added, removed)
+        private Node releaseName(String reusedName) {
+            return removed && name.equals(reusedName)
+                    ? new Node(id, name + removedSuffix(), host, port, settings, added, removed)
                     : this;
         }
 
-        private String mark() {
+        private String removedSuffix() {
             return ".removed-" + id;
         }
 
@@ -156,21 +158,21 @@ public record Topology(
             return new Service(read, ack, storage, redis, answerMs, newTls, newTokens, names, program);
         }
 
-        Service by(Program other) {
-            return new Service(read, ack, storage, redis, answerMs, tls, tokens, names, other);
+        Service withProgram(Program newProgram) {
+            return new Service(read, ack, storage, redis, answerMs, tls, tokens, names, newProgram);
         }
 
         /**
          * Returns a copy whose directories are resolved against {@code baseDir}, so that they do not depend on the
          * current directory.
          */
-        Service beside(Path folder) {
-            return guardedBy(path(folder, tls), path(folder, tokens))
-                    .by(program == null ? null : program.beside(folder));
+        Service resolveAgainst(Path baseDir) {
+            return guardedBy(resolvePath(baseDir, tls), resolvePath(baseDir, tokens))
+                    .withProgram(program == null ? null : program.resolveAgainst(baseDir));
         }
 
-        private static String path(Path folder, String name) {
-            return name.isEmpty() ? name : folder.resolve(name).normalize().toString();
+        private static String resolvePath(Path baseDir, String name) {
+            return name.isEmpty() ? name : baseDir.resolve(name).normalize().toString();
         }
     }
 
@@ -277,7 +279,8 @@ public record Topology(
                 throw TopologyException.of(file + " is larger than 1 MiB, so it can't be a topology.");
             }
             Topology read = parse(file.getFileName().toString(), TextDecoder.readFile(file));
-            return read.with(read.service.beside(file.toAbsolutePath().getParent()));
+            return read.withService(
+                    read.service.resolveAgainst(file.toAbsolutePath().getParent()));
         } catch (TextDecoder.UnreadableTextException e) {
             throw new TopologyException(List.of(new TopologyException.Problem(
                     file.getFileName().toString(), e.line(), e.column(), e.getMessage() + ".", "")));
@@ -316,14 +319,14 @@ public record Topology(
         check(
                 basePort >= 1 && basePort + nodes - 1 <= 65535,
                 "Ports " + basePort + " to " + (basePort + nodes - 1) + " are not all between 1 and 65535.");
-        List<Node> made = IntStream.rangeClosed(1, nodes)
+        List<Node> nodeList = IntStream.rangeClosed(1, nodes)
                 .mapToObj(id -> new Node(id, "n" + id, DEFAULT_HOST, basePort + id - 1, Settings.DEFAULT.withFaults()))
                 .toList();
         int replicas = groups == 1 && nodes >= 5 ? 5 : Math.min(nodes, 3);
-        List<Group> spread = new ArrayList<>();
+        List<Group> groupList = new ArrayList<>();
         for (int g = 0; g < groups; g++) {
             int first = g * replicas;
-            spread.add(new Group(
+            groupList.add(new Group(
                     g + 1,
                     "g" + (g + 1),
                     IntStream.range(0, replicas)
@@ -331,7 +334,7 @@ public record Topology(
                             .sorted()
                             .toList()));
         }
-        return new Topology(name, DEFAULT_SHARDS, made, firstNodes(nodes), spread, Service.DEFAULT);
+        return new Topology(name, DEFAULT_SHARDS, nodeList, firstNodes(nodes), groupList, Service.DEFAULT);
     }
 
     /**
@@ -344,7 +347,7 @@ public record Topology(
                 nodes.size() <= MAX_REPLICAS,
                 "A program runs on 1 to " + MAX_REPLICAS + " nodes, not " + nodes.size() + ".");
         Group all = new Group(1, Program.GROUP, nodes.stream().map(Node::id).toList());
-        return new Topology(cluster, 1, nodes, List.of(), List.of(all), service.by(program));
+        return new Topology(cluster, 1, nodes, List.of(), List.of(all), service.withProgram(program));
     }
 
     /** Returns the external program that the nodes run, or null if they run kvctl's built-in store. */
@@ -372,7 +375,7 @@ public record Topology(
         return new Topology(name, shards, nodes, controller, groups, service);
     }
 
-    private Topology with(Service newService) {
+    private Topology withService(Service newService) {
         return new Topology(cluster, shards, nodes, controller, groups, newService);
     }
 
@@ -419,7 +422,7 @@ public record Topology(
         check(
                 id == all.size() + 1,
                 "Node '" + name + "' has the id " + id + ", and " + all.size() + " are known here.");
-        all.replaceAll(node -> node.makingRoomFor(name));
+        all.replaceAll(node -> node.releaseName(name));
         all.add(new Node(id, name, host, port, nodes.get(0).settings(), true, false));
         return new Topology(cluster, shards, all, controller, groups, service);
     }
@@ -427,8 +430,10 @@ public record Topology(
     /** Returns a copy in which the given node is marked as removed. The node stays in the list with its id and name. */
     public Topology removing(int id) {
         List<Node> all = new ArrayList<>(nodes);
-        Node gone = node(id);
-        all.set(id - 1, new Node(id, gone.name(), gone.host(), gone.port(), gone.settings(), gone.added(), true));
+        Node target = node(id);
+        all.set(
+                id - 1,
+                new Node(id, target.name(), target.host(), target.port(), target.settings(), target.added(), true));
         return new Topology(cluster, shards, all, controller, groups, service);
     }
 

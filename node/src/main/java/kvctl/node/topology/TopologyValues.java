@@ -20,25 +20,25 @@ final class TopologyValues {
 
     private TopologyValues() {}
 
-    static String name(String text) {
+    static String parseName(String text) {
         if (!NAME.matcher(text).matches()) {
             throw new IllegalArgumentException("must be a name of " + NAME_RULE + ", not '" + text + "'.");
         }
         return text;
     }
 
-    static String host(String text) {
+    static String parseHost(String text) {
         if (!HOST.matcher(text).matches()) {
             throw new IllegalArgumentException("must be a host name or address, not '" + text + "'.");
         }
         return text;
     }
 
-    static int wholeNumber(String text, int min, int max) {
-        return Math.toIntExact(between(text, min, max, "must be a whole number from " + min + " to " + max));
+    static int parseInt(String text, int min, int max) {
+        return Math.toIntExact(parseLongInRange(text, min, max, "must be a whole number from " + min + " to " + max));
     }
 
-    static boolean yesOrNo(String text) {
+    static boolean parseBoolean(String text) {
         return switch (text.toLowerCase(Locale.ROOT)) {
             case "true", "yes", "on" -> true;
             case "false", "no", "off" -> false;
@@ -47,18 +47,18 @@ final class TopologyValues {
     }
 
     /** Returns the enum constant with the given name, ignoring case. */
-    static <T extends Enum<T>> T oneOf(String text, T[] values) {
+    static <T extends Enum<T>> T parseEnum(String text, T[] values) {
         for (T value : values) {
-            if (word(value).equalsIgnoreCase(text)) {
+            if (formatEnum(value).equalsIgnoreCase(text)) {
                 return value;
             }
         }
-        String words = Arrays.stream(values).map(TopologyValues::word).collect(Collectors.joining(" or "));
-        throw new IllegalArgumentException("must be " + words + ", not '" + text + "'.");
+        String choices = Arrays.stream(values).map(TopologyValues::formatEnum).collect(Collectors.joining(" or "));
+        throw new IllegalArgumentException("must be " + choices + ", not '" + text + "'.");
     }
 
     /** Returns the lower-case name of an enum constant, which {@link #parseEnum} accepts. */
-    static String word(Enum<?> value) {
+    static String formatEnum(Enum<?> value) {
         return value.name().toLowerCase(Locale.ROOT);
     }
 
@@ -66,36 +66,36 @@ final class TopologyValues {
      * Parses a size such as {@code 128m}, {@code 16MiB} or {@code 65536}. Units are always powers of 1024, as in JVM
      * options.
      */
-    static long bytes(String text, long min, long max) {
-        String rule = "must be a size from " + bytesText(min) + " to " + bytesText(max);
+    static long parseSize(String text, long min, long max) {
+        String rule = "must be a size from " + formatSize(min) + " to " + formatSize(max);
         Matcher m = SIZE.matcher(text);
         if (!m.matches()) {
             throw new IllegalArgumentException(rule + " (such as 16MiB or 128m), not '" + text + "'.");
         }
         String unit = m.group(2) == null ? "" : m.group(2).toLowerCase(Locale.ROOT);
         if (unit.length() == 2 && unit.endsWith("b")) {
-            String whole = unit.substring(0, 1).toUpperCase(Locale.ROOT);
-            throw new IllegalArgumentException(rule + ", not '" + text + "'. Write " + m.group(1) + whole + "iB.");
+            String unitLetter = unit.substring(0, 1).toUpperCase(Locale.ROOT);
+            throw new IllegalArgumentException(rule + ", not '" + text + "'. Write " + m.group(1) + unitLetter + "iB.");
         }
         int shift = unit.isEmpty() ? 0 : Math.max(0, 10 * ("kmg".indexOf(unit.charAt(0)) + 1));
         long number = Long.parseLong(m.group(1));
         if (number > Long.MAX_VALUE >> shift) {
             throw new IllegalArgumentException(rule + ", not '" + text + "'.");
         }
-        return inRange(number << shift, min, max, rule, text);
+        return checkRange(number << shift, min, max, rule, text);
     }
 
-    static int durationMs(String text, int minMs, int maxMs) {
+    static int parseDurationMs(String text, int minMs, int maxMs) {
         String rule = "must be a time from " + minMs + "ms to " + maxMs + "ms";
         long ms = DurationText.parseMs(text);
         if (ms < 0) {
             throw new IllegalArgumentException(rule + " (such as 300ms or 2s), not '" + text + "'.");
         }
-        return (int) inRange(ms, minMs, maxMs, rule, text);
+        return (int) checkRange(ms, minMs, maxMs, rule, text);
     }
 
     /** Formats a size in the shortest exact form that {@link #parseSize} accepts. */
-    static String bytesText(long bytes) {
+    static String formatSize(long bytes) {
         String[] units = {"", "KiB", "MiB", "GiB"};
         int unit = 0;
         while (unit < 3 && bytes != 0 && bytes % 1024 == 0) {
@@ -105,15 +105,15 @@ final class TopologyValues {
         return bytes + units[unit];
     }
 
-    private static long between(String text, long min, long max, String rule) {
+    private static long parseLongInRange(String text, long min, long max, String rule) {
         try {
-            return inRange(Long.parseLong(text), min, max, rule, text);
+            return checkRange(Long.parseLong(text), min, max, rule, text);
         } catch (NumberFormatException e) {
             throw new IllegalArgumentException(rule + ", not '" + text + "'.", e);
         }
     }
 
-    private static long inRange(long number, long min, long max, String rule, String text) {
+    private static long checkRange(long number, long min, long max, String rule, String text) {
         if (number < min || number > max) {
             throw new IllegalArgumentException(rule + ", not " + text + ".");
         }

@@ -27,17 +27,18 @@ final class TopologyWriter {
     private TopologyWriter() {}
 
     static String write(Topology topology) {
-        Map<String, Object> top = topology.program() == null ? ofStore(topology) : ofProgram(topology);
+        Map<String, Object> top =
+                topology.program() == null ? storeTopologyToMap(topology) : programTopologyToMap(topology);
         StringWriter text = new StringWriter();
         try (JsonGenerator out = YAML.createGenerator(text)) {
-            write(out, top);
+            writeValue(out, top);
         } catch (IOException e) {
             throw new IllegalStateException("a map of texts and numbers is always YAML", e);
         }
         return text.toString();
     }
 
-    private static Map<String, Object> ofProgram(Topology topology) {
+    private static Map<String, Object> programTopologyToMap(Topology topology) {
         Map<String, Object> top = new LinkedHashMap<>();
         top.put("cluster", topology.cluster());
         Map<String, Object> nodes = new LinkedHashMap<>();
@@ -46,7 +47,7 @@ final class TopologyWriter {
         Map<String, Object> program = new LinkedHashMap<>();
         program.put("run", topology.program().command());
         program.put("folder", topology.program().folder());
-        program.put("speaks", TopologyValues.word(topology.program().speaks()));
+        program.put("speaks", TopologyValues.formatEnum(topology.program().speaks()));
         program.put("start_within", topology.program().startMs() + "ms");
         if (topology.program().speaks() == Program.Protocol.HTTP) {
             HttpPaths paths = topology.program().paths();
@@ -58,36 +59,36 @@ final class TopologyWriter {
         return top;
     }
 
-    private static Map<String, Object> ofStore(Topology topology) {
+    private static Map<String, Object> storeTopologyToMap(Topology topology) {
         Settings common = topology.nodes().get(0).settings();
         Map<String, Object> top = new LinkedHashMap<>();
         top.put("cluster", topology.cluster());
         top.put("shards", topology.shards());
         Map<String, Object> nodes = new LinkedHashMap<>();
         for (Node node : topology.nodes()) {
-            Map<String, Object> own = new LinkedHashMap<>();
-            own.put("host", node.host());
-            own.put("port", node.port());
+            Map<String, Object> nodeFields = new LinkedHashMap<>();
+            nodeFields.put("host", node.host());
+            nodeFields.put("port", node.port());
             if (!node.settings().equals(common)) {
-                own.putAll(settings(node.settings()));
+                nodeFields.putAll(settingsToMap(node.settings()));
             }
             if (node.added()) {
-                own.put("added", true);
+                nodeFields.put("added", true);
             }
             if (node.removed()) {
-                own.put("removed", true);
+                nodeFields.put("removed", true);
             }
-            nodes.put(node.name(), own);
+            nodes.put(node.name(), nodeFields);
         }
         top.put("nodes", nodes);
-        top.put("controller", names(topology, topology.controller()));
+        top.put("controller", nodeNames(topology, topology.controller()));
         Map<String, Object> groups = new LinkedHashMap<>();
         for (Group group : topology.groups()) {
-            groups.put(group.name(), names(topology, group.nodeIds()));
+            groups.put(group.name(), nodeNames(topology, group.nodeIds()));
         }
         top.put("groups", groups);
-        top.put("node", settings(common));
-        service(top, topology.service());
+        top.put("node", settingsToMap(common));
+        putServiceFields(top, topology.service());
         return top;
     }
 
@@ -95,18 +96,18 @@ final class TopologyWriter {
      * Writes nested maps, lists and scalars without an ObjectMapper, because loading one would take a third of the run
      * time of {@code cluster up}.
      */
-    private static void write(JsonGenerator out, Object value) throws IOException {
+    private static void writeValue(JsonGenerator out, Object value) throws IOException {
         if (value instanceof Map<?, ?> map) {
             out.writeStartObject();
             for (Map.Entry<?, ?> field : map.entrySet()) {
                 out.writeFieldName(field.getKey().toString());
-                write(out, field.getValue());
+                writeValue(out, field.getValue());
             }
             out.writeEndObject();
         } else if (value instanceof List<?> list) {
             out.writeStartArray();
             for (Object item : list) {
-                write(out, item);
+                writeValue(out, item);
             }
             out.writeEndArray();
         } else {
@@ -114,11 +115,11 @@ final class TopologyWriter {
         }
     }
 
-    private static void service(Map<String, Object> top, Service service) {
-        top.put("read", TopologyValues.word(service.read()));
-        top.put("ack", TopologyValues.word(service.ack()));
-        top.put("storage", TopologyValues.word(service.storage()));
-        top.put("redis", TopologyValues.word(service.redis()));
+    private static void putServiceFields(Map<String, Object> top, Service service) {
+        top.put("read", TopologyValues.formatEnum(service.read()));
+        top.put("ack", TopologyValues.formatEnum(service.ack()));
+        top.put("storage", TopologyValues.formatEnum(service.storage()));
+        top.put("redis", TopologyValues.formatEnum(service.redis()));
         top.put("answer_within", service.answerMs() + "ms");
         if (!service.tls().isEmpty()) {
             top.put("tls", service.tls());
@@ -131,16 +132,16 @@ final class TopologyWriter {
         }
     }
 
-    private static List<String> names(Topology topology, List<Integer> ids) {
+    private static List<String> nodeNames(Topology topology, List<Integer> ids) {
         return ids.stream().map(id -> topology.node(id).name()).toList();
     }
 
-    private static Map<String, Object> settings(Settings settings) {
+    private static Map<String, Object> settingsToMap(Settings settings) {
         Map<String, Object> snapshot = new LinkedHashMap<>();
         snapshot.put("entries", settings.snapshotEntries());
-        snapshot.put("bytes", TopologyValues.bytesText(settings.snapshotBytes()));
+        snapshot.put("bytes", TopologyValues.formatSize(settings.snapshotBytes()));
         Map<String, Object> out = new LinkedHashMap<>();
-        out.put("heap", TopologyValues.bytesText(settings.heapBytes()));
+        out.put("heap", TopologyValues.formatSize(settings.heapBytes()));
         out.put("snapshot", snapshot);
         out.put("heartbeat", settings.heartbeatMs() + "ms");
         out.put("election", settings.electionMs() + "ms");

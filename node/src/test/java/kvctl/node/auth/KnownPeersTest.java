@@ -17,59 +17,59 @@ class KnownPeersTest {
     Path directory;
 
     @Test
-    void D11_theFirstIncarnationOfAPeerIsTheOnlyOneAlsoAfterARestart() throws IOException {
+    void D11_onlyFirstIncarnationOfPeerIsAcceptedEvenAfterRestart() throws IOException {
         Path file = directory.resolve("peers");
         KnownPeers known = KnownPeers.read(file);
-        assertThat(known.accepts(2, -5)).isTrue();
-        assertThat(known.accepts(3, 7)).isTrue();
-        assertThat(known.accepts(2, 6)).isFalse();
+        assertThat(known.verifyOrRecordIncarnation(2, -5)).isTrue();
+        assertThat(known.verifyOrRecordIncarnation(3, 7)).isTrue();
+        assertThat(known.verifyOrRecordIncarnation(2, 6)).isFalse();
         KnownPeers restarted = KnownPeers.read(file);
-        assertThat(restarted.accepts(2, -5)).isTrue();
-        assertThat(restarted.accepts(2, 6)).isFalse();
-        assertThat(restarted.accepts(3, 8)).isFalse();
+        assertThat(restarted.verifyOrRecordIncarnation(2, -5)).isTrue();
+        assertThat(restarted.verifyOrRecordIncarnation(2, 6)).isFalse();
+        assertThat(restarted.verifyOrRecordIncarnation(3, 8)).isFalse();
     }
 
     @Test
-    void D19_aDiskThatTookTheOthersPlaceIsKnownAsThat() throws IOException {
+    void D19_replacementIncarnationIsAcceptedAndReportedAsReadmitted() throws IOException {
         KnownPeers known = KnownPeers.read(directory.resolve("peers"));
-        known.accepts(2, -5);
-        known.know(Map.of(2, "n2"), Map.of(2, 6L), false, false);
-        assertThat(known.accepts(2, 6)).isTrue();
-        assertThat(known.hasReplaced(2, 6)).isTrue();
-        assertThat(known.hasReplaced(2, -5)).isFalse();
-        assertThat(known.hasReplaced(3, 6)).isFalse();
+        known.verifyOrRecordIncarnation(2, -5);
+        known.updateMembership(Map.of(2, "n2"), Map.of(2, 6L), false, false);
+        assertThat(known.verifyOrRecordIncarnation(2, 6)).isTrue();
+        assertThat(known.wasReadmitted(2, 6)).isTrue();
+        assertThat(known.wasReadmitted(2, -5)).isFalse();
+        assertThat(known.wasReadmitted(3, 6)).isFalse();
     }
 
     /**
      * A corrupt file must not cause a peer to be rejected, because a healthy node would then be locked out permanently.
      */
     @Test
-    void D5_aDamagedFileMakesNobodyAStranger() throws IOException {
+    void D5_corruptFileNeverCausesKnownPeerToBeRejected() throws IOException {
         Path file = directory.resolve("peers");
-        KnownPeers.read(file).accepts(2, -5_012);
-        KnownPeers.read(file).accepts(3, 7_777);
-        byte[] sound = Files.readAllBytes(file);
-        for (int at = 0; at < sound.length; at++) {
+        KnownPeers.read(file).verifyOrRecordIncarnation(2, -5_012);
+        KnownPeers.read(file).verifyOrRecordIncarnation(3, 7_777);
+        byte[] intact = Files.readAllBytes(file);
+        for (int offset = 0; offset < intact.length; offset++) {
             for (int bit = 0; bit < 8; bit++) {
-                byte[] flipped = sound.clone();
-                flipped[at] ^= (byte) (1 << bit);
-                assertSound(Files.write(file, flipped));
+                byte[] flipped = intact.clone();
+                flipped[offset] ^= (byte) (1 << bit);
+                assertBothPeersAccepted(Files.write(file, flipped));
             }
-            assertSound(Files.write(file, Arrays.copyOf(sound, at)));
+            assertBothPeersAccepted(Files.write(file, Arrays.copyOf(intact, offset)));
         }
     }
 
-    private static void assertSound(Path file) throws IOException {
-        String what = Files.readString(file, StandardCharsets.ISO_8859_1);
+    private static void assertBothPeersAccepted(Path file) throws IOException {
+        String content = Files.readString(file, StandardCharsets.ISO_8859_1);
         KnownPeers known = KnownPeers.read(file);
-        assertThat(known.accepts(2, -5_012)).as(what).isTrue();
-        assertThat(known.accepts(3, 7_777)).as(what).isTrue();
+        assertThat(known.verifyOrRecordIncarnation(2, -5_012)).as(content).isTrue();
+        assertThat(known.verifyOrRecordIncarnation(3, 7_777)).as(content).isTrue();
     }
 
     @Test
-    void linesOfOlderVersionsAreTaken() throws IOException {
+    void readsLegacyLinesWithoutChecksum() throws IOException {
         Path file = Files.writeString(directory.resolve("peers"), "2 -5\n3 7\n");
-        assertThat(KnownPeers.read(file).accepts(2, 5)).isFalse();
-        assertThat(KnownPeers.read(file).accepts(3, 7)).isTrue();
+        assertThat(KnownPeers.read(file).verifyOrRecordIncarnation(2, 5)).isFalse();
+        assertThat(KnownPeers.read(file).verifyOrRecordIncarnation(3, 7)).isTrue();
     }
 }

@@ -9,14 +9,14 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that {@link RejectionLogLimiter} bounds both the log output and its own memory use. */
 final class RejectionLogLimiterTest {
-    private final RejectionLogLimiter refusals = new RejectionLogLimiter();
+    private final RejectionLogLimiter limiter = new RejectionLogLimiter();
     private final List<String> lines = new ArrayList<>();
 
     @Test
-    void peersThatTakeTurnsAreLoggedOnceAndThenEveryTenMinutes() {
-        for (long nowMs = 0; nowMs <= 2 * RejectionLogLimiter.AGAIN_MS; nowMs += 2000) {
-            lines.add(refusals.line("n2", nowMs));
-            lines.add(refusals.line("n3", nowMs + RejectionLogLimiter.APART_MS));
+    void alternatingPeersAreLoggedOnceAndThenEveryTenMinutes() {
+        for (long nowMs = 0; nowMs <= 2 * RejectionLogLimiter.REPEAT_INTERVAL_MS; nowMs += 2000) {
+            lines.add(limiter.recordRejection("n2", nowMs));
+            lines.add(limiter.recordRejection("n3", nowMs + RejectionLogLimiter.MIN_LOG_INTERVAL_MS));
         }
         String count = " (300 times in 10 minutes)";
         assertThat(lines)
@@ -25,13 +25,14 @@ final class RejectionLogLimiterTest {
     }
 
     @Test
-    void everNewReasonsFillNeitherTheLogNorTheMemory() {
+    void manyDistinctReasonsDoNotFloodLogOrMemory() {
         for (int i = 0; i < 500; i++) {
-            lines.add(refusals.line("cluster " + i, i * RejectionLogLimiter.APART_MS));
+            lines.add(limiter.recordRejection("cluster " + i, i * RejectionLogLimiter.MIN_LOG_INTERVAL_MS));
         }
-        assertThat(lines).filteredOn(Objects::nonNull).hasSize(RejectionLogLimiter.REASONS_MAX + 1);
-        assertThat(refusals.line("one more", 100_000 + RejectionLogLimiter.AGAIN_MS))
+        assertThat(lines).filteredOn(Objects::nonNull).hasSize(RejectionLogLimiter.MAX_REASONS + 1);
+        assertThat(limiter.recordRejection("one more", 100_000 + RejectionLogLimiter.REPEAT_INTERVAL_MS))
                 .endsWith("with other reasons)");
-        assertThat(refusals.line("n2", 3 * RejectionLogLimiter.AGAIN_MS)).isEqualTo("n2");
+        assertThat(limiter.recordRejection("n2", 3 * RejectionLogLimiter.REPEAT_INTERVAL_MS))
+                .isEqualTo("n2");
     }
 }

@@ -12,12 +12,12 @@ import org.junit.jupiter.api.Test;
 
 /** Tests when a node reports low disk space, and which writes and messages it accepts at each level (HAZARDS D12). */
 class DiskWatermarksTest {
-    private static final long PLENTY = 1L << 40;
-    private static final long LITTLE = DiskWatermarks.LITTLE_DISK_BYTES - 1;
+    private static final long PLENTY_FREE_BYTES = 1L << 40;
+    private static final long LOW_FREE_BYTES = DiskWatermarks.DISK_LOW_WATERMARK_BYTES - 1;
 
     private final List<String> sent = new ArrayList<>();
-    private final DiskWatermarks room =
-            new DiskWatermarks(1, (to, note) -> sent.add(to + " " + ((ControlMessage.RoomLeft) note).level()));
+    private final DiskWatermarks watermarks =
+            new DiskWatermarks(1, (to, message) -> sent.add(to + " " + ((ControlMessage.RoomLeft) message).level()));
     private final ShardMap map = new ShardMap(
             1,
             1,
@@ -30,140 +30,146 @@ class DiskWatermarksTest {
                     .toList(),
             ShardMap.Steering.FREE);
     private long nowMs = 10;
-    private int dead;
+    private int deadNodeId;
 
-    private void look(long freeBytes) {
-        room.look(freeBytes, map, nowMs);
+    private void updateFreeSpace(long freeBytes) {
+        watermarks.updateLocalLevel(freeBytes, map, nowMs);
     }
 
-    private String full() {
-        return room.fullNode(map, 1, false, id -> id != dead);
+    private String findFullNode() {
+        return watermarks.findFullNode(map, 1, false, id -> id != deadNodeId);
     }
 
     @Test
-    void tellsTheOthersOnceAndAgainWhileThereIsLittle() {
-        look(PLENTY);
+    void reportsLevelOnChangeAndPeriodicallyWhileSpaceIsLow() {
+        updateFreeSpace(PLENTY_FREE_BYTES);
         assertThat(sent).isEmpty();
-        look(LITTLE);
-        look(LITTLE);
+        updateFreeSpace(LOW_FREE_BYTES);
+        updateFreeSpace(LOW_FREE_BYTES);
         assertThat(sent).containsExactly("2 LITTLE", "3 LITTLE");
-        nowMs += DiskWatermarks.TELL_MS;
-        look(LITTLE);
+        nowMs += DiskWatermarks.REPORT_INTERVAL_MS;
+        updateFreeSpace(LOW_FREE_BYTES);
         assertThat(sent).hasSize(4);
         sent.clear();
-        nowMs += DiskWatermarks.BETTER_MS;
-        look(PLENTY);
-        look(PLENTY);
+        nowMs += DiskWatermarks.RECOVERY_DELAY_MS;
+        updateFreeSpace(PLENTY_FREE_BYTES);
+        updateFreeSpace(PLENTY_FREE_BYTES);
         assertThat(sent).containsExactly("2 ENOUGH", "3 ENOUGH");
     }
 
     /** Otherwise deletes could never free memory, and a restarted in-memory node could never recover its data. */
     @Test
-    void memoryIsNeverTooFullForDeletesAndSnapshots() {
-        DiskWatermarks memory = new DiskWatermarks(1, 4_000, true, (to, note) -> {});
+    void inMemoryNodeAlwaysAcceptsDeletesAndSnapshots() {
+        DiskWatermarks memory = new DiskWatermarks(1, 4_000, true, (to, message) -> {});
         Message chunk = new Message.InstallSnapshot(1, 2, 9, 1, 1, 0, new byte[9], false, 0, 1);
-        memory.look(0, map, nowMs);
-        assertThat(memory.fullNode(map, 1, false, id -> true)).isEqualTo("n1");
-        assertThat(memory.fullNode(map, 1, true, id -> true)).isNull();
-        assertThat(memory.takes(chunk)).isTrue();
-        memory.hear(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.LITTLE));
-        assertThat(memory.sends(2, chunk)).isTrue();
-        nowMs += DiskWatermarks.GIVE_UP_MS;
-        memory.look(0, map, nowMs);
-        assertThat(memory.givesUpSnapshots()).isFalse();
-        look(0);
-        assertThat(room.fullNode(map, 1, true, id -> true)).isEqualTo("n1");
-        assertThat(room.takes(chunk)).isFalse();
+        memory.updateLocalLevel(0, map, nowMs);
+        assertThat(memory.findFullNode(map, 1, false, id -> true)).isEqualTo("n1");
+        assertThat(memory.findFullNode(map, 1, true, id -> true)).isNull();
+        assertThat(memory.canAccept(chunk)).isTrue();
+        memory.recordPeerLevel(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.LITTLE));
+        assertThat(memory.shouldSend(2, chunk)).isTrue();
+        nowMs += DiskWatermarks.PARTIAL_SNAPSHOT_TIMEOUT_MS;
+        memory.updateLocalLevel(0, map, nowMs);
+        assertThat(memory.shouldDropPartialSnapshots()).isFalse();
+        updateFreeSpace(0);
+        assertThat(watermarks.findFullNode(map, 1, true, id -> true)).isEqualTo("n1");
+        assertThat(watermarks.canAccept(chunk)).isFalse();
     }
 
     @Test
-    void changesItsMindAtOnceForTheWorseAndLaterForTheBetter() {
-        look(LITTLE);
-        look(PLENTY);
-        nowMs += DiskWatermarks.BETTER_MS - 1;
-        look(PLENTY);
-        assertThat(room.of(1)).isEqualTo(DiskWatermarks.Level.LITTLE);
-        look(LITTLE);
+    void levelWorsensImmediatelyButImprovesOnlyAfterDelay() {
+        updateFreeSpace(LOW_FREE_BYTES);
+        updateFreeSpace(PLENTY_FREE_BYTES);
+        nowMs += DiskWatermarks.RECOVERY_DELAY_MS - 1;
+        updateFreeSpace(PLENTY_FREE_BYTES);
+        assertThat(watermarks.levelOf(1)).isEqualTo(DiskWatermarks.Level.LITTLE);
+        updateFreeSpace(LOW_FREE_BYTES);
         nowMs += 1;
-        look(PLENTY);
-        assertThat(room.of(1)).isEqualTo(DiskWatermarks.Level.LITTLE);
-        look(0);
-        assertThat(room.of(1)).isEqualTo(DiskWatermarks.Level.NONE);
-        nowMs += DiskWatermarks.BETTER_MS;
-        look(PLENTY);
-        assertThat(room.of(1)).isEqualTo(DiskWatermarks.Level.ENOUGH);
+        updateFreeSpace(PLENTY_FREE_BYTES);
+        assertThat(watermarks.levelOf(1)).isEqualTo(DiskWatermarks.Level.LITTLE);
+        updateFreeSpace(0);
+        assertThat(watermarks.levelOf(1)).isEqualTo(DiskWatermarks.Level.NONE);
+        nowMs += DiskWatermarks.RECOVERY_DELAY_MS;
+        updateFreeSpace(PLENTY_FREE_BYTES);
+        assertThat(watermarks.levelOf(1)).isEqualTo(DiskWatermarks.Level.ENOUGH);
     }
 
     @Test
-    void aGroupTakesWritesIfItsLeaderAndAMajorityCan() {
-        look(PLENTY);
-        assertThat(full()).isNull();
-        room.hear(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.NONE));
-        assertThat(full()).isNull();
-        room.hear(3, new ControlMessage.RoomLeft(DiskWatermarks.Level.LITTLE));
-        assertThat(full()).isEqualTo("n2");
-        assertThat(room.fullNode(map, 1, true, id -> id != dead)).isNull();
-        nowMs += DiskWatermarks.HEARD_MS + 1;
-        look(PLENTY);
-        assertThat(full()).as("who is silent counts as able").isNull();
-        look(LITTLE);
-        assertThat(full()).isEqualTo("n1");
-        assertThat(room.fullNode(map, 1, true, id -> id != dead)).isNull();
-        look(0);
-        assertThat(room.fullNode(map, 1, true, id -> id != dead)).isEqualTo("n1");
+    void groupAcceptsWritesIfLeaderAndMajorityHaveSpace() {
+        updateFreeSpace(PLENTY_FREE_BYTES);
+        assertThat(findFullNode()).isNull();
+        watermarks.recordPeerLevel(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.NONE));
+        assertThat(findFullNode()).isNull();
+        watermarks.recordPeerLevel(3, new ControlMessage.RoomLeft(DiskWatermarks.Level.LITTLE));
+        assertThat(findFullNode()).isEqualTo("n2");
+        assertThat(watermarks.findFullNode(map, 1, true, id -> id != deadNodeId))
+                .isNull();
+        nowMs += DiskWatermarks.REPORT_TTL_MS + 1;
+        updateFreeSpace(PLENTY_FREE_BYTES);
+        assertThat(findFullNode()).as("who is silent counts as able").isNull();
+        updateFreeSpace(LOW_FREE_BYTES);
+        assertThat(findFullNode()).isEqualTo("n1");
+        assertThat(watermarks.findFullNode(map, 1, true, id -> id != deadNodeId))
+                .isNull();
+        updateFreeSpace(0);
+        assertThat(watermarks.findFullNode(map, 1, true, id -> id != deadNodeId))
+                .isEqualTo("n1");
     }
 
     @Test
-    void aMemberThatIsDownCountsAsFullIfAnotherOneIs() {
-        look(PLENTY);
-        dead = 3;
-        assertThat(full())
+    void writesAreRejectedIfOneFollowerIsDownAndOtherIsFull() {
+        updateFreeSpace(PLENTY_FREE_BYTES);
+        deadNodeId = 3;
+        assertThat(findFullNode())
                 .as("nobody is full: what can't be committed is for the leader to find out")
                 .isNull();
-        room.hear(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.NONE));
-        assertThat(full()).isEqualTo("n2");
+        watermarks.recordPeerLevel(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.NONE));
+        assertThat(findFullNode()).isEqualTo("n2");
     }
 
     @Test
-    void atTheVeryEndOnlySoMuchIsTakenOfAnotherLeader() {
+    void fullNodeAcceptsOnlyLimitedEntriesFromLeader() {
         Message snapshot = new Message.InstallSnapshot(1, 2, 1, 1, 1, 0, new byte[1], false, 0, 1);
-        Message entries = append(List.of(Entry.command(1, 1, new byte[100])));
-        look(PLENTY);
-        assertThat(room.takes(snapshot)).isTrue();
-        look(LITTLE);
-        assertThat(room.takes(snapshot)).isFalse();
-        assertThat(room.takes(entries)).isTrue();
-        look(0);
-        int taken = 0;
-        while (room.takes(entries)) {
-            taken++;
+        Message entries = appendEntries(List.of(Entry.command(1, 1, new byte[100])));
+        updateFreeSpace(PLENTY_FREE_BYTES);
+        assertThat(watermarks.canAccept(snapshot)).isTrue();
+        updateFreeSpace(LOW_FREE_BYTES);
+        assertThat(watermarks.canAccept(snapshot)).isFalse();
+        assertThat(watermarks.canAccept(entries)).isTrue();
+        updateFreeSpace(0);
+        int accepted = 0;
+        while (watermarks.canAccept(entries)) {
+            accepted++;
         }
-        assertThat(taken)
-                .isBetween(100, (int) DiskWatermarks.LITTLE_DISK_BYTES / DiskWatermarks.LAST_TAKEN_PART / 4096);
-        assertThat(room.takes(append(List.of(Entry.noop(1, 1))))).isTrue();
-        assertThat(room.takes(append(List.of()))).isTrue();
-        assertThat(room.takes(snapshot)).isFalse();
-        nowMs += DiskWatermarks.BETTER_MS;
-        look(PLENTY);
-        look(0);
-        assertThat(room.takes(entries)).isTrue();
+        assertThat(accepted)
+                .isBetween(
+                        100,
+                        (int) DiskWatermarks.DISK_LOW_WATERMARK_BYTES / DiskWatermarks.CRITICAL_BUDGET_DIVISOR / 4096);
+        assertThat(watermarks.canAccept(appendEntries(List.of(Entry.noop(1, 1)))))
+                .isTrue();
+        assertThat(watermarks.canAccept(appendEntries(List.of()))).isTrue();
+        assertThat(watermarks.canAccept(snapshot)).isFalse();
+        nowMs += DiskWatermarks.RECOVERY_DELAY_MS;
+        updateFreeSpace(PLENTY_FREE_BYTES);
+        updateFreeSpace(0);
+        assertThat(watermarks.canAccept(entries)).isTrue();
     }
 
     @Test
-    void whoHasNoRoomIsSentEntriesNowAndThenOnly() {
-        Message entries = append(List.of(Entry.command(1, 1, new byte[100])));
-        look(PLENTY);
-        room.hear(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.NONE));
-        assertThat(room.sends(2, entries)).isTrue();
-        assertThat(room.sends(2, entries)).isFalse();
-        assertThat(room.sends(2, append(List.of()))).isTrue();
-        assertThat(room.sends(3, entries)).isTrue();
+    void entriesToFullNodeAreRateLimited() {
+        Message entries = appendEntries(List.of(Entry.command(1, 1, new byte[100])));
+        updateFreeSpace(PLENTY_FREE_BYTES);
+        watermarks.recordPeerLevel(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.NONE));
+        assertThat(watermarks.shouldSend(2, entries)).isTrue();
+        assertThat(watermarks.shouldSend(2, entries)).isFalse();
+        assertThat(watermarks.shouldSend(2, appendEntries(List.of()))).isTrue();
+        assertThat(watermarks.shouldSend(3, entries)).isTrue();
         nowMs += 1000;
-        look(PLENTY);
-        assertThat(room.sends(2, entries)).isTrue();
+        updateFreeSpace(PLENTY_FREE_BYTES);
+        assertThat(watermarks.shouldSend(2, entries)).isTrue();
     }
 
-    private static Message append(List<Entry> entries) {
+    private static Message appendEntries(List<Entry> entries) {
         return new Message.AppendEntries(1, 2, 0, 0, entries, 0, 0, 1);
     }
 }

@@ -13,13 +13,14 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that {@link ReplicaBalancer} spreads replicas evenly over nodes with few moves. */
 class ReplicaBalancerTest {
-    private static SortedMap<Integer, List<Integer>> groups(List<List<Integer>> nodeIds) {
+    private static SortedMap<Integer, List<Integer>> placementOf(List<List<Integer>> nodeIds) {
         SortedMap<Integer, List<Integer>> groups = new TreeMap<>();
         nodeIds.forEach(each -> groups.put(groups.size(), each));
         return groups;
     }
 
-    private static long moved(SortedMap<Integer, List<Integer>> from, SortedMap<Integer, List<Integer>> to) {
+    private static long countMovedReplicas(
+            SortedMap<Integer, List<Integer>> from, SortedMap<Integer, List<Integer>> to) {
         return to.entrySet().stream()
                 .mapToLong(group -> group.getValue().stream()
                         .filter(id -> !from.get(group.getKey()).contains(id))
@@ -27,35 +28,37 @@ class ReplicaBalancerTest {
                 .sum();
     }
 
-    private static int most(SortedMap<Integer, List<Integer>> groups, int nodeId) {
-        return (int) groups.values().stream().filter(at -> at.contains(nodeId)).count();
+    private static int replicaCountOn(SortedMap<Integer, List<Integer>> groups, int nodeId) {
+        return (int)
+                groups.values().stream().filter(hosts -> hosts.contains(nodeId)).count();
     }
 
     @Test
-    void aNewNodeTakesItsShareAndNothingElseMoves() {
-        SortedMap<Integer, List<Integer>> now = groups(List.of(List.of(1, 2, 3), List.of(1, 2, 3), List.of(1, 2, 3)));
-        SortedMap<Integer, List<Integer>> then = ReplicaBalancer.over(now, List.of(1, 2, 3, 4));
-        assertThat(most(then, 4)).isEqualTo(2);
-        assertThat(moved(now, then)).isEqualTo(2);
-        assertThat(ReplicaBalancer.over(then, List.of(1, 2, 3, 4))).isEqualTo(then);
+    void newNodeReceivesItsShareAndNoOtherReplicaMoves() {
+        SortedMap<Integer, List<Integer>> current =
+                placementOf(List.of(List.of(1, 2, 3), List.of(1, 2, 3), List.of(1, 2, 3)));
+        SortedMap<Integer, List<Integer>> balanced = ReplicaBalancer.balance(current, List.of(1, 2, 3, 4));
+        assertThat(replicaCountOn(balanced, 4)).isEqualTo(2);
+        assertThat(countMovedReplicas(current, balanced)).isEqualTo(2);
+        assertThat(ReplicaBalancer.balance(balanced, List.of(1, 2, 3, 4))).isEqualTo(balanced);
     }
 
     @Test
-    void whatIsOnANodeThatLeavesGoesToThoseWithTheFewest() {
-        SortedMap<Integer, List<Integer>> now = groups(List.of(List.of(1, 2, 3), List.of(1, 2, 4)));
-        assertThat(ReplicaBalancer.over(now, List.of(2, 3, 4)))
-                .isEqualTo(groups(List.of(List.of(2, 3, 4), List.of(2, 3, 4))));
+    void replicasOfRemovedNodeMoveToLeastLoadedNodes() {
+        SortedMap<Integer, List<Integer>> current = placementOf(List.of(List.of(1, 2, 3), List.of(1, 2, 4)));
+        assertThat(ReplicaBalancer.balance(current, List.of(2, 3, 4)))
+                .isEqualTo(placementOf(List.of(List.of(2, 3, 4), List.of(2, 3, 4))));
     }
 
     @Test
-    void groupsOfOneGetUpToThreeAndLargerOnesKeepTheirSize() {
-        assertThat(ReplicaBalancer.over(groups(List.of(List.of(1))), List.of(1, 2)))
-                .isEqualTo(groups(List.of(List.of(1, 2))));
-        assertThat(ReplicaBalancer.over(groups(List.of(List.of(1))), List.of(1, 2, 3, 4))
+    void smallGroupsGrowToThreeReplicasAndLargerOnesKeepSize() {
+        assertThat(ReplicaBalancer.balance(placementOf(List.of(List.of(1))), List.of(1, 2)))
+                .isEqualTo(placementOf(List.of(List.of(1, 2))));
+        assertThat(ReplicaBalancer.balance(placementOf(List.of(List.of(1))), List.of(1, 2, 3, 4))
                         .get(0))
                 .hasSize(3)
                 .contains(1);
-        assertThat(ReplicaBalancer.over(groups(List.of(List.of(1, 2, 3, 4, 5))), List.of(1, 2, 3, 4, 5, 6))
+        assertThat(ReplicaBalancer.balance(placementOf(List.of(List.of(1, 2, 3, 4, 5))), List.of(1, 2, 3, 4, 5, 6))
                         .get(0))
                 .hasSize(5);
     }
@@ -65,27 +68,28 @@ class ReplicaBalancerTest {
      * replica counts per node differ by at most one.
      */
     @Test
-    void itIsLevelWhateverTheBeginning() {
+    void resultIsBalancedForAnyInitialPlacement() {
         Random random = new Random(4);
         for (int round = 0; round < 500; round++) {
             int nodes = 1 + random.nextInt(9);
             List<Integer> all =
                     new ArrayList<>(IntStream.rangeClosed(1, 12).boxed().toList());
-            List<List<Integer>> at = new ArrayList<>();
+            List<List<Integer>> hosts = new ArrayList<>();
             for (int group = 0; group <= random.nextInt(7); group++) {
                 Collections.shuffle(all, random);
-                at.add(List.copyOf(all.subList(0, 1 + random.nextInt(5))));
+                hosts.add(List.copyOf(all.subList(0, 1 + random.nextInt(5))));
             }
             List<Integer> present = IntStream.rangeClosed(1, nodes).boxed().toList();
-            SortedMap<Integer, List<Integer>> now = groups(at);
-            SortedMap<Integer, List<Integer>> then = ReplicaBalancer.over(now, present);
-            then.forEach((groupId, nodeIds) -> assertThat(nodeIds)
+            SortedMap<Integer, List<Integer>> current = placementOf(hosts);
+            SortedMap<Integer, List<Integer>> balanced = ReplicaBalancer.balance(current, present);
+            balanced.forEach((groupId, nodeIds) -> assertThat(nodeIds)
                     .isSubsetOf(present)
                     .doesNotHaveDuplicates()
-                    .hasSize(Math.min(nodes, Math.max(3, now.get(groupId).size()))));
-            List<Integer> loads = present.stream().map(id -> most(then, id)).toList();
+                    .hasSize(Math.min(nodes, Math.max(3, current.get(groupId).size()))));
+            List<Integer> loads =
+                    present.stream().map(id -> replicaCountOn(balanced, id)).toList();
             assertThat(Collections.max(loads) - Collections.min(loads))
-                    .as("%s over %s: %s", now, present, then)
+                    .as("%s over %s: %s", current, present, balanced)
                     .isLessThanOrEqualTo(1);
         }
     }

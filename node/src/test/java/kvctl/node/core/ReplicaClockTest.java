@@ -7,25 +7,25 @@ import org.junit.jupiter.api.Test;
 /** Tests how {@link ReplicaClock} handles process pauses and clock jumps. */
 class ReplicaClockTest {
     @Test
-    void C9_aStandstillCountsAsOneStep() {
+    void C9_processPauseAdvancesClockByAtMostMaxStep() {
         ReplicaClock clock = new ReplicaClock(1000, 0, ms -> ms);
         assertThat(clock.read(1050, 50)).isEqualTo(1050);
         long after = clock.read(61_050, 50);
-        assertThat(after).isEqualTo(1050 + 50 + ReplicaClock.LONGEST_STEP_MS);
+        assertThat(after).isEqualTo(1050 + 50 + ReplicaClock.MAX_STEP_MS);
         assertThat(clock.read(61_060, 0)).isEqualTo(after + 10);
     }
 
     @Test
-    void C8_aClockThatAFaultBendsJumpsAheadByOneStepAtMost() {
+    void C8_injectedForwardJumpIsLimitedToMaxStep() {
         long[] ahead = {0};
         ReplicaClock clock = new ReplicaClock(1000, 0, ms -> ms + ahead[0]);
         assertThat(clock.read(1010, 10)).isEqualTo(1010);
         ahead[0] = 3_600_000;
-        assertThat(clock.read(1020, 10)).isEqualTo(1020 + ReplicaClock.LONGEST_STEP_MS);
+        assertThat(clock.read(1020, 10)).isEqualTo(1020 + ReplicaClock.MAX_STEP_MS);
     }
 
     @Test
-    void sleepAndSmallDelaysCountInFull() {
+    void sleepAndShortDelaysAreCountedInFull() {
         ReplicaClock clock = new ReplicaClock(0, 0, ms -> ms);
         assertThat(clock.read(1000, 1000)).isEqualTo(1000);
         assertThat(clock.read(1199, 0)).isEqualTo(1199);
@@ -33,7 +33,7 @@ class ReplicaClockTest {
     }
 
     @Test
-    void C8_aClockThatJumpsHoldsUpNoTimer() {
+    void C8_clockJumpsDoNotDelayTimers() {
         long[] jumpMs = {0};
         ReplicaClock clock = new ReplicaClock(1000, 0, realMs -> realMs + jumpMs[0]);
         assertThat(clock.read(1010, 0)).isEqualTo(1010);
@@ -42,19 +42,19 @@ class ReplicaClockTest {
         assertThat(clock.read(1030, 0)).isEqualTo(1020);
         jumpMs[0] = 3_600_000;
         long ahead = clock.read(1040, 0);
-        assertThat(ahead).as("two hours ahead").isEqualTo(1020 + ReplicaClock.LONGEST_STEP_MS);
+        assertThat(ahead).as("two hours ahead").isEqualTo(1020 + ReplicaClock.MAX_STEP_MS);
         assertThat(clock.read(1050, 0)).isEqualTo(ahead + 10);
     }
 
     /** Leases and staleness bounds must include the time that the replica clock skips. */
     @Test
-    void C7_whatItLeavesOutIsToldOnce() {
+    void C7_skippedTimeIsReportedOnce() {
         long[] jumpMs = {0};
         ReplicaClock clock = new ReplicaClock(1000, 0, realMs -> realMs + jumpMs[0]);
         clock.read(1190, 0);
         assertThat(clock.takeSkippedMs()).isZero();
         clock.read(61_190, 50);
-        assertThat(clock.takeSkippedMs()).isEqualTo(60_000 - 50 - ReplicaClock.LONGEST_STEP_MS);
+        assertThat(clock.takeSkippedMs()).isEqualTo(60_000 - 50 - ReplicaClock.MAX_STEP_MS);
         assertThat(clock.takeSkippedMs()).isZero();
         jumpMs[0] = -5000;
         clock.read(61_190, 0);
@@ -66,15 +66,15 @@ class ReplicaClockTest {
      * be ignored.
      */
     @Test
-    void C7_clocksThatDisagreeTellOfTimeThatWasMissed() {
+    void C7_wallClockDriftIsReportedAsSkippedTime() {
         ReplicaClock clock = new ReplicaClock(1000, 500_000, ms -> ms);
-        clock.compare(2000, 501_000 + ReplicaClock.APART_MS);
+        clock.checkWallClockDrift(2000, 501_000 + ReplicaClock.DRIFT_TOLERANCE_MS);
         assertThat(clock.takeSkippedMs()).isZero();
-        clock.compare(3000, 502_000 + 30_000);
+        clock.checkWallClockDrift(3000, 502_000 + 30_000);
         assertThat(clock.takeSkippedMs()).isEqualTo(30_000);
-        clock.compare(4000, 503_000 + 30_000);
+        clock.checkWallClockDrift(4000, 503_000 + 30_000);
         assertThat(clock.takeSkippedMs()).as("once").isZero();
-        clock.compare(5000, 504_000);
+        clock.checkWallClockDrift(5000, 504_000);
         assertThat(clock.takeSkippedMs()).as("set back").isEqualTo(30_000);
     }
 }

@@ -26,41 +26,45 @@ class UpgradePolicyTest {
 
     private final Storage storage =
             Storage.openSimulated(new MemoryDisk(), new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);
-    private Peer peer = Peer.CURRENT;
-    private Core core;
+    private PeerState peer = PeerState.CURRENT;
+    private NodeCore core;
     private long nowMs;
     private long seq;
 
-    private enum Peer {
+    private enum PeerState {
         CURRENT,
         OLDER,
         NEVER_CONNECTED
     }
 
-    private final class FakeLinks implements Core.Links {
+    private final class FakeTransport implements NodeCore.PeerTransport {
         @Override
         public void send(int groupId, int to, Message message) {}
 
         @Override
-        public void send(int to, ControlMessage note) {}
+        public void send(int to, ControlMessage message) {}
 
         @Override
-        public String older(int version, boolean isThere) {
-            return peer == Peer.OLDER && version > Hello.KEEPS_TIME ? "n2" : null;
+        public String findOutdatedNode(int version, boolean connectedOnly) {
+            return peer == PeerState.OLDER && version > Hello.KEEPS_TIME ? "n2" : null;
         }
 
         @Override
         public boolean allNodesSupport(int version) {
-            return peer == Peer.CURRENT;
+            return peer == PeerState.CURRENT;
         }
     }
 
     private void start() {
-        core = new Core(TOPOLOGY, 1, new Core.Ports(storage, new FakeLinks(), new SplittableRandom(1), () -> null), 0);
-        runTurns();
+        core = new NodeCore(
+                TOPOLOGY,
+                1,
+                new NodeCore.Dependencies(storage, new FakeTransport(), new SplittableRandom(1), () -> null),
+                0);
+        runIterations();
     }
 
-    private void runTurns() {
+    private void runIterations() {
         for (int i = 0; i < 20; i++) {
             nowMs += 100;
             core.prepare(nowMs);
@@ -71,9 +75,9 @@ class UpgradePolicyTest {
 
     private Response send(Request request) {
         List<Response> responses = new ArrayList<>();
-        PendingRequest.ResponseSink door = new PendingRequest.ResponseSink() {
+        PendingRequest.ResponseSink sink = new PendingRequest.ResponseSink() {
             @Override
-            public void answer(PendingRequest pending, Response response) {
+            public void respond(PendingRequest pending, Response response) {
                 responses.add(response);
             }
 
@@ -82,8 +86,8 @@ class UpgradePolicyTest {
                 return false;
             }
         };
-        core.take(new PendingRequest(door, 1, request, Long.MAX_VALUE, 0), 0, nowMs);
-        runTurns();
+        core.handleRequest(new PendingRequest(sink, 1, request, Long.MAX_VALUE, 0), 0, nowMs);
+        runIterations();
         return responses.get(0);
     }
 
@@ -91,7 +95,7 @@ class UpgradePolicyTest {
         return new Request.Tag(1, 1, ++seq, 1);
     }
 
-    private static byte[] keyIn(int shardId) {
+    private static byte[] keyInShard(int shardId) {
         byte[] key = {0};
         while (Shards.forKey(key, 2) != shardId) {
             key[0]++;
@@ -100,13 +104,13 @@ class UpgradePolicyTest {
     }
 
     private boolean isUpgradedAfterPut(int shardId) {
-        assertThat(send(new Request.Put(nextTag(), keyIn(shardId), new byte[1])))
+        assertThat(send(new Request.Put(nextTag(), keyInShard(shardId), new byte[1])))
                 .isInstanceOf(Response.Written.class);
         return core.machine(1).isUpgraded(shardId);
     }
 
     private boolean isUpgradedAfterTransaction(int shardId) {
-        assertThat(send(new Request.Transact(nextTag(), Txn.of(Txn.Write.delete(keyIn(shardId))))))
+        assertThat(send(new Request.Transact(nextTag(), Txn.of(Txn.Write.delete(keyInShard(shardId))))))
                 .isInstanceOf(Response.Committed.class);
         return core.machine(1).isUpgraded(shardId);
     }
@@ -114,23 +118,23 @@ class UpgradePolicyTest {
     @Test
     void noShardIsUpgradedWhileANodeMayRunAnOlderRelease() {
         start();
-        for (Peer each : List.of(Peer.NEVER_CONNECTED, Peer.OLDER)) {
+        for (PeerState each : List.of(PeerState.NEVER_CONNECTED, PeerState.OLDER)) {
             peer = each;
             assertThat(isUpgradedAfterPut(0)).isFalse();
             assertThat(isUpgradedAfterTransaction(0)).isFalse();
         }
         assertThat(send(new Request.Restore(nextTag(), 0, 1000, List.of()))).isInstanceOf(Response.Refused.class);
-        peer = Peer.CURRENT;
+        peer = PeerState.CURRENT;
         assertThat(isUpgradedAfterPut(0)).isTrue();
     }
 
     @Test
-    void aClusterFromAnOlderReleaseCanBeDowngradedUntilItsFirstTransaction() {
+    void clusterFromOlderReleaseCanBeDowngradedUntilFirstTransaction() {
         storage.metadata().put("founded", new byte[] {1});
         start();
         assertThat(isUpgradedAfterPut(0)).isFalse();
         assertThat(isUpgradedAfterTransaction(0)).isTrue();
-        peer = Peer.NEVER_CONNECTED;
+        peer = PeerState.NEVER_CONNECTED;
         assertThat(isUpgradedAfterPut(1)).isTrue();
     }
 }

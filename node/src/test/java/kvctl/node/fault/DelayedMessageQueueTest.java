@@ -12,25 +12,25 @@ import org.junit.jupiter.api.Test;
 
 /** Tests how fault rules affect in-flight messages, using a clock that the test controls. */
 class DelayedMessageQueueTest {
-    private static final int THINGS = 10_000;
+    private static final int MESSAGE_COUNT = 10_000;
 
-    private final Faults faults = new Faults(1, 3, true);
-    private final DelayedMessageQueue<Integer> held = new DelayedMessageQueue<>(faults);
-    private final List<Integer> out = new ArrayList<>();
-    private List<ActiveFault> made;
+    private final FaultRegistry faults = new FaultRegistry(1, 3, true);
+    private final DelayedMessageQueue<Integer> queue = new DelayedMessageQueue<>(faults);
+    private final List<Integer> delivered = new ArrayList<>();
+    private List<ActiveFault> activeFaults;
 
-    private LinkRules rules(Fault... kinds) {
-        SplittableRandom dice = new SplittableRandom(42);
-        made = new ArrayList<>();
+    private LinkFaultRules createRules(Fault... kinds) {
+        SplittableRandom random = new SplittableRandom(42);
+        activeFaults = new ArrayList<>();
         for (Fault kind : kinds) {
-            made.add(new ActiveFault(kind, dice.split()));
+            activeFaults.add(new ActiveFault(kind, random.split()));
         }
-        return new LinkRules(made, ActiveFault.Traffic.MESSAGES);
+        return new LinkFaultRules(activeFaults, ActiveFault.TrafficType.MESSAGES);
     }
 
-    private void takeAll(LinkRules rules, int count) {
+    private void enqueueMessages(LinkFaultRules rules, int count) {
         for (int i = 0; i < count; i++) {
-            held.take(rules, i, 10, 0);
+            queue.enqueue(rules, i, 10, 0);
         }
     }
 
@@ -39,149 +39,151 @@ class DelayedMessageQueueTest {
     }
 
     @Test
-    void A5_lossIsAsOftenAsItWasAskedForAndIsCounted() {
-        for (int chance : List.of(100, 1000, 5000, 9000)) {
-            LinkRules rules = rules(new Fault.Drop(1, 2, chance));
-            out.clear();
-            takeAll(rules, THINGS);
-            held.release(rules, 0, out::add);
-            int lost = THINGS - out.size();
-            assertThat(lost).isBetween(chance - 200, chance + 200);
-            assertThat(made.get(0).hits()).isEqualTo(lost);
-            assertThat(out).isSorted();
+    void A5_dropRateMatchesProbabilityAndIsCounted() {
+        for (int probability : List.of(100, 1000, 5000, 9000)) {
+            LinkFaultRules rules = createRules(new Fault.Drop(1, 2, probability));
+            delivered.clear();
+            enqueueMessages(rules, MESSAGE_COUNT);
+            queue.deliverDue(rules, 0, delivered::add);
+            int lost = MESSAGE_COUNT - delivered.size();
+            assertThat(lost).isBetween(probability - 200, probability + 200);
+            assertThat(activeFaults.get(0).hitCount()).isEqualTo(lost);
+            assertThat(delivered).isSorted();
         }
-        LinkRules all = rules(new Fault.Drop(1, 2, Fault.CERTAIN));
-        takeAll(all, 100);
-        assertThat(held.isEmpty()).isTrue();
+        LinkFaultRules dropAll = createRules(new Fault.Drop(1, 2, Fault.CERTAIN));
+        enqueueMessages(dropAll, 100);
+        assertThat(queue.isEmpty()).isTrue();
     }
 
     @Test
-    void theSameSeedLosesTheSame() {
+    void sameSeedDropsSameMessages() {
         List<Integer> first = new ArrayList<>();
-        for (List<Integer> each : List.of(first, out)) {
-            LinkRules rules = rules(new Fault.Drop(1, 2, 5000));
-            takeAll(rules, 100);
-            held.release(rules, 0, each::add);
+        for (List<Integer> each : List.of(first, delivered)) {
+            LinkFaultRules rules = createRules(new Fault.Drop(1, 2, 5000));
+            enqueueMessages(rules, 100);
+            queue.deliverDue(rules, 0, each::add);
         }
-        assertThat(out).isEqualTo(first).isNotEqualTo(numbers(100));
+        assertThat(delivered).isEqualTo(first).isNotEqualTo(numbers(100));
     }
 
     @Test
-    void aDelayIsNeverShorterThanAskedAndKeepsTheOrder() {
-        LinkRules rules = rules(new Fault.Delay(1, 2, 80, 0));
-        takeAll(rules, 100);
-        held.release(rules, 79, out::add);
-        assertThat(out).isEmpty();
-        assertThat(held.nextDueMs(rules)).isEqualTo(80);
-        held.release(rules, 80, out::add);
-        assertThat(out).isEqualTo(numbers(100));
-        assertThat(held.nextDueMs(rules)).isEqualTo(Long.MAX_VALUE);
+    void delayIsNeverShorterThanConfiguredAndPreservesOrder() {
+        LinkFaultRules rules = createRules(new Fault.Delay(1, 2, 80, 0));
+        enqueueMessages(rules, 100);
+        queue.deliverDue(rules, 79, delivered::add);
+        assertThat(delivered).isEmpty();
+        assertThat(queue.nextDueMs(rules)).isEqualTo(80);
+        queue.deliverDue(rules, 80, delivered::add);
+        assertThat(delivered).isEqualTo(numbers(100));
+        assertThat(queue.nextDueMs(rules)).isEqualTo(Long.MAX_VALUE);
     }
 
     @Test
-    void jitterStaysWithinItsBoundsAndKeepsTheOrder() {
-        LinkRules rules = rules(new Fault.Delay(1, 2, 80, 20));
-        TreeMap<Long, Integer> when = new TreeMap<>();
+    void jitterStaysWithinBoundsAndPreservesOrder() {
+        LinkFaultRules rules = createRules(new Fault.Delay(1, 2, 80, 20));
+        TreeMap<Long, Integer> countsByDelay = new TreeMap<>();
         for (int i = 0; i < 200; i++) {
-            held.take(rules, i, 10, 1000L * i);
+            queue.enqueue(rules, i, 10, 1000L * i);
             for (long now = 1000L * i; now < 1000L * (i + 1); now++) {
-                int before = out.size();
-                held.release(rules, now, out::add);
-                if (out.size() > before) {
-                    when.merge(now - 1000L * i, 1, Integer::sum);
+                int before = delivered.size();
+                queue.deliverDue(rules, now, delivered::add);
+                if (delivered.size() > before) {
+                    countsByDelay.merge(now - 1000L * i, 1, Integer::sum);
                 }
             }
         }
-        assertThat(when.firstKey()).isBetween(60L, 65L);
-        assertThat(when.lastKey()).isBetween(95L, 100L);
-        takeAll(rules, 100);
-        out.clear();
+        assertThat(countsByDelay.firstKey()).isBetween(60L, 65L);
+        assertThat(countsByDelay.lastKey()).isBetween(95L, 100L);
+        enqueueMessages(rules, 100);
+        delivered.clear();
         for (long now = 0; now <= 100; now++) {
-            held.release(rules, now, out::add);
+            queue.deliverDue(rules, now, delivered::add);
         }
-        assertThat(out).isEqualTo(numbers(100));
+        assertThat(delivered).isEqualTo(numbers(100));
     }
 
     @Test
-    void A5_duplicatesComeRightBehindAndAsOftenAsAsked() {
-        LinkRules rules = rules(new Fault.Duplicate(1, 2, 3000));
-        takeAll(rules, THINGS);
-        held.release(rules, 0, out::add);
-        assertThat(out.size() - THINGS).isBetween(2800, 3200);
-        assertThat(out).isSorted();
-        assertThat(made.get(0).hits()).isEqualTo(out.size() - THINGS);
+    void A5_duplicatesFollowTheOriginalAtTheConfiguredRate() {
+        LinkFaultRules rules = createRules(new Fault.Duplicate(1, 2, 3000));
+        enqueueMessages(rules, MESSAGE_COUNT);
+        queue.deliverDue(rules, 0, delivered::add);
+        assertThat(delivered.size() - MESSAGE_COUNT).isBetween(2800, 3200);
+        assertThat(delivered).isSorted();
+        assertThat(activeFaults.get(0).hitCount()).isEqualTo(delivered.size() - MESSAGE_COUNT);
     }
 
     @Test
-    void A5_reorderingHoldsSomeBackAndLosesNone() {
-        LinkRules rules = rules(new Fault.Reorder(1, 2, 1000, 50));
-        takeAll(rules, THINGS);
-        held.release(rules, 0, out::add);
-        assertThat(THINGS - out.size()).as("held back").isBetween(800, 1200);
-        assertThat(out).as("the others keep their order").isSorted();
-        held.release(rules, 50, out::add);
-        assertThat(out).isNotEqualTo(numbers(THINGS)).containsExactlyInAnyOrderElementsOf(numbers(THINGS));
-        assertThat(held.isEmpty()).isTrue();
+    void A5_reorderingDelaysSomeMessagesAndLosesNone() {
+        LinkFaultRules rules = createRules(new Fault.Reorder(1, 2, 1000, 50));
+        enqueueMessages(rules, MESSAGE_COUNT);
+        queue.deliverDue(rules, 0, delivered::add);
+        assertThat(MESSAGE_COUNT - delivered.size()).as("held back").isBetween(800, 1200);
+        assertThat(delivered).as("the others keep their order").isSorted();
+        queue.deliverDue(rules, 50, delivered::add);
+        assertThat(delivered)
+                .isNotEqualTo(numbers(MESSAGE_COUNT))
+                .containsExactlyInAnyOrderElementsOf(numbers(MESSAGE_COUNT));
+        assertThat(queue.isEmpty()).isTrue();
     }
 
     @Test
-    void aClogHoldsAndDeliversInOrderWhenItIsHealed() {
-        LinkRules rules = rules(new Fault.Clog(1, 2));
-        takeAll(rules, 100);
-        held.release(rules, 1_000_000, out::add);
-        assertThat(out).isEmpty();
-        assertThat(held.nextDueMs(rules)).as("only a heal releases it").isEqualTo(Long.MAX_VALUE);
-        held.release(null, 1_000_000, out::add);
-        assertThat(out).isEqualTo(numbers(100));
+    void cloggedLinkBuffersMessagesAndDeliversInOrderWhenHealed() {
+        LinkFaultRules rules = createRules(new Fault.Clog(1, 2));
+        enqueueMessages(rules, 100);
+        queue.deliverDue(rules, 1_000_000, delivered::add);
+        assertThat(delivered).isEmpty();
+        assertThat(queue.nextDueMs(rules)).as("only a heal releases it").isEqualTo(Long.MAX_VALUE);
+        queue.deliverDue(null, 1_000_000, delivered::add);
+        assertThat(delivered).isEqualTo(numbers(100));
     }
 
     @Test
-    void A10_whatIsUnderWayWhenALinkIsCutDoesNotArrive() {
-        LinkRules delay = rules(new Fault.Delay(1, 2, 80, 0));
-        takeAll(delay, 10);
-        LinkRules cut = rules(new Fault.Delay(1, 2, 80, 0), new Fault.Cut(1, 2));
-        held.release(cut, 40, out::add);
-        held.take(cut, 11, 10, 40);
-        held.release(null, 200, out::add);
-        assertThat(out).isEmpty();
+    void A10_inFlightMessagesAreLostWhenLinkIsCut() {
+        LinkFaultRules delay = createRules(new Fault.Delay(1, 2, 80, 0));
+        enqueueMessages(delay, 10);
+        LinkFaultRules cut = createRules(new Fault.Delay(1, 2, 80, 0), new Fault.Cut(1, 2));
+        queue.deliverDue(cut, 40, delivered::add);
+        queue.enqueue(cut, 11, 10, 40);
+        queue.deliverDue(null, 200, delivered::add);
+        assertThat(delivered).isEmpty();
     }
 
     @Test
-    void A1_whatIsHeldIsBoundedPerLinkAndInAllAndTheRestIsLostAndCounted() {
-        LinkRules rules = rules(new Fault.Clog(1, 2));
+    void A1_queuedBytesAreBoundedPerLinkAndInTotalAndOverflowIsCounted() {
+        LinkFaultRules rules = createRules(new Fault.Clog(1, 2));
         int size = 64 << 10;
         List<DelayedMessageQueue<Integer>> links = new ArrayList<>();
         for (int link = 0; link < 10; link++) {
             links.add(new DelayedMessageQueue<>(faults));
             for (int i = 0; i < 1000; i++) {
-                links.get(link).take(rules, i, size, 0);
+                links.get(link).enqueue(rules, i, size, 0);
             }
         }
-        assertThat(links.get(0).size()).isEqualTo((int) (DelayedMessageQueue.MAX_BYTES / (size + 64)));
-        assertThat(faults.heldBytes().get())
-                .isBetween(DelayedMessageQueue.ALL_MAX_BYTES - 2L * size, DelayedMessageQueue.ALL_MAX_BYTES);
-        int kept = links.stream().mapToInt(DelayedMessageQueue::size).sum();
-        assertThat(made.get(0).lost()).isEqualTo(10_000 - kept);
-        assertThat(made.get(0).hits()).isEqualTo(10_000);
-        links.forEach(link -> link.release(null, 0, out::add));
-        assertThat(out).hasSize(kept);
-        assertThat(faults.heldBytes().get()).isZero();
-        links.forEach(link -> link.take(rules, 1, size, 0));
+        assertThat(links.get(0).size()).isEqualTo((int) (DelayedMessageQueue.MAX_LINK_BYTES / (size + 64)));
+        assertThat(faults.delayedBytes().get())
+                .isBetween(DelayedMessageQueue.MAX_TOTAL_BYTES - 2L * size, DelayedMessageQueue.MAX_TOTAL_BYTES);
+        int queued = links.stream().mapToInt(DelayedMessageQueue::size).sum();
+        assertThat(activeFaults.get(0).overflowCount()).isEqualTo(10_000 - queued);
+        assertThat(activeFaults.get(0).hitCount()).isEqualTo(10_000);
+        links.forEach(link -> link.deliverDue(null, 0, delivered::add));
+        assertThat(delivered).hasSize(queued);
+        assertThat(faults.delayedBytes().get()).isZero();
+        links.forEach(link -> link.enqueue(rules, 1, size, 0));
         links.forEach(DelayedMessageQueue::clear);
-        assertThat(faults.heldBytes().get()).isZero();
+        assertThat(faults.delayedBytes().get()).isZero();
     }
 
     @Test
-    void C8_aClockThatIsBentJumpsOnlyWhereItIsTold() {
-        Skew jumped = Skew.NONE.change(1000, 1000, 5000);
-        assertThat(jumped.at(1100)).isEqualTo(6100);
-        Skew fast = jumped.change(1100, 1500, 5000);
-        assertThat(fast.at(1100)).isEqualTo(6100);
-        assertThat(fast.at(1200)).isEqualTo(6250);
-        Skew healed = fast.change(1200, 1000, 0);
-        assertThat(healed.at(1200))
+    void C8_skewedClockJumpsOnlyWhenItsOffsetChanges() {
+        ClockSkew jumped = ClockSkew.NONE.withRateAndJump(1000, 1000, 5000);
+        assertThat(jumped.toSkewedMs(1100)).isEqualTo(6100);
+        ClockSkew fast = jumped.withRateAndJump(1100, 1500, 5000);
+        assertThat(fast.toSkewedMs(1100)).isEqualTo(6100);
+        assertThat(fast.toSkewedMs(1200)).isEqualTo(6250);
+        ClockSkew healed = fast.withRateAndJump(1200, 1000, 0);
+        assertThat(healed.toSkewedMs(1200))
                 .as("the jump is taken back, what it ran ahead stays")
                 .isEqualTo(1250);
-        assertThat(healed.at(1300)).isEqualTo(1350);
+        assertThat(healed.toSkewedMs(1300)).isEqualTo(1350);
     }
 }

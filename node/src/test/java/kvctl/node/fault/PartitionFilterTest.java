@@ -14,16 +14,16 @@ import org.junit.jupiter.api.Test;
 class PartitionFilterTest {
     /** Both nodes reset the connection when a link is cut, so the remote node may have closed it first. */
     @Test
-    void aConnectionThatIsClosedAlreadyCanBeReset() throws Exception {
+    void resettingClosedConnectionDoesNotThrow() throws Exception {
         EventLoopGroup threads = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
         try {
             NioSocketChannel channel = new NioSocketChannel();
             threads.register(channel).sync();
-            PartitionFilter gate = PartitionFilter.dialled(new Faults(1, 2, true), 2);
-            channel.pipeline().addLast(gate);
+            PartitionFilter filter = PartitionFilter.forOutbound(new FaultRegistry(1, 2, true), 2);
+            channel.pipeline().addLast(filter);
             channel.close().sync();
             assertThat(channel.isOpen()).isFalse();
-            assertThatCode(gate::reset).doesNotThrowAnyException();
+            assertThatCode(filter::resetConnection).doesNotThrowAnyException();
         } finally {
             threads.shutdownGracefully(0, 1, TimeUnit.SECONDS).sync();
         }

@@ -10,28 +10,30 @@ import org.junit.jupiter.api.Test;
 
 /** Tests which browser requests {@link CsrfGuard} accepts and which it rejects. */
 final class CsrfGuardTest {
-    private static final String BROWSER = "Mozilla/5.0 (X11; Linux x86_64) Firefox/140";
+    private static final String BROWSER_USER_AGENT = "Mozilla/5.0 (X11; Linux x86_64) Firefox/140";
 
     /** Returns the message with which a request with these headers is rejected, or null if it is accepted. */
-    private static String refusal(HttpMethod method, boolean changes, String... headers) {
+    private static String rejectionMessage(HttpMethod method, boolean isWrite, String... headers) {
         HttpRequest request = new DefaultHttpRequest(HttpVersion.HTTP_1_1, method, "/");
         for (int i = 0; i < headers.length; i += 2) {
             request.headers().set(headers[i], headers[i + 1]);
         }
         try {
-            CsrfGuard.check(request, false, "db1"::equals, changes);
+            CsrfGuard.check(request, false, "db1"::equals, isWrite);
             return null;
-        } catch (HttpException refused) {
-            return refused.getMessage();
+        } catch (HttpException rejection) {
+            return rejection.getMessage();
         }
     }
 
     @Test
-    void namesThatCanBeMadeToPointHereAreRefused() {
+    void hostNamesThatAllowDnsRebindingAreRejected() {
         for (String good : new String[] {
             "127.0.0.1:7101", "localhost", "LocalHost:80", "[::1]:7101", "10.1.2.3:7101", "db1:7101", "DB1"
         }) {
-            assertThat(refusal(HttpMethod.GET, false, "Host", good)).as(good).isNull();
+            assertThat(rejectionMessage(HttpMethod.GET, false, "Host", good))
+                    .as(good)
+                    .isNull();
         }
         for (String bad : new String[] {
             "evil.example:7101",
@@ -41,45 +43,60 @@ final class CsrfGuardTest {
             "[evil]",
             "1.2.3"
         }) {
-            assertThat(refusal(HttpMethod.GET, false, "Host", bad)).as(bad).contains("is not called");
+            assertThat(rejectionMessage(HttpMethod.GET, false, "Host", bad))
+                    .as(bad)
+                    .contains("is not called");
         }
     }
 
     @Test
-    void pagesOfOtherSitesMayNeitherReadNorWrite() {
+    void crossSiteReadsAndWritesAreRejected() {
         String host = "127.0.0.1:7101";
         for (String site : new String[] {"cross-site", "same-site"}) {
-            assertThat(refusal(HttpMethod.GET, false, "Host", host, "Sec-Fetch-Site", site))
+            assertThat(rejectionMessage(HttpMethod.GET, false, "Host", host, "Sec-Fetch-Site", site))
                     .contains("Pages of other sites");
         }
         for (String origin : new String[] {"http://evil.example", "null", "http://127.0.0.1:8000", "https://" + host}) {
-            assertThat(refusal(HttpMethod.POST, true, "Host", host, "Origin", origin))
+            assertThat(rejectionMessage(HttpMethod.POST, true, "Host", host, "Origin", origin))
                     .as(origin)
                     .contains("Pages of other sites");
         }
-        assertThat(refusal(HttpMethod.POST, true, "Host", host, "Origin", "http://" + host, "User-Agent", BROWSER))
+        assertThat(rejectionMessage(
+                        HttpMethod.POST,
+                        true,
+                        "Host",
+                        host,
+                        "Origin",
+                        "http://" + host,
+                        "User-Agent",
+                        BROWSER_USER_AGENT))
                 .isNull();
-        assertThat(refusal(HttpMethod.GET, true, "Host", host, "Sec-Fetch-Site", "none", "User-Agent", BROWSER))
+        assertThat(rejectionMessage(
+                        HttpMethod.GET, true, "Host", host, "Sec-Fetch-Site", "none", "User-Agent", BROWSER_USER_AGENT))
                 .isNull();
     }
 
     @Test
-    void whatABrowserFetchesAheadMayOnlyRead() {
-        String[][] ahead = {
+    void prefetchRequestsMayOnlyRead() {
+        String[][] prefetchHeaders = {
             {"Sec-Purpose", "prefetch"},
             {"Sec-Purpose", "prefetch;prerender"},
             {"Purpose", "prefetch"},
             {"X-Moz", "prefetch"},
             {"X-Purpose", "preview"}
         };
-        for (String[] header : ahead) {
-            assertThat(refusal(HttpMethod.GET, true, header)).as(header[0]).contains("prefetch");
-            assertThat(refusal(HttpMethod.GET, false, header)).as(header[0]).isNull();
+        for (String[] header : prefetchHeaders) {
+            assertThat(rejectionMessage(HttpMethod.GET, true, header))
+                    .as(header[0])
+                    .contains("prefetch");
+            assertThat(rejectionMessage(HttpMethod.GET, false, header))
+                    .as(header[0])
+                    .isNull();
         }
     }
 
     @Test
-    void aLinkOfAnotherPageMayBeFollowedToWhatOnlyReads() {
+    void crossSiteLinksMayOnlyLeadToReads() {
         String[] click = {
             "Host",
             "127.0.0.1:7101",
@@ -90,20 +107,20 @@ final class CsrfGuardTest {
             "Sec-Fetch-Dest",
             "document"
         };
-        assertThat(refusal(HttpMethod.GET, false, click)).isNull();
-        assertThat(refusal(HttpMethod.GET, true, click)).contains("Pages of other sites");
-        assertThat(refusal(HttpMethod.POST, false, click)).contains("Pages of other sites");
+        assertThat(rejectionMessage(HttpMethod.GET, false, click)).isNull();
+        assertThat(rejectionMessage(HttpMethod.GET, true, click)).contains("Pages of other sites");
+        assertThat(rejectionMessage(HttpMethod.POST, false, click)).contains("Pages of other sites");
         click[7] = "iframe";
-        assertThat(refusal(HttpMethod.GET, false, click)).contains("Pages of other sites");
+        assertThat(rejectionMessage(HttpMethod.GET, false, click)).contains("Pages of other sites");
     }
 
     @Test
-    void browserThatDoesNotTellWhoAsksChangesNothingByAnAddress() {
-        assertThat(refusal(HttpMethod.GET, true, "Host", "127.0.0.1", "User-Agent", BROWSER))
+    void browserWithoutOriginHeadersCannotWriteWithGet() {
+        assertThat(rejectionMessage(HttpMethod.GET, true, "Host", "127.0.0.1", "User-Agent", BROWSER_USER_AGENT))
                 .contains("only POST may change");
-        assertThat(refusal(HttpMethod.GET, false, "Host", "127.0.0.1", "User-Agent", BROWSER))
+        assertThat(rejectionMessage(HttpMethod.GET, false, "Host", "127.0.0.1", "User-Agent", BROWSER_USER_AGENT))
                 .isNull();
-        assertThat(refusal(HttpMethod.GET, true, "Host", "127.0.0.1", "User-Agent", "curl/8"))
+        assertThat(rejectionMessage(HttpMethod.GET, true, "Host", "127.0.0.1", "User-Agent", "curl/8"))
                 .isNull();
     }
 }

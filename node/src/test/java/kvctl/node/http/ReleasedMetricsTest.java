@@ -14,7 +14,7 @@ final class ReleasedMetricsTest {
     void releasedMetricsKeepTheirTypesAndLabels() throws IOException {
         ReleasedNames metrics = new ReleasedNames("released-metrics.txt");
         String family = "";
-        for (String line : ExpositionTest.text().lines().toList()) {
+        for (String line : PrometheusFormatterTest.formatSampleMetrics().lines().toList()) {
             String[] tokens = line.split("[ {]", -1);
             if (line.startsWith("# TYPE ")) {
                 family = tokens[2];

@@ -1,8 +1,8 @@
 package kvctl.node.kv;
 
-import static kvctl.node.kv.KvBox.bytes;
-import static kvctl.node.kv.KvBox.put;
-import static kvctl.node.kv.KvBox.tag;
+import static kvctl.node.kv.KvFixture.bytes;
+import static kvctl.node.kv.KvFixture.put;
+import static kvctl.node.kv.KvFixture.tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.HexFormat;
@@ -29,15 +29,15 @@ class LegacyLogTest {
 
     @Test
     void R15_entriesOfAnOlderReleaseReplayToTheSameState() {
-        KvBox box = new KvBox();
+        KvFixture replica = new KvFixture();
         for (String restore : RESTORES) {
-            box.applyOne(HexFormat.of().parseHex(restore));
+            replica.applyOne(HexFormat.of().parseHex(restore));
         }
-        box.apply(put(tag(2, 1), "{a}3", "x"), put(tag(2, 1), "{a}3", "reused id"));
+        replica.apply(put(tag(2, 1), "{a}3", "x"), put(tag(2, 1), "{a}3", "reused id"));
         Txn persist = Txn.of(Txn.Write.persist(bytes("{a}1")));
-        box.applyOne(new TxnCommand(KvBox.shardOf("{a}"), tag(2, 2), 20, persist).encode());
+        replica.applyOne(new TxnCommand(KvFixture.shardOf("{a}"), tag(2, 2), 20, persist).encode());
 
-        assertThat(((Response.Value) box.get("{a}1")).version()).isEqualTo(7);
-        assertThat(box.machine().stateHash()).isEqualTo(RELEASED_STATE_HASH);
+        assertThat(((Response.Value) replica.get("{a}1")).version()).isEqualTo(7);
+        assertThat(replica.machine().stateHash()).isEqualTo(RELEASED_STATE_HASH);
     }
 }

@@ -1,13 +1,13 @@
 package kvctl.node.kv;
 
-import static kvctl.node.kv.KvBox.SHARDS;
-import static kvctl.node.kv.KvBox.bytes;
-import static kvctl.node.kv.KvBox.delete;
-import static kvctl.node.kv.KvBox.put;
-import static kvctl.node.kv.KvBox.shardOf;
-import static kvctl.node.kv.KvBox.tag;
-import static kvctl.node.kv.KvBox.unchanged;
-import static kvctl.node.kv.KvBox.written;
+import static kvctl.node.kv.KvFixture.SHARDS;
+import static kvctl.node.kv.KvFixture.bytes;
+import static kvctl.node.kv.KvFixture.delete;
+import static kvctl.node.kv.KvFixture.put;
+import static kvctl.node.kv.KvFixture.shardOf;
+import static kvctl.node.kv.KvFixture.tag;
+import static kvctl.node.kv.KvFixture.unchanged;
+import static kvctl.node.kv.KvFixture.written;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -26,120 +26,123 @@ import org.junit.jupiter.api.Test;
 class RestoreTest {
     private static final int SHARD = shardOf("{a}");
 
-    private final KvBox box = new KvBox();
+    private final KvFixture replica = new KvFixture();
 
     private static Response.Row row(String key, String value, long version) {
         return new Response.Row(bytes(key), bytes(value), version);
     }
 
-    private static byte[] restore(Request.Tag tag, long version, Response.Row... rows) {
+    private static byte[] encodeRestore(Request.Tag tag, long version, Response.Row... rows) {
         return RestoreCommand.encode(new Request.Restore(tag, SHARD, version, List.of(rows)), SHARDS, 0);
     }
 
-    private long version(String key) {
-        return ((Response.Value) box.get(key)).version();
+    private long versionOf(String key) {
+        return ((Response.Value) replica.get(key)).version();
     }
 
     @Test
     void restoredKeysGetNewVersionsAndLaterWritesGetHigherOnes() {
-        assertThat(box.applyOne(restore(tag(1, 1), 50))).isEqualTo(written(50, 0, 1));
-        assertThat(box.applyOne(restore(tag(1, 2), 50, row("{a}1", "x", 7), row("{a}2", "", 50))))
+        assertThat(replica.applyOne(encodeRestore(tag(1, 1), 50))).isEqualTo(written(50, 0, 1));
+        assertThat(replica.applyOne(encodeRestore(tag(1, 2), 50, row("{a}1", "x", 7), row("{a}2", "", 50))))
                 .isEqualTo(written(52, 2, 2));
-        assertThat(box.text("{a}1")).isEqualTo("x");
-        assertThat(version("{a}1")).isEqualTo(51);
-        assertThat(version("{a}2")).isEqualTo(52);
-        assertThat(box.machine().keys(SHARD)).isEqualTo(2);
-        assertThat(box.machine().bytes(SHARD)).isEqualTo(9);
-        assertThat(box.applyOne(put(tag(2, 1), "{a}3", "new"))).isEqualTo(written(53, 3, 3));
-        box.restart();
-        assertThat(version("{a}1")).isEqualTo(51);
+        assertThat(replica.getString("{a}1")).isEqualTo("x");
+        assertThat(versionOf("{a}1")).isEqualTo(51);
+        assertThat(versionOf("{a}2")).isEqualTo(52);
+        assertThat(replica.machine().keyCount(SHARD)).isEqualTo(2);
+        assertThat(replica.machine().sizeBytes(SHARD)).isEqualTo(9);
+        assertThat(replica.applyOne(put(tag(2, 1), "{a}3", "new"))).isEqualTo(written(53, 3, 3));
+        replica.restart();
+        assertThat(versionOf("{a}1")).isEqualTo(51);
     }
 
     @Test
-    void T6_aWatchFromBeforeARestoreFailsAndALaterOneSeesTheRestoredKeys() {
+    void T6_restoreFailsOlderWatchesAndNewerWatchSeesRestoredKeys() {
         Request.Watch watch = new Request.Watch(SHARD, KeyEvent.Scope.PREFIX, new byte[0], 0, 0);
-        box.apply(put(tag(2, 1), "{a}1", "mine"));
-        box.applyOne(restore(tag(1, 1), 50));
-        box.applyOne(restore(tag(1, 2), 50, row("{a}1", "old", 7), row("{a}2", "old", 8)));
-        assertThat(((Response.Refused) box.machine().events(watch, 1)).code()).isEqualTo(Response.Code.CONFLICT);
-        assertThat(((Response.Events) box.machine().events(watch, 50)).events())
-                .extracting(event -> event.version() + " " + KvBox.string(event.key()))
+        replica.apply(put(tag(2, 1), "{a}1", "mine"));
+        replica.applyOne(encodeRestore(tag(1, 1), 50));
+        replica.applyOne(encodeRestore(tag(1, 2), 50, row("{a}1", "old", 7), row("{a}2", "old", 8)));
+        assertThat(((Response.Refused) replica.machine().readEvents(watch, 1)).code())
+                .isEqualTo(Response.Code.CONFLICT);
+        assertThat(((Response.Events) replica.machine().readEvents(watch, 50)).events())
+                .extracting(event -> event.version() + " " + KvFixture.string(event.key()))
                 .containsExactly("51 {a}2");
     }
 
     @Test
-    void whatWasWrittenSinceStays() {
-        box.apply(put(tag(2, 1), "{a}1", "mine"));
-        assertThat(box.applyOne(restore(tag(1, 1), 50))).isEqualTo(unchanged(1, 50, 2));
-        assertThat(box.applyOne(restore(tag(1, 2), 50, row("{a}1", "old", 7), row("{a}2", "old", 8))))
+    void restoreDoesNotOverwriteExistingKeys() {
+        replica.apply(put(tag(2, 1), "{a}1", "mine"));
+        assertThat(replica.applyOne(encodeRestore(tag(1, 1), 50))).isEqualTo(unchanged(1, 50, 2));
+        assertThat(replica.applyOne(encodeRestore(tag(1, 2), 50, row("{a}1", "old", 7), row("{a}2", "old", 8))))
                 .isEqualTo(written(51, 1, 3));
-        assertThat(box.text("{a}1")).isEqualTo("mine");
-        assertThat(box.text("{a}2")).isEqualTo("old");
+        assertThat(replica.getString("{a}1")).isEqualTo("mine");
+        assertThat(replica.getString("{a}2")).isEqualTo("old");
     }
 
     @Test
-    void E1_aRepeatDoesNotBringBackWhatWasDeletedSince() {
-        byte[] rows = restore(tag(1, 1), 50, row("{a}1", "x", 7));
-        Response first = box.applyOne(rows);
-        box.apply(delete(tag(2, 1), "{a}1"));
-        assertThat(box.applyOne(rows)).isEqualTo(first);
-        assertThat(box.text("{a}1")).isNull();
+    void E1_retriedRestoreDoesNotRecreateDeletedKey() {
+        byte[] rows = encodeRestore(tag(1, 1), 50, row("{a}1", "x", 7));
+        Response first = replica.applyOne(rows);
+        replica.apply(delete(tag(2, 1), "{a}1"));
+        assertThat(replica.applyOne(rows)).isEqualTo(first);
+        assertThat(replica.getString("{a}1")).isNull();
     }
 
     @Test
-    void G6_whatIsRestoredIntoAShardOnItsWayGoesAlong() {
-        KvBox target = new KvBox(2, KvMachine.SESSIONS_PER_SHARD, new TreeSet<>());
-        box.apply(put(tag(2, 1), "{a}1", "before"));
-        box.applyOne(KvMachine.copy(SHARD, 2, 2));
-        ShardChunk chunk = box.machine().chunk(SHARD, 2, new byte[0], 1 << 20);
-        target.applyOne(KvMachine.install(chunk, KvBox.GROUP));
-        box.applyOne(restore(tag(1, 1), 50, row("{a}2", "restored", 7)));
-        box.applyOne(KvMachine.freeze(SHARD, 2));
-        target.applyOne(KvMachine.install(box.machine().chunk(SHARD, 2, chunk.after(), 1 << 20), KvBox.GROUP));
-        assertThat(target.text("{a}1")).isEqualTo("before");
-        assertThat(target.text("{a}2")).isEqualTo("restored");
-        assertThat(target.machine().version(SHARD)).isEqualTo(51);
+    void G6_keysRestoredDuringMigrationReachTargetGroup() {
+        KvFixture target = new KvFixture(2, KvMachine.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
+        replica.apply(put(tag(2, 1), "{a}1", "before"));
+        replica.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        ShardChunk chunk = replica.machine().readChunk(SHARD, 2, new byte[0], 1 << 20);
+        target.applyOne(KvMachine.encodeInstall(chunk, KvFixture.GROUP));
+        replica.applyOne(encodeRestore(tag(1, 1), 50, row("{a}2", "restored", 7)));
+        replica.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        target.applyOne(KvMachine.encodeInstall(
+                replica.machine().readChunk(SHARD, 2, chunk.endCursor(), 1 << 20), KvFixture.GROUP));
+        assertThat(target.getString("{a}1")).isEqualTo("before");
+        assertThat(target.getString("{a}2")).isEqualTo("restored");
+        assertThat(target.machine().shardVersion(SHARD)).isEqualTo(51);
     }
 
     @Test
-    void whatCanNotBeInTheShardIsRefusedBeforeItIsInTheLog() {
-        for (Response.Row wrong : Arrays.asList(
+    void invalidRowsAreRejectedBeforeReachingLog() {
+        for (Response.Row invalid : Arrays.asList(
                 row("{b}", "of another shard", 1),
                 row("{a}", "too new", 51),
                 row("{a}", "without a version", 0),
                 row("", "without a key", 1),
                 row("{a}", "x".repeat(Limits.MAX_VALUE_BYTES + 1), 1))) {
-            assertThatThrownBy(() -> restore(tag(1, 1), 50, wrong))
+            assertThatThrownBy(() -> encodeRestore(tag(1, 1), 50, invalid))
                     .isInstanceOf(IllegalArgumentException.class)
                     .hasMessageStartingWith("Shard " + SHARD + " can't be restored: ");
         }
         Response.Row large = row("{a}1", "x".repeat(3 << 20), 1);
-        assertThatThrownBy(() -> restore(tag(1, 1), 50, large, large)).hasMessageContaining("the limit is");
-        assertThat(restore(tag(1, 1), 50, row("{a}1", "x".repeat(Limits.MAX_VALUE_BYTES), 1)))
+        assertThatThrownBy(() -> encodeRestore(tag(1, 1), 50, large, large)).hasMessageContaining("the limit is");
+        assertThat(encodeRestore(tag(1, 1), 50, row("{a}1", "x".repeat(Limits.MAX_VALUE_BYTES), 1)))
                 .hasSizeGreaterThan(Limits.MAX_VALUE_BYTES);
     }
 
     @Test
-    void aViewShowsTheShardAsItWasWhateverIsWrittenSince() {
+    void shardViewIsUnaffectedByLaterWrites() {
         for (int i = 0; i < 10; i++) {
-            box.apply(put(tag(1, i + 1), "{a}" + i, "before"));
+            replica.apply(put(tag(1, i + 1), "{a}" + i, "before"));
         }
-        try (ShardView view = box.machine().view(SHARD)) {
+        try (ShardView view = replica.machine().openView(SHARD)) {
             for (int i = 0; i < 10; i++) {
-                box.apply(put(tag(2, 2 * i + 1), "{a}" + i, "after"), put(tag(2, 2 * i + 2), "{a}new" + i, "after"));
-                box.maintain();
+                replica.apply(
+                        put(tag(2, 2 * i + 1), "{a}" + i, "after"), put(tag(2, 2 * i + 2), "{a}new" + i, "after"));
+                replica.runMaintenance();
             }
-            box.apply(delete(tag(3, 1), "{a}3"));
-            Response.Page page = view.read(new byte[0]);
+            replica.apply(delete(tag(3, 1), "{a}3"));
+            Response.Page page = view.readPage(new byte[0]);
             assertThat(page.shardVersion()).isEqualTo(10);
             assertThat(page.more()).isFalse();
             assertThat(page.rows())
                     .hasSize(10)
-                    .allSatisfy(row -> assertThat(KvBox.string(row.value())).isEqualTo("before"));
-            assertThat(view.read(bytes("{a}5")).rows()).hasSize(5);
+                    .allSatisfy(row -> assertThat(KvFixture.string(row.value())).isEqualTo("before"));
+            assertThat(view.readPage(bytes("{a}5")).rows()).hasSize(5);
         }
-        box.applyOne(KvMachine.copy(SHARD, 2, 2));
-        box.applyOne(KvMachine.freeze(SHARD, 2));
-        assertThat(box.machine().view(SHARD)).as("served no more").isNull();
+        replica.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        replica.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        assertThat(replica.machine().openView(SHARD)).as("served no more").isNull();
     }
 }

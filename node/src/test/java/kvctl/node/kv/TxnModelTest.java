@@ -1,7 +1,7 @@
 package kvctl.node.kv;
 
-import static kvctl.node.kv.KvBox.bytes;
-import static kvctl.node.kv.KvBox.string;
+import static kvctl.node.kv.KvFixture.bytes;
+import static kvctl.node.kv.KvFixture.string;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
@@ -24,36 +24,36 @@ import org.junit.jupiter.params.provider.ValueSource;
  * power failures and snapshots. The reference model is a map from which expired keys are removed immediately.
  */
 class TxnModelTest {
-    private static final int SHARD = KvBox.shardOf("{a}");
+    private static final int SHARD = KvFixture.shardOf("{a}");
     private static final int KEYS = 8;
-    private static final int MOVES = 4;
-    private static final long NEVER = Long.MAX_VALUE;
+    private static final int MIGRATIONS = 4;
+    private static final long NO_EXPIRY = Long.MAX_VALUE;
 
-    private record Held(String value, long endMs) {}
+    private record ModelValue(String value, long expiryMs) {}
 
     private Random random;
-    private Map<String, Held> model = new TreeMap<>();
+    private Map<String, ModelValue> model = new TreeMap<>();
     private long timeMs = 1;
     private long seq;
 
     @ParameterizedTest
     @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8})
-    void T1_T4_theMachineAgreesWithAMapWhereverTheShardIs(int seed) {
+    void T1_T4_stateMachineMatchesModelAcrossMigrations(int seed) {
         random = new Random(seed);
-        MoveGroup from = new MoveGroup(1, 10, new TreeSet<>(List.of(SHARD)));
-        MoveGroup to = new MoveGroup(2, 10, new TreeSet<>());
-        for (int number = 2; number < 2 + MOVES; number++) {
-            steps(from, 40);
-            move(from, to, number);
-            MoveGroup was = from;
+        TwoReplicaGroup from = new TwoReplicaGroup(1, 10, new TreeSet<>(List.of(SHARD)));
+        TwoReplicaGroup to = new TwoReplicaGroup(2, 10, new TreeSet<>());
+        for (int configNumber = 2; configNumber < 2 + MIGRATIONS; configNumber++) {
+            runRandomSteps(from, 40);
+            migrate(from, to, configNumber);
+            TwoReplicaGroup previous = from;
             from = to;
-            to = was;
+            to = previous;
         }
         timeMs += 1000;
-        model.values().removeIf(held -> held.endMs <= timeMs);
+        model.values().removeIf(stored -> stored.expiryMs <= timeMs);
         from.propose(new TickCommand(SHARD, timeMs, KEYS).encode());
-        assertThat(from.shard(SHARD).keys()).isEqualTo(model.size());
-        for (MoveGroup group : List.of(from, to)) {
+        assertThat(from.shardState(SHARD).keys()).isEqualTo(model.size());
+        for (TwoReplicaGroup group : List.of(from, to)) {
             group.catchUp(group.lagging, Integer.MAX_VALUE, random);
             assertThat(group.lagging.machine().stateHash())
                     .isEqualTo(group.leader.machine().stateHash());
@@ -63,41 +63,43 @@ class TxnModelTest {
         }
     }
 
-    private void move(MoveGroup from, MoveGroup to, long number) {
-        from.propose(KvMachine.copy(SHARD, number, to.id));
+    private void migrate(TwoReplicaGroup from, TwoReplicaGroup to, long configNumber) {
+        from.propose(KvMachine.encodeCopy(SHARD, configNumber, to.id));
         for (int round = 0; !to.leader.machine().serves(SHARD); round++) {
             if (round < 10) {
-                steps(from, 3);
+                runRandomSteps(from, 3);
             } else {
-                from.propose(KvMachine.freeze(SHARD, number));
+                from.propose(KvMachine.encodeFreeze(SHARD, configNumber));
             }
-            from.disturb(random);
-            to.disturb(random);
-            ShardState state = to.shard(SHARD);
-            byte[] cursor = state.number() == number ? state.cursor() : new byte[0];
-            ShardChunk chunk = from.any(random).machine().chunk(SHARD, number, cursor, 1 + random.nextInt(120));
+            from.injectRandomFault(random);
+            to.injectRandomFault(random);
+            ShardState state = to.shardState(SHARD);
+            byte[] cursor = state.configNumber() == configNumber ? state.cursor() : new byte[0];
+            ShardChunk chunk = from.randomReplica(random)
+                    .machine()
+                    .readChunk(SHARD, configNumber, cursor, 1 + random.nextInt(120));
             if (chunk != null) {
-                to.propose(KvMachine.install(chunk, from.id));
+                to.propose(KvMachine.encodeInstall(chunk, from.id));
             }
         }
-        from.propose(KvMachine.drop(SHARD, number));
+        from.propose(KvMachine.encodeDrop(SHARD, configNumber));
     }
 
-    private void steps(MoveGroup group, int count) {
+    private void runRandomSteps(TwoReplicaGroup group, int count) {
         for (int i = 0; i < count; i++) {
             switch (random.nextInt(6)) {
-                case 0 -> group.propose(new TickCommand(SHARD, stamp(), 1).encode());
-                case 1 -> plain(group);
-                default -> txn(group);
+                case 0 -> group.propose(new TickCommand(SHARD, nextTimestamp(), 1).encode());
+                case 1 -> applyRandomWrite(group);
+                default -> applyRandomTxn(group);
             }
-            group.disturb(random);
+            group.injectRandomFault(random);
             Response.Page page =
                     (Response.Page) group.leader.machine().scan(new Request.Scan(SHARD, new byte[0], new byte[0], 100));
-            Map<String, Held> found = new TreeMap<>();
+            Map<String, ModelValue> found = new TreeMap<>();
             page.rows()
                     .forEach(row -> found.put(
                             string(row.key()),
-                            new Held(string(row.value()), row.ttlMs() == 0 ? NEVER : timeMs + row.ttlMs())));
+                            new ModelValue(string(row.value()), row.ttlMs() == 0 ? NO_EXPIRY : timeMs + row.ttlMs())));
             assertThat(found).isEqualTo(model);
         }
     }
@@ -106,69 +108,70 @@ class TxnModelTest {
      * Returns a random timestamp and advances the model's clock to it. Some timestamps are older than the shard clock,
      * as those of a new leader can be.
      */
-    private long stamp() {
-        long stampMs = Math.max(1, timeMs + random.nextInt(30) - 5);
-        timeMs = Math.max(timeMs, stampMs);
-        model.values().removeIf(held -> held.endMs <= timeMs);
-        return stampMs;
+    private long nextTimestamp() {
+        long timestampMs = Math.max(1, timeMs + random.nextInt(30) - 5);
+        timeMs = Math.max(timeMs, timestampMs);
+        model.values().removeIf(stored -> stored.expiryMs <= timeMs);
+        return timestampMs;
     }
 
-    private void plain(MoveGroup group) {
-        String key = key();
-        Request.Tag tag = tag();
-        Request.Write write = List.of(KvBox.put(tag, key, "7"), KvBox.append(tag, key, "x"), KvBox.delete(tag, key))
+    private void applyRandomWrite(TwoReplicaGroup group) {
+        String key = randomKey();
+        Request.Tag tag = nextRequestId();
+        Request.Write write = List.of(
+                        KvFixture.put(tag, key, "7"), KvFixture.append(tag, key, "x"), KvFixture.delete(tag, key))
                 .get(random.nextInt(3));
-        group.propose(KvBox.command(write));
-        apply(new Txn.Write(Txn.Action.valueOf(write.op().name()), write.key(), write.value(), 0), model);
+        group.propose(KvFixture.encodeWrite(write));
+        applyToModel(new Txn.Write(Txn.Action.valueOf(write.op().name()), write.key(), write.value(), 0), model);
     }
 
-    private void txn(MoveGroup group) {
-        long stampMs = stamp();
+    private void applyRandomTxn(TwoReplicaGroup group) {
+        long timestampMs = nextTimestamp();
         List<Txn.Condition> conditions = new ArrayList<>();
-        int unmet = -1;
+        int failedCondition = -1;
         for (int i = random.nextInt(3); i > 0; i--) {
-            boolean holds = condition(conditions);
-            unmet = unmet < 0 && !holds ? conditions.size() - 1 : unmet;
+            boolean holds = addRandomCondition(conditions);
+            failedCondition = failedCondition < 0 && !holds ? conditions.size() - 1 : failedCondition;
         }
         List<Txn.Write> writes = new ArrayList<>();
-        Map<String, Held> after = new TreeMap<>(model);
-        boolean isMade = true;
+        Map<String, ModelValue> after = new TreeMap<>(model);
+        boolean succeeds = true;
         for (int i = 1 + random.nextInt(4); i > 0; i--) {
-            writes.add(write());
-            isMade &= apply(writes.get(writes.size() - 1), after);
+            writes.add(randomTxnWrite());
+            succeeds &= applyToModel(writes.get(writes.size() - 1), after);
         }
-        byte[] command = new TxnCommand(SHARD, tag(), stampMs, new Txn(conditions, writes)).encode();
+        byte[] command = new TxnCommand(SHARD, nextRequestId(), timestampMs, new Txn(conditions, writes)).encode();
         Response reply = group.propose(command);
         assertThat(group.propose(command)).as("a repeat").isEqualTo(reply);
-        if (unmet >= 0) {
-            assertThat(((Response.Unmet) reply).condition()).isEqualTo(unmet);
+        if (failedCondition >= 0) {
+            assertThat(((Response.Unmet) reply).condition()).isEqualTo(failedCondition);
         } else {
-            assertThat(reply).isInstanceOf(isMade ? Response.Committed.class : Response.Refused.class);
-            model = isMade ? after : model;
+            assertThat(reply).isInstanceOf(succeeds ? Response.Committed.class : Response.Refused.class);
+            model = succeeds ? after : model;
         }
     }
 
     /** Adds a random condition to the list and returns whether it holds in the model. */
-    private boolean condition(List<Txn.Condition> conditions) {
-        String name = key();
+    private boolean addRandomCondition(List<Txn.Condition> conditions) {
+        String name = randomKey();
         byte[] key = bytes(name);
-        Held held = model.get(name);
-        boolean isSeven = held != null && held.value.equals("7");
-        long ttlMs = held == null ? 0 : held.endMs == NEVER ? NEVER : held.endMs - timeMs;
+        ModelValue stored = model.get(name);
+        boolean isSeven = stored != null && stored.value.equals("7");
+        long ttlMs = stored == null ? 0 : stored.expiryMs == NO_EXPIRY ? NO_EXPIRY : stored.expiryMs - timeMs;
         List<Map.Entry<Txn.Condition, Boolean>> all = List.of(
-                Map.entry(Txn.Condition.absent(key), held == null),
-                Map.entry(Txn.Condition.exists(key), held != null),
+                Map.entry(Txn.Condition.absent(key), stored == null),
+                Map.entry(Txn.Condition.exists(key), stored != null),
                 Map.entry(Txn.Condition.value(key, bytes("7")), isSeven),
                 Map.entry(Txn.Condition.valueIsNot(key, bytes("7")), !isSeven),
-                Map.entry(Txn.Condition.ttlBelow(key, 40), held != null && ttlMs < 40),
-                Map.entry(Txn.Condition.hasNoTtl(key), ttlMs == NEVER));
-        Map.Entry<Txn.Condition, Boolean> one = all.get(random.nextInt(all.size()));
-        conditions.add(one.getKey());
-        return one.getValue();
+                Map.entry(Txn.Condition.ttlBelow(key, 40), stored != null && ttlMs < 40),
+                Map.entry(Txn.Condition.hasNoTtl(key), ttlMs == NO_EXPIRY));
+        Map.Entry<Txn.Condition, Boolean> picked = all.get(random.nextInt(all.size()));
+        conditions.add(picked.getKey());
+        return picked.getValue();
     }
 
-    private Txn.Write write() {
-        byte[] key = bytes(key());
+    private Txn.Write randomTxnWrite() {
+        byte[] key = bytes(randomKey());
         long ttlMs = 1L + random.nextInt(100);
         return switch (random.nextInt(9)) {
             case 0 -> Txn.Write.put(key, bytes("7"), Txn.KEEP_TTL);
@@ -186,32 +189,39 @@ class TxnModelTest {
      *
      * @return false if the write fails
      */
-    private boolean apply(Txn.Write write, Map<String, Held> keys) {
+    private boolean applyToModel(Txn.Write write, Map<String, ModelValue> keys) {
         String key = string(write.key());
-        Held old = keys.get(key);
-        long keptMs = old == null ? NEVER : old.endMs;
-        long endMs = write.number() == 0 ? NEVER : timeMs + write.number();
+        ModelValue old = keys.get(key);
+        long oldExpiryMs = old == null ? NO_EXPIRY : old.expiryMs;
+        long expiryMs = write.number() == 0 ? NO_EXPIRY : timeMs + write.number();
         switch (write.action()) {
-            case PUT -> keys.put(key, new Held(string(write.value()), write.number() == Txn.KEEP_TTL ? keptMs : endMs));
-            case APPEND -> keys.put(key, new Held((old == null ? "" : old.value) + string(write.value()), keptMs));
+            case PUT ->
+                keys.put(
+                        key,
+                        new ModelValue(string(write.value()), write.number() == Txn.KEEP_TTL ? oldExpiryMs : expiryMs));
+            case APPEND ->
+                keys.put(key, new ModelValue((old == null ? "" : old.value) + string(write.value()), oldExpiryMs));
             case DELETE -> keys.remove(key);
-            case EXPIRE -> keys.computeIfPresent(key, (same, held) -> new Held(held.value, endMs));
+            case EXPIRE -> keys.computeIfPresent(key, (same, stored) -> new ModelValue(stored.value, expiryMs));
             default -> {
                 if (old != null && old.value.contains("x")) {
                     return false;
                 }
-                keys.put(key, new Held("" + ((old == null ? 0 : Long.parseLong(old.value)) + write.number()), keptMs));
+                keys.put(
+                        key,
+                        new ModelValue(
+                                "" + ((old == null ? 0 : Long.parseLong(old.value)) + write.number()), oldExpiryMs));
             }
         }
         return true;
     }
 
-    private String key() {
+    private String randomKey() {
         return "{a}" + random.nextInt(KEYS);
     }
 
-    private Request.Tag tag() {
+    private Request.Tag nextRequestId() {
         seq++;
-        return KvBox.tag(1, seq, seq);
+        return KvFixture.tag(1, seq, seq);
     }
 }

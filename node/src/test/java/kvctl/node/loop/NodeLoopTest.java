@@ -14,9 +14,9 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import kvctl.node.control.ControlMessage;
-import kvctl.node.core.Core;
+import kvctl.node.core.NodeCore;
 import kvctl.node.core.PendingRequest;
-import kvctl.node.fault.Faults;
+import kvctl.node.fault.FaultRegistry;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -48,41 +48,42 @@ class NodeLoopTest {
                 "t", "cluster: test\nnodes: { n1: }\ngroups: { g1: [n1] }\nnode: { snapshot: { entries: 60 } }");
         storage =
                 Storage.openSimulated(new MemoryDisk(), new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);
-        Core.Ports ports = new Core.Ports(storage, new NoLinks(), new SplittableRandom(1), this::facts);
-        Core core = new Core(topology, 1, ports, RealClock.nowMs() - 1_000);
+        NodeCore.Dependencies dependencies = new NodeCore.Dependencies(
+                storage, new NoPeersTransport(), new SplittableRandom(1), this::throwSimulatedBug);
+        NodeCore core = new NodeCore(topology, 1, dependencies, RealClock.nowMs() - 1_000);
         loop = new NodeLoop(
                 inbox,
                 core,
                 storage,
-                new NodeLoop.Links(() -> {}, () -> {}, new Metrics()),
-                Faults.off(),
+                new NodeLoop.Outputs(() -> {}, () -> {}, new NodeMetrics()),
+                FaultRegistry.disabled(),
                 fatal::complete);
         loop.start("loop");
     }
 
-    private Core.Facts facts() {
+    private NodeCore.ProcessDetails throwSimulatedBug() {
         throw new IllegalStateException("a bug");
     }
 
     /** A transport that fails on any send, because the cluster has no other node. */
-    private static final class NoLinks implements Core.Links {
+    private static final class NoPeersTransport implements NodeCore.PeerTransport {
         @Override
         public void send(int groupId, int to, Message message) {
             throw new AssertionError(message);
         }
 
         @Override
-        public void send(int to, ControlMessage note) {
-            throw new AssertionError(note);
+        public void send(int to, ControlMessage message) {
+            throw new AssertionError(message);
         }
     }
 
-    private CompletableFuture<Response> ask(Request request) {
-        CompletableFuture<Response> answer = new CompletableFuture<>();
-        PendingRequest.ResponseSink door = new PendingRequest.ResponseSink() {
+    private CompletableFuture<Response> submit(Request request) {
+        CompletableFuture<Response> future = new CompletableFuture<>();
+        PendingRequest.ResponseSink sink = new PendingRequest.ResponseSink() {
             @Override
-            public void answer(PendingRequest pending, Response response) {
-                assertThat(answer.complete(response)).as("answered once").isTrue();
+            public void respond(PendingRequest pending, Response response) {
+                assertThat(future.complete(response)).as("answered once").isTrue();
             }
 
             @Override
@@ -90,33 +91,33 @@ class NodeLoopTest {
                 return false;
             }
         };
-        assertThat(inbox.offer(new PendingRequest(door, 1, request, Long.MAX_VALUE, 100)))
+        assertThat(inbox.offer(new PendingRequest(sink, 1, request, Long.MAX_VALUE, 100)))
                 .isTrue();
-        return answer;
+        return future;
     }
 
     private Response put(long seq) throws Exception {
         Request.Tag tag = new Request.Tag(1, 1, seq, 0);
-        Response answer;
+        Response response;
         do {
-            answer = ask(new Request.Put(tag, KEY, KEY)).get(10, TimeUnit.SECONDS);
-        } while (answer instanceof Response.Refused refused && refused.code() == Response.Code.NOT_LEADER);
-        return answer;
+            response = submit(new Request.Put(tag, KEY, KEY)).get(10, TimeUnit.SECONDS);
+        } while (response instanceof Response.Refused refused && refused.code() == Response.Code.NOT_LEADER);
+        return response;
     }
 
     @Test
-    void aGroupOfOneAnswers() throws Exception {
+    void singleNodeGroupServesWritesAndReads() throws Exception {
         start();
         assertThat(put(1)).isInstanceOf(Response.Written.class);
-        assertThat(ask(new Request.Get(KEY)).get(10, TimeUnit.SECONDS)).isInstanceOf(Response.Value.class);
+        assertThat(submit(new Request.Get(KEY)).get(10, TimeUnit.SECONDS)).isInstanceOf(Response.Value.class);
         loop.stop();
-        assertThat(loop.awaitEnd(10_000)).isTrue();
+        assertThat(loop.awaitTermination(10_000)).isTrue();
     }
 
     /** Requests must not produce log lines, even under enough load to compact the group's Raft log several times. */
     @Test
-    void logsWhatChangesAndNotWhatIsAskedFor() throws Exception {
-        Logger logger = (Logger) LoggerFactory.getLogger(Transitions.class);
+    void logsStateChangesButNotRequests() throws Exception {
+        Logger logger = (Logger) LoggerFactory.getLogger(StateChangeLogger.class);
         ListAppender<ILoggingEvent> lines = new ListAppender<>();
         lines.start();
         logger.addAppender(lines);
@@ -128,7 +129,7 @@ class NodeLoopTest {
                 put(seq);
             }
             loop.stop();
-            assertThat(loop.awaitEnd(10_000)).isTrue();
+            assertThat(loop.awaitTermination(10_000)).isTrue();
         } finally {
             logger.detachAppender(lines);
             logger.setLevel(null);
@@ -143,26 +144,26 @@ class NodeLoopTest {
     }
 
     @Test
-    void R18_aBugEndsTheLoopAndNothingIsAnsweredAfterwards() throws Exception {
+    void R18_unexpectedExceptionStopsLoopWithoutFurtherResponses() throws Exception {
         start();
         put(1);
-        CompletableFuture<Response> never = ask(new Request.GetStatus());
+        CompletableFuture<Response> unanswered = submit(new Request.GetStatus());
         assertThat(fatal.get(10, TimeUnit.SECONDS)).hasMessage("a bug");
-        assertThat(loop.awaitEnd(10_000)).isTrue();
-        assertThat(never).isNotDone();
+        assertThat(loop.awaitTermination(10_000)).isTrue();
+        assertThat(unanswered).isNotDone();
     }
 
     @Test
-    void A9_theStopAnswersEveryoneAndClosesTheStorage() throws Exception {
+    void A9_stopCompletesAllRequestsAndClosesStorage() throws Exception {
         start();
         put(1);
-        List<CompletableFuture<Response>> waiting = new ArrayList<>();
+        List<CompletableFuture<Response>> pending = new ArrayList<>();
         for (int i = 2; i < 50; i++) {
-            waiting.add(ask(new Request.Put(new Request.Tag(1, 1, i, 0), KEY, KEY)));
+            pending.add(submit(new Request.Put(new Request.Tag(1, 1, i, 0), KEY, KEY)));
         }
         loop.stop();
-        assertThat(loop.awaitEnd(10_000)).isTrue();
-        assertThat(waiting).allSatisfy(answer -> assertThat(answer).isDone());
+        assertThat(loop.awaitTermination(10_000)).isTrue();
+        assertThat(pending).allSatisfy(future -> assertThat(future).isDone());
         assertThat(fatal).isNotDone();
         assertThatThrownBy(() -> storage.restore(1)).hasMessageContaining("closed");
     }

@@ -28,12 +28,12 @@ public record Mutant(
         String hazard,
         String name,
         String file,
-        Simulator simulator,
-        int seeds,
+        SimulatorKind simulator,
+        int seedBudget,
         long firstSeed,
-        List<String> check,
+        List<String> checkCommand,
         List<Edit> edits) {
-    private static final String LIST = "mutants.txt";
+    private static final String RESOURCE_NAME = "mutants.txt";
 
     /**
      * Replaces the source lines {@code before} with {@code after}. Lines are compared without leading and trailing
@@ -42,9 +42,9 @@ public record Mutant(
     public record Edit(List<String> before, List<String> after) {}
 
     /** Loads all mutants from {@code mutants.txt}, in file order. */
-    public static List<Mutant> all() throws IOException {
-        try (InputStream in = Objects.requireNonNull(Mutant.class.getResourceAsStream(LIST), LIST)) {
-            return read(new String(in.readAllBytes(), StandardCharsets.UTF_8));
+    public static List<Mutant> loadAll() throws IOException {
+        try (InputStream in = Objects.requireNonNull(Mutant.class.getResourceAsStream(RESOURCE_NAME), RESOURCE_NAME)) {
+            return parseAll(new String(in.readAllBytes(), StandardCharsets.UTF_8));
         }
     }
 
@@ -52,7 +52,7 @@ public record Mutant(
      * Parses a list of mutants that are separated by blank lines. The header of {@code mutants.txt} describes the
      * format.
      */
-    static List<Mutant> read(String text) {
+    static List<Mutant> parseAll(String text) {
         return Arrays.stream(text.split("\n\n+"))
                 .map(block -> block.lines()
                         .filter(line -> !line.startsWith("#"))
@@ -60,33 +60,33 @@ public record Mutant(
                         .filter(line -> !line.isEmpty())
                         .toList())
                 .filter(lines -> !lines.isEmpty())
-                .map(Mutant::one)
+                .map(Mutant::parseBlock)
                 .toList();
     }
 
-    private static Mutant one(List<String> lines) {
+    private static Mutant parseBlock(List<String> lines) {
         if (lines.size() < 4) {
             throw new IllegalArgumentException("not a mutant: " + lines);
         }
         String[] title = lines.get(0).split(" ", 2);
-        String[] finder = lines.get(2).split(" ");
-        List<String> check = List.of();
+        String[] simulatorFields = lines.get(2).split(" ");
+        List<String> checkCommand = List.of();
         List<Edit> edits = new ArrayList<>();
         edits.add(new Edit(new ArrayList<>(), new ArrayList<>()));
         for (String line : lines.subList(3, lines.size())) {
             Edit edit = edits.get(edits.size() - 1);
             switch (line.charAt(0)) {
-                case '$' -> check = List.of(line.substring(1).strip().split(" "));
+                case '$' -> checkCommand = List.of(line.substring(1).strip().split(" "));
                 case '-' -> edit.before.add(line.substring(1).strip());
                 case '+' -> edit.after.add(line.substring(1).strip());
                 case '.' -> edits.add(new Edit(new ArrayList<>(), new ArrayList<>()));
                 default -> throw new IllegalArgumentException("neither $ nor - nor + nor ...: " + line);
             }
         }
-        Simulator simulator = Simulator.valueOf(finder[0].toUpperCase(Locale.ROOT));
-        int seeds = Integer.parseInt(finder[1]);
-        long firstSeed = finder.length > 2 ? Long.parseLong(finder[2]) : 1;
-        return new Mutant(title[0], title[1], lines.get(1), simulator, seeds, firstSeed, check, edits);
+        SimulatorKind simulator = SimulatorKind.valueOf(simulatorFields[0].toUpperCase(Locale.ROOT));
+        int seedBudget = Integer.parseInt(simulatorFields[1]);
+        long firstSeed = simulatorFields.length > 2 ? Long.parseLong(simulatorFields[2]) : 1;
+        return new Mutant(title[0], title[1], lines.get(1), simulator, seedBudget, firstSeed, checkCommand, edits);
     }
 
     /**
@@ -94,23 +94,23 @@ public record Mutant(
      *
      * @throws IllegalStateException if the production code has changed, so that an edit does not match exactly once
      */
-    public String source(Path root) throws IOException {
+    public String mutatedSource(Path root) throws IOException {
         List<String> lines = new ArrayList<>(Files.readAllLines(root.resolve(file)));
         for (Edit edit : edits) {
-            List<Integer> places = new ArrayList<>();
+            List<Integer> matches = new ArrayList<>();
             for (int at = 0; at + edit.before.size() <= lines.size(); at++) {
-                List<String> there = lines.subList(at, at + edit.before.size());
-                if (there.stream().map(String::strip).toList().equals(edit.before)) {
-                    places.add(at);
+                List<String> candidate = lines.subList(at, at + edit.before.size());
+                if (candidate.stream().map(String::strip).toList().equals(edit.before)) {
+                    matches.add(at);
                 }
             }
-            if (edit.before.isEmpty() || places.size() != 1) {
+            if (edit.before.isEmpty() || matches.size() != 1) {
                 throw new IllegalStateException("%s is to be planted at one place of %s, not at %d: %s"
-                        .formatted(this, file, places.size(), String.join(" ", edit.before)));
+                        .formatted(this, file, matches.size(), String.join(" ", edit.before)));
             }
-            List<String> place = lines.subList(places.get(0), places.get(0) + edit.before.size());
-            place.clear();
-            place.addAll(edit.after);
+            List<String> matched = lines.subList(matches.get(0), matches.get(0) + edit.before.size());
+            matched.clear();
+            matched.addAll(edit.after);
         }
         return String.join("\n", lines);
     }

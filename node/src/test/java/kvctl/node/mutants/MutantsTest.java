@@ -29,53 +29,53 @@ import org.junit.jupiter.api.TestInstance;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class MutantsTest {
     private static final Path ROOT = Path.of("..");
-    private static final long LIMIT_S = 120;
+    private static final long SEED_TIMEOUT_S = 120;
 
-    private final Sources sources = new Sources();
-    private final World unchanged = new World(Map.of());
+    private final InMemoryCompiler compiler = new InMemoryCompiler();
+    private final MutantClassLoader unmodifiedLoader = new MutantClassLoader(Map.of());
 
     /**
      * Seeds that have already been run on the unmodified code. They are remembered because most seeds detect several
      * mutants.
      */
-    private final Set<String> passed = new HashSet<>();
+    private final Set<String> verifiedSeeds = new HashSet<>();
 
-    private int planted;
-    private int found;
+    private int injected;
+    private int detected;
     private long worstSeed;
     private Mutant worst;
 
     @AfterAll
-    void end() throws IOException {
-        sources.close();
-        if (planted > 0) {
+    void printSummary() throws IOException {
+        compiler.close();
+        if (injected > 0) {
             System.out.printf(
                     "found mutants: %d / %d%s%n",
-                    found, planted, worst == null ? "" : ", worst after %d seeds (%s)".formatted(worstSeed, worst));
+                    detected, injected, worst == null ? "" : ", worst after %d seeds (%s)".formatted(worstSeed, worst));
         }
     }
 
     @Tag("long")
     @TestFactory
-    Stream<DynamicTest> everyPlantedBugIsFound() throws IOException {
-        String only = System.getProperty("kvctl.mutant", "");
-        return Mutant.all().stream()
-                .filter(mutant -> mutant.toString().contains(only))
-                .map(mutant -> DynamicTest.dynamicTest(mutant.toString(), () -> isFound(mutant)));
+    Stream<DynamicTest> simulatorsDetectEveryMutant() throws IOException {
+        String filter = System.getProperty("kvctl.mutant", "");
+        return Mutant.loadAll().stream()
+                .filter(mutant -> mutant.toString().contains(filter))
+                .map(mutant -> DynamicTest.dynamicTest(mutant.toString(), () -> assertDetected(mutant)));
     }
 
-    private void isFound(Mutant mutant) throws Exception {
-        planted++;
-        int budget = Integer.getInteger("kvctl.seeds", mutant.seeds());
-        World world = new World(sources.compile(mutant.file(), mutant.source(ROOT)));
+    private void assertDetected(Mutant mutant) throws Exception {
+        injected++;
+        int budget = Integer.getInteger("kvctl.seeds", mutant.seedBudget());
+        MutantClassLoader loader = new MutantClassLoader(compiler.compile(mutant.file(), mutant.mutatedSource(ROOT)));
         long startNs = System.nanoTime();
         long seed = mutant.firstSeed() - 1;
-        Throwable broken = null;
-        while (broken == null && seed < mutant.firstSeed() - 1 + budget) {
-            broken = run(mutant, world, ++seed);
+        Throwable failure = null;
+        while (failure == null && seed < mutant.firstSeed() - 1 + budget) {
+            failure = runSeedWithTimeout(mutant, loader, ++seed);
         }
         long ms = (System.nanoTime() - startNs) / 1_000_000;
-        assertThat(broken)
+        assertThat(failure)
                 .as("%s: the %s simulator must find it within %d seeds", mutant, mutant.simulator(), budget)
                 .isNotNull();
         System.out.printf(
@@ -84,13 +84,13 @@ class MutantsTest {
                 seed,
                 budget,
                 ms,
-                broken.getMessage().lines().findFirst().orElse(""));
-        if (passed.add(mutant.simulator() + " " + seed)) {
-            assertThat(run(mutant, unchanged, seed))
+                failure.getMessage().lines().findFirst().orElse(""));
+        if (verifiedSeeds.add(mutant.simulator() + " " + seed)) {
+            assertThat(runSeedWithTimeout(mutant, unmodifiedLoader, seed))
                     .as("seed %d without a mutant", seed)
                     .isNull();
         }
-        found++;
+        detected++;
         if (seed - mutant.firstSeed() >= worstSeed) {
             worstSeed = seed - mutant.firstSeed() + 1;
             worst = mutant;
@@ -101,17 +101,17 @@ class MutantsTest {
      * Runs a seed in a daemon thread that can be abandoned. A mutant may loop forever, and a timeout must not count as
      * detection.
      */
-    private static Throwable run(Mutant mutant, World world, long seed) throws Exception {
-        FutureTask<Throwable> task = new FutureTask<>(() -> mutant.simulator().run(world, seed));
+    private static Throwable runSeedWithTimeout(Mutant mutant, MutantClassLoader loader, long seed) throws Exception {
+        FutureTask<Throwable> task = new FutureTask<>(() -> mutant.simulator().runSeed(loader, seed));
         Thread thread = new Thread(task, "seed " + seed + " of " + mutant);
         thread.setDaemon(true);
         thread.start();
         try {
-            return task.get(LIMIT_S, TimeUnit.SECONDS);
+            return task.get(SEED_TIMEOUT_S, TimeUnit.SECONDS);
         } catch (TimeoutException e) {
             throw new AssertionError("seed %d of %s has no end".formatted(seed, mutant), e);
         } catch (ExecutionException e) {
-            Throwable cause = Simulator.cause(e.getCause());
+            Throwable cause = SimulatorKind.unwrapCause(e.getCause());
             throw new AssertionError("seed %d of %s ends in %s".formatted(seed, mutant, cause), cause);
         }
     }
@@ -122,21 +122,21 @@ class MutantsTest {
      */
     @Tag("long")
     @Test
-    void nothingIsFoundWhereNothingIsPlanted() throws Exception {
+    void recompiledUnmodifiedCodePassesSimulation() throws Exception {
         String file = "raft/src/main/java/kvctl/raft/Raft.java";
-        Mutant nothing = new Mutant(
+        Mutant noOpMutant = new Mutant(
                 "R0",
                 "nothing",
                 file,
-                Simulator.RAFT3,
+                SimulatorKind.RAFT3,
                 1,
                 1,
                 List.of(),
                 List.of(new Mutant.Edit(List.of("final class Raft {"), List.of("final class Raft {"))));
-        World world = new World(sources.compile(file, nothing.source(ROOT)));
+        MutantClassLoader loader = new MutantClassLoader(compiler.compile(file, noOpMutant.mutatedSource(ROOT)));
         for (long seed = 1; seed <= 2; seed++) {
-            assertThat(Simulator.RAFT3.run(world, seed)).isNull();
-            assertThat(Simulator.CLUSTER.run(world, seed)).isNull();
+            assertThat(SimulatorKind.RAFT3.runSeed(loader, seed)).isNull();
+            assertThat(SimulatorKind.CLUSTER.runSeed(loader, seed)).isNull();
         }
     }
 
@@ -145,20 +145,20 @@ class MutantsTest {
      * feedback when a code change invalidates a mutant.
      */
     @Test
-    void everyBugHasItsPlaceInTheProduct() throws IOException {
-        List<Mutant> all = Mutant.all();
+    void everyMutantMatchesProductionSource() throws IOException {
+        List<Mutant> all = Mutant.loadAll();
         assertThat(all).isNotEmpty();
         for (Mutant mutant : all) {
-            assertThat(mutant.source(ROOT)).isNotEmpty();
+            assertThat(mutant.mutatedSource(ROOT)).isNotEmpty();
         }
     }
 
     @Test
-    void aBugWithoutExactlyOnePlaceIsRefused() {
+    void mutantThatDoesNotMatchExactlyOnceIsRejected() {
         String list = "R1 no such line\nraft/src/main/java/kvctl/raft/Raft.java\nraft3 1\n- no such line\n\n"
                 + "R1 many such lines\nraft/src/main/java/kvctl/raft/Raft.java\nraft3 1\n- }\n";
-        for (Mutant mutant : Mutant.read(list)) {
-            assertThatThrownBy(() -> mutant.source(ROOT))
+        for (Mutant mutant : Mutant.parseAll(list)) {
+            assertThatThrownBy(() -> mutant.mutatedSource(ROOT))
                     .isInstanceOf(IllegalStateException.class)
                     .hasMessageContaining("at one place");
         }

@@ -16,17 +16,17 @@ class EventBudgetTest {
     private final EventBudget budget = new EventBudget(sharedBytes::addAndGet);
     private final EmbeddedChannel first = new EmbeddedChannel(new ChannelInboundHandlerAdapter());
     private final EmbeddedChannel second = new EmbeddedChannel(new ChannelInboundHandlerAdapter());
-    private final EventBudget.Account firstAccount = budget.open(first);
-    private final EventBudget.Account secondAccount = budget.open(second);
+    private final EventBudget.Account firstAccount = budget.openAccount(first);
+    private final EventBudget.Account secondAccount = budget.openAccount(second);
 
-    private static KeyEvent event(long version) {
+    private static KeyEvent createEvent(long version) {
         return new KeyEvent(KeyEvent.Kind.PUT, new byte[] {'k'}, new byte[VALUE_BYTES], version);
     }
 
     @Test
-    void equalEventsAreStoredAndCountedOnceUntilTheLastClientReleasesThem() {
-        KeyEvent shared = firstAccount.reserveShared(event(1), 0);
-        assertThat(secondAccount.reserveShared(event(1), 0)).isSameAs(shared);
+    void equalEventsAreCountedOnceUntilLastClientReleasesThem() {
+        KeyEvent shared = firstAccount.reserveShared(createEvent(1), 0);
+        assertThat(secondAccount.reserveShared(createEvent(1), 0)).isSameAs(shared);
 
         firstAccount.releaseOldest();
         assertThat(sharedBytes.get()).isBetween((long) VALUE_BYTES, VALUE_BYTES + 1000L);
@@ -36,14 +36,14 @@ class EventBudgetTest {
 
     @Test
     void clientThatIsFurthestBehindIsDisconnectedEvenIfAnotherHoldsMore() {
-        firstAccount.reserveShared(event(1), 0);
+        firstAccount.reserveShared(createEvent(1), 0);
         for (int version = 2; version <= 4; version++) {
-            secondAccount.reserveShared(event(version), 0);
+            secondAccount.reserveShared(createEvent(version), 0);
         }
         assertThat(first.isOpen()).isFalse();
         assertThat(second.isOpen()).isTrue();
 
-        firstAccount.reserveShared(event(5), 0);
+        firstAccount.reserveShared(createEvent(5), 0);
         second.close();
         assertThat(sharedBytes.get()).isZero();
     }

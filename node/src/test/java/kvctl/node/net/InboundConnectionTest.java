@@ -11,11 +11,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.KnownPeers;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.core.PendingRequest;
-import kvctl.node.fault.Faults;
+import kvctl.node.fault.FaultRegistry;
 import kvctl.node.loop.Inbox;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesWriter;
@@ -40,21 +40,21 @@ import org.junit.jupiter.api.io.TempDir;
 class InboundConnectionTest {
     private final Topology topology = Topology.defaults("test", 1, 1, 7101);
     private NodeIdentity self =
-            new NodeIdentity("test", topology, topology.node(1), 1, new KnownPeers(), Access.OPEN, null);
+            new NodeIdentity("test", topology, topology.node(1), 1, new KnownPeers(), AccessPolicy.OPEN, null);
 
-    private final AtomicReference<Throwable> fatal = new AtomicReference<>();
+    private final AtomicReference<Throwable> fatalError = new AtomicReference<>();
 
-    private EmbeddedChannel greeted(Inbox inbox) throws ProtocolException {
-        return greeted(inbox, Faults.off());
+    private EmbeddedChannel connectWithHello(Inbox inbox) throws ProtocolException {
+        return connectWithHello(inbox, FaultRegistry.disabled());
     }
 
-    private EmbeddedChannel greeted(Inbox inbox, Faults faults) throws ProtocolException {
-        Server server =
-                new Server(self, inbox, () -> topology.shardMap(), nodeId -> {}, 1000, fatal::set).obeying(faults);
+    private EmbeddedChannel connectWithHello(Inbox inbox, FaultRegistry faults) throws ProtocolException {
+        Server server = new Server(self, inbox, () -> topology.shardMap(), nodeId -> {}, 1000, fatalError::set)
+                .withFaults(faults);
         EmbeddedChannel channel =
                 new EmbeddedChannel(new FrameDecoder(1000), new FrameEncoder(), new InboundConnection(server));
         send(channel, Hello.ofClient("test", "c"));
-        assertThat(sent(channel)).singleElement().isInstanceOf(HelloReply.Accepted.class);
+        assertThat(readSentFrames(channel)).singleElement().isInstanceOf(HelloReply.Accepted.class);
         return channel;
     }
 
@@ -64,7 +64,7 @@ class InboundConnectionTest {
         channel.writeInbound(Unpooled.wrappedBuffer(out.toBytes()));
     }
 
-    private static List<Frame> sent(EmbeddedChannel channel) throws ProtocolException {
+    private static List<Frame> readSentFrames(EmbeddedChannel channel) throws ProtocolException {
         List<Frame> frames = new ArrayList<>();
         for (ByteBuf next = channel.readOutbound(); next != null; next = channel.readOutbound()) {
             byte[] bytes = ByteBufUtil.getBytes(next);
@@ -75,37 +75,38 @@ class InboundConnectionTest {
     }
 
     private static void assertBusy(List<Frame> frames, long correlationId) {
-        assertThat(frames).singleElement().isInstanceOfSatisfying(Frame.Answer.class, answer -> {
-            assertThat(answer.correlationId()).isEqualTo(correlationId);
-            assertThat(((Response.Refused) answer.response()).code()).isEqualTo(Response.Code.BUSY);
+        assertThat(frames).singleElement().isInstanceOfSatisfying(Frame.Answer.class, response -> {
+            assertThat(response.correlationId()).isEqualTo(correlationId);
+            assertThat(((Response.Refused) response.response()).code()).isEqualTo(Response.Code.BUSY);
         });
     }
 
     @Test
-    void A1_oneRequestOverTheLimitOfAConnectionIsRefusedUntilAnotherIsAnswered() throws ProtocolException {
+    void A1_requestOverInFlightLimitIsRejectedUntilAnotherCompletes() throws ProtocolException {
         Inbox inbox = new Inbox(10, 1000, 10_000, 100 << 20);
-        EmbeddedChannel channel = greeted(inbox);
+        EmbeddedChannel channel = connectWithHello(inbox);
         for (int i = 1; i <= InboundConnection.MAX_IN_FLIGHT; i++) {
             send(channel, new Frame.Ask(i, 1000, new Request.GetMap()));
         }
-        assertThat(sent(channel)).isEmpty();
+        assertThat(readSentFrames(channel)).isEmpty();
         send(channel, new Frame.Ask(5000, 1000, new Request.GetMap()));
-        assertBusy(sent(channel), 5000);
+        assertBusy(readSentFrames(channel), 5000);
 
         List<PendingRequest> requests = new ArrayList<>();
         inbox.drain(new ArrayList<>(), requests, 1, Long.MAX_VALUE);
-        requests.get(0).answer(new Response.Ok());
+        requests.get(0).respond(new Response.Ok());
         send(channel, new Frame.Ask(5001, 1000, new Request.GetMap()));
-        assertThat(sent(channel)).isEmpty();
+        assertThat(readSentFrames(channel)).isEmpty();
         send(channel, new Frame.Ask(5002, 1000, new Request.GetMap()));
-        assertBusy(sent(channel), 5002);
+        assertBusy(readSentFrames(channel), 5002);
     }
 
     @Test
-    void A10_withoutTheAdministratorsTokenNothingIsChangedOrBroken(@TempDir Path folder) throws Exception {
-        Files.writeString(folder.resolve(Access.ADMIN_FILE), "secret\n");
-        self = new NodeIdentity("test", topology, topology.node(1), 1, new KnownPeers(), Access.read(folder), null);
-        EmbeddedChannel channel = greeted(new Inbox(10, 1000, 10, 1000), new Faults(1, 1, true));
+    void A10_reconfigurationAndFaultInjectionRequireAdminToken(@TempDir Path directory) throws Exception {
+        Files.writeString(directory.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "secret\n");
+        self = new NodeIdentity(
+                "test", topology, topology.node(1), 1, new KnownPeers(), AccessPolicy.read(directory), null);
+        EmbeddedChannel channel = connectWithHello(new Inbox(10, 1000, 10, 1000), new FaultRegistry(1, 1, true));
         for (Request request : List.of(
                 new Request.InjectFault("f1", "", List.of(new Fault.FailingDisk(1)), 0, 1),
                 new Request.HealFaults(""),
@@ -114,36 +115,36 @@ class InboundConnectionTest {
                 new Request.SteerMoves(true, 0),
                 new Request.Reconfigure(1, 1, 0, false, new Change.Leave(List.of("g1"))))) {
             send(channel, new Frame.Ask(1, 1000, request));
-            assertThat(sent(channel)).singleElement().isInstanceOfSatisfying(Frame.Answer.class, answer -> {
-                Response.Refused refused = (Response.Refused) answer.response();
+            assertThat(readSentFrames(channel)).singleElement().isInstanceOfSatisfying(Frame.Answer.class, response -> {
+                Response.Refused refused = (Response.Refused) response.response();
                 assertThat(refused.code()).isEqualTo(Response.Code.FORBIDDEN);
                 assertThat(refused.message()).isEqualTo("Only the administrator's token allows this on n1.");
             });
         }
         send(channel, new Frame.Ask(1, 1000, new Request.ListFaults()));
-        assertThat(sent(channel))
+        assertThat(readSentFrames(channel))
                 .singleElement()
                 .isInstanceOfSatisfying(
                         Frame.Answer.class,
-                        answer -> assertThat(answer.response()).isInstanceOf(Response.FaultsReply.class));
+                        response -> assertThat(response.response()).isInstanceOf(Response.FaultsReply.class));
     }
 
     @Test
-    void R18_aProcessWhoseClassesWereReplacedStops() throws ProtocolException {
+    void R18_linkageErrorFromReplacedJarIsFatal() throws ProtocolException {
         Inbox inbox = new Inbox(10, 1000, 2, 100 << 20);
-        greeted(inbox).pipeline().fireExceptionCaught(new ProtocolException("a bad frame"));
-        assertThat(fatal).hasNullValue();
-        NoClassDefFoundError gone = new NoClassDefFoundError("kvctl/protocol/Request$Put");
-        greeted(inbox).pipeline().fireExceptionCaught(gone);
-        assertThat(fatal).hasValue(gone);
+        connectWithHello(inbox).pipeline().fireExceptionCaught(new ProtocolException("a bad frame"));
+        assertThat(fatalError).hasNullValue();
+        NoClassDefFoundError linkageError = new NoClassDefFoundError("kvctl/protocol/Request$Put");
+        connectWithHello(inbox).pipeline().fireExceptionCaught(linkageError);
+        assertThat(fatalError).hasValue(linkageError);
     }
 
     @Test
-    void A1_aFullInboxIsAnsweredWithBusy() throws ProtocolException {
-        EmbeddedChannel channel = greeted(new Inbox(10, 1000, 2, 100 << 20));
+    void A1_requestIsRejectedAsBusyWhenInboxIsFull() throws ProtocolException {
+        EmbeddedChannel channel = connectWithHello(new Inbox(10, 1000, 2, 100 << 20));
         for (int i = 1; i <= 3; i++) {
             send(channel, new Frame.Ask(i, 1000, new Request.GetMap()));
         }
-        assertBusy(sent(channel), 3);
+        assertBusy(readSentFrames(channel), 3);
     }
 }

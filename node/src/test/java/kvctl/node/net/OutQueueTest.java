@@ -13,54 +13,54 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that {@link OutQueue} writes a batch atomically and keeps its byte counters accurate. */
 class OutQueueTest {
-    private static final int SIZE = 1 << 20;
+    private static final int WRITE_BYTES = 1 << 20;
 
-    private final AtomicLong all = new AtomicLong();
-    private final OutQueue queue = new OutQueue(all);
+    private final AtomicLong totalBytes = new AtomicLong();
+    private final OutQueue queue = new OutQueue(totalBytes);
 
     /**
      * The event loop reads input between tasks. If a write were split across tasks, a rejection sent at that point
      * would land in the middle of a frame.
      */
     @Test
-    void A6_whatIsWrittenTogetherIsOneTaskOfTheEventLoop() throws Exception {
+    void A6_allChunksOfAWriteAreSubmittedInOneEventLoopTask() throws Exception {
         DefaultEventLoop loop = new DefaultEventLoop();
-        CountDownLatch held = new CountDownLatch(1);
+        CountDownLatch release = new CountDownLatch(1);
         try {
             LocalChannel channel = new LocalChannel();
             loop.register(channel).sync();
             CountDownLatch busy = new CountDownLatch(1);
             loop.execute(() -> {
                 busy.countDown();
-                waitFor(held);
+                waitFor(release);
             });
             assertThat(busy.await(10, TimeUnit.SECONDS)).isTrue();
-            BytesWriter frames = new BytesWriter(SIZE);
-            frames.raw(new byte[SIZE], 0, SIZE);
+            BytesWriter frames = new BytesWriter(WRITE_BYTES);
+            frames.raw(new byte[WRITE_BYTES], 0, WRITE_BYTES);
             queue.write(channel, frames);
             assertThat(loop.pendingTasks()).isEqualTo(1);
-            assertThat(queue.bytes()).isEqualTo(SIZE);
-            held.countDown();
+            assertThat(queue.pendingBytes()).isEqualTo(WRITE_BYTES);
+            release.countDown();
             // The channel is not connected, so each write completes with a failure.
-            await().until(() -> all.get() == 0);
-            assertThat(queue.bytes()).isZero();
+            await().until(() -> totalBytes.get() == 0);
+            assertThat(queue.pendingBytes()).isZero();
         } finally {
-            held.countDown();
+            release.countDown();
             loop.shutdownGracefully(0, 1, TimeUnit.SECONDS);
         }
     }
 
     @Test
-    void nothingIsCountedThatAnEndedEventLoopDidNotTake() throws Exception {
+    void bytesRejectedByTerminatedEventLoopAreNotCounted() throws Exception {
         DefaultEventLoop loop = new DefaultEventLoop();
         LocalChannel channel = new LocalChannel();
         loop.register(channel).sync();
         loop.shutdownGracefully(0, 1, TimeUnit.SECONDS).sync();
-        BytesWriter frames = new BytesWriter(SIZE);
-        frames.raw(new byte[SIZE], 0, SIZE);
+        BytesWriter frames = new BytesWriter(WRITE_BYTES);
+        frames.raw(new byte[WRITE_BYTES], 0, WRITE_BYTES);
         queue.write(channel, frames);
-        assertThat(queue.bytes()).isZero();
-        assertThat(all).hasValue(0);
+        assertThat(queue.pendingBytes()).isZero();
+        assertThat(totalBytes).hasValue(0);
     }
 
     private static void waitFor(CountDownLatch latch) {

@@ -14,7 +14,7 @@ import java.util.TreeSet;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.control.DiskWatermarks;
 import kvctl.node.controller.DesiredMembership;
-import kvctl.node.controller.Replicas;
+import kvctl.node.controller.ReplicaAssignment;
 import kvctl.node.kv.KvMachine;
 import kvctl.node.loop.InboundMessage;
 import kvctl.node.topology.Topology;
@@ -29,14 +29,14 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that {@link PeerCodec} round-trips every kind of message and rejects malformed input. */
 class PeerCodecTest {
-    private static final long BIG = Long.MAX_VALUE;
+    private static final long MAX_LONG = Long.MAX_VALUE;
 
-    private static List<Message> samples() {
+    private static List<Message> sampleRaftMessages() {
         List<Entry> entries = List.of(
                 Entry.noop(8, 3), Entry.command(9, 3, new byte[0]), Entry.command(10, 4, new byte[] {1, 2, -1}));
         return List.of(
                 new Message.PreVote(0, 1, 0, 0),
-                new Message.PreVote(BIG, Integer.MAX_VALUE, BIG, BIG),
+                new Message.PreVote(MAX_LONG, Integer.MAX_VALUE, MAX_LONG, MAX_LONG),
                 new Message.PreVoteReply(7, true),
                 new Message.RequestVote(7, 2, 127, 128, true),
                 new Message.RequestVoteReply(300, false),
@@ -52,128 +52,130 @@ class PeerCodecTest {
                 new Message.ReadIndexReply(4, 1L << 48, 12));
     }
 
-    private static List<ControlMessage> notes() {
+    private static List<ControlMessage> sampleControlMessages() {
         return List.of(
-                new ControlMessage.MapWanted(BIG),
-                new ControlMessage.MapNews(Topology.defaults("demo", 5, 3, 7101).shardMap(), DesiredMembership.FIRST),
-                new ControlMessage.MapNews(Topology.defaults("demo", 5, 3, 7101).shardMap(), roster()),
-                new ControlMessage.Placed(3, BIG, 5),
-                new ControlMessage.Lost(3, BIG, 5),
-                new ControlMessage.Pull(7, BIG, 1, Integer.MAX_VALUE, 2, new byte[] {1, 2}),
+                new ControlMessage.MapWanted(MAX_LONG),
+                new ControlMessage.MapNews(Topology.defaults("demo", 5, 3, 7101).shardMap(), DesiredMembership.INITIAL),
+                new ControlMessage.MapNews(Topology.defaults("demo", 5, 3, 7101).shardMap(), sampleMembership()),
+                new ControlMessage.Placed(3, MAX_LONG, 5),
+                new ControlMessage.Lost(3, MAX_LONG, 5),
+                new ControlMessage.Pull(7, MAX_LONG, 1, Integer.MAX_VALUE, 2, new byte[] {1, 2}),
                 new ControlMessage.Piece(7, 3, 1, 2, true, null),
                 new ControlMessage.Piece(7, 3, 1, 2, false, KvMachine.emptyChunk(7, 3)),
                 new ControlMessage.Arrived(4095, 9, 3),
-                new ControlMessage.Probe(BIG),
+                new ControlMessage.Probe(MAX_LONG),
                 new ControlMessage.RoomLeft(DiskWatermarks.Level.LITTLE));
     }
 
-    private static DesiredMembership roster() {
+    private static DesiredMembership sampleMembership() {
         Members.Member three = new Members.Member(3, 0);
         Members.Member other = new Members.Member(3, 77);
-        Replicas replicas = new Replicas(List.of(1, 2, 3), List.of(other), List.of(three), 77, false);
+        ReplicaAssignment replicas = new ReplicaAssignment(List.of(1, 2, 3), List.of(other), List.of(three), 77, false);
         return new DesiredMembership(
                 new TreeMap<>(Map.of(2, replicas)),
                 new TreeMap<>(Map.of(6, new ShardMap.Node(6, "n6", "::1", 7106))),
                 new TreeSet<>(Set.of(4)),
-                new TreeMap<>(Map.of(3, BIG)));
+                new TreeMap<>(Map.of(3, MAX_LONG)));
     }
 
-    private static byte[] written(List<Message> messages) {
-        return written(messages, List.of());
+    private static byte[] encode(List<Message> messages) {
+        return encode(messages, List.of());
     }
 
-    private static byte[] written(List<Message> messages, List<ControlMessage> notes) {
+    private static byte[] encode(List<Message> messages, List<ControlMessage> controlMessages) {
         BytesWriter out = new BytesWriter();
         int groupId = 1;
         for (Message message : messages) {
             PeerCodec.write(out, groupId++, message);
         }
-        notes.forEach(note -> PeerCodec.write(out, note));
+        controlMessages.forEach(controlMessage -> PeerCodec.write(out, controlMessage));
         return out.toBytes();
     }
 
-    private static List<InboundMessage> read(byte[] bytes) throws ProtocolException {
+    private static List<InboundMessage> decode(byte[] bytes) throws ProtocolException {
         return PeerCodec.readAll(new BytesReader(bytes), 3);
     }
 
     @Test
-    void everyMessageComesBackAsItWas() throws ProtocolException {
-        List<InboundMessage> mails = read(written(samples()));
-        assertThat(mails).hasSize(samples().size());
+    void everyRaftMessageRoundTrips() throws ProtocolException {
+        List<InboundMessage> decoded = decode(encode(sampleRaftMessages()));
+        assertThat(decoded).hasSize(sampleRaftMessages().size());
         int bytes = 0;
-        for (int i = 0; i < mails.size(); i++) {
-            assertThat(mails.get(i).from()).isEqualTo(3);
-            assertThat(mails.get(i).groupId()).isEqualTo(i + 1);
-            assertThat(mails.get(i).message())
+        for (int i = 0; i < decoded.size(); i++) {
+            assertThat(decoded.get(i).from()).isEqualTo(3);
+            assertThat(decoded.get(i).groupId()).isEqualTo(i + 1);
+            assertThat(decoded.get(i).message())
                     .usingRecursiveComparison()
-                    .isEqualTo(samples().get(i));
-            bytes += mails.get(i).bytes();
+                    .isEqualTo(sampleRaftMessages().get(i));
+            bytes += decoded.get(i).bytes();
         }
-        assertThat(bytes).isEqualTo(written(samples()).length);
+        assertThat(bytes).isEqualTo(encode(sampleRaftMessages()).length);
     }
 
     @Test
-    void everyNoteComesBackAsItWas() throws ProtocolException {
-        List<InboundMessage> mails = read(written(samples().subList(0, 1), notes()));
-        assertThat(mails).hasSize(1 + notes().size());
-        for (int i = 0; i < notes().size(); i++) {
-            assertThat(mails.get(1 + i).note()).usingRecursiveComparison().isEqualTo(notes().get(i));
+    void everyControlMessageRoundTrips() throws ProtocolException {
+        List<InboundMessage> decoded = decode(encode(sampleRaftMessages().subList(0, 1), sampleControlMessages()));
+        assertThat(decoded).hasSize(1 + sampleControlMessages().size());
+        for (int i = 0; i < sampleControlMessages().size(); i++) {
+            assertThat(decoded.get(1 + i).controlMessage())
+                    .usingRecursiveComparison()
+                    .isEqualTo(sampleControlMessages().get(i));
         }
     }
 
     @Test
-    void everyKindOfMessageAndNoteIsAmongTheSamples() {
+    void samplesCoverEveryRaftAndControlMessageType() {
         List<Class<?>> kinds = new ArrayList<>();
-        samples().forEach(m -> kinds.add(m.getClass()));
+        sampleRaftMessages().forEach(m -> kinds.add(m.getClass()));
         assertThat(kinds).contains(Message.class.getPermittedSubclasses());
         kinds.clear();
-        notes().forEach(note -> kinds.add(note.getClass()));
+        sampleControlMessages().forEach(controlMessage -> kinds.add(controlMessage.getClass()));
         assertThat(kinds).contains(ControlMessage.class.getPermittedSubclasses());
     }
 
     @Test
-    void A6_aFrameThatEndsEarlyIsRefused() {
+    void A6_truncatedFrameIsRejected() {
         List<byte[]> frames = new ArrayList<>();
-        samples().forEach(message -> frames.add(written(List.of(message))));
-        notes().forEach(note -> frames.add(written(List.of(), List.of(note))));
-        for (byte[] whole : frames) {
-            for (int length = 1; length < whole.length; length++) {
-                byte[] part = Arrays.copyOf(whole, length);
-                assertThatThrownBy(() -> read(part)).isInstanceOf(ProtocolException.class);
+        sampleRaftMessages().forEach(message -> frames.add(encode(List.of(message))));
+        sampleControlMessages().forEach(controlMessage -> frames.add(encode(List.of(), List.of(controlMessage))));
+        for (byte[] frame : frames) {
+            for (int length = 1; length < frame.length; length++) {
+                byte[] truncated = Arrays.copyOf(frame, length);
+                assertThatThrownBy(() -> decode(truncated)).isInstanceOf(ProtocolException.class);
             }
         }
     }
 
     @Test
-    void A6_noiseIsRefusedOrReadsAsSomethingThatWritesTheSameBytes() {
+    void A6_corruptFrameIsRejectedOrReencodesToTheSameBytes() {
         Random random = new Random(1);
-        byte[] good = written(samples(), notes());
+        byte[] valid = encode(sampleRaftMessages(), sampleControlMessages());
         for (int round = 0; round < 50_000; round++) {
-            byte[] bytes = good.clone();
+            byte[] bytes = valid.clone();
             int changes = 1 + random.nextInt(3);
             for (int i = 0; i < changes; i++) {
                 bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
             }
-            List<InboundMessage> mails;
+            List<InboundMessage> decoded;
             try {
-                mails = read(bytes);
+                decoded = decode(bytes);
             } catch (ProtocolException e) {
                 continue;
             }
-            BytesWriter again = new BytesWriter();
-            for (InboundMessage mail : mails) {
-                if (mail.note() == null) {
-                    PeerCodec.write(again, mail.groupId(), mail.message());
+            BytesWriter reencoded = new BytesWriter();
+            for (InboundMessage inbound : decoded) {
+                if (inbound.controlMessage() == null) {
+                    PeerCodec.write(reencoded, inbound.groupId(), inbound.message());
                 } else {
-                    PeerCodec.write(again, mail.note());
+                    PeerCodec.write(reencoded, inbound.controlMessage());
                 }
             }
-            assertThat(again.toBytes()).isEqualTo(bytes);
+            assertThat(reencoded.toBytes()).isEqualTo(bytes);
         }
     }
 
     @Test
-    void A6_aLengthBeyondTheFrameAllocatesNothing() {
+    void A6_lengthExceedingTheFrameIsRejectedWithoutAllocation() {
         BytesWriter out = new BytesWriter();
         PeerCodec.write(out, 1, new Message.AppendEntries(4, 1, 7, 3, List.of(), 6, 10, 77));
         byte[] bytes = out.toBytes();
@@ -182,6 +184,6 @@ class PeerCodecTest {
             huge[i] = (byte) 0xff;
         }
         huge[huge.length - 1] = 7;
-        assertThatThrownBy(() -> read(huge)).isInstanceOf(ProtocolException.class);
+        assertThatThrownBy(() -> decode(huge)).isInstanceOf(ProtocolException.class);
     }
 }

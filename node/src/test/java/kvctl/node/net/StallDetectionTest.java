@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.embedded.EmbeddedChannel;
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.KnownPeers;
 import kvctl.node.auth.NodeIdentity;
 import kvctl.node.loop.Inbox;
@@ -19,7 +19,7 @@ class StallDetectionTest {
     void partialWriteOfALargeReplyCountsAsProgress() {
         Topology topology = Topology.defaults("test", 1, 1, 7101);
         NodeIdentity self =
-                new NodeIdentity("test", topology, topology.node(1), 1, new KnownPeers(), Access.OPEN, null);
+                new NodeIdentity("test", topology, topology.node(1), 1, new KnownPeers(), AccessPolicy.OPEN, null);
         Inbox inbox = new Inbox(10, 1000, 10_000, 100 << 20);
         Server server = new Server(self, inbox, topology::shardMap, nodeId -> {}, 1000, failure -> {});
         EmbeddedChannel channel = new EmbeddedChannel();

@@ -12,7 +12,7 @@ final class GlobTest {
     }
 
     @Test
-    void patternsAreThoseOfRedis() {
+    void patternsMatchAsInRedis() {
         for (String good : new String[] {
             "* ", "*/", "abc/abc", "a*/a", "a*c/abbc", "*b*d/abcd", "h?llo/hello", "h[ae]llo/hallo", "h[^e]llo/hallo",
             "h[a-c]llo/hbllo", "h[c-a]llo/hbllo", "\\*/*", "a\\", "[\\]]/]", "user:*/user:1:2", "**a/a", "[ab/b",
@@ -37,11 +37,12 @@ final class GlobTest {
             String[] parts = bad.split("/", 2);
             assertThat(matches(parts[0], parts[1])).as(bad).isFalse();
         }
-        assertThat(new Glob("user:{1}:*x".getBytes(ISO_8859_1)).prefix()).isEqualTo("user:{1}:".getBytes(ISO_8859_1));
+        assertThat(new Glob("user:{1}:*x".getBytes(ISO_8859_1)).literalPrefix())
+                .isEqualTo("user:{1}:".getBytes(ISO_8859_1));
     }
 
     @Test
-    void A1_manyStarsTakeNoMoreTimeThanOne() {
+    void A1_manyWildcardsDoNotCauseExponentialBacktracking() {
         assertThat(matches("*a".repeat(100) + "b", "a".repeat(1000))).isFalse();
     }
 }

@@ -24,72 +24,75 @@ final class ReadBatchTest {
         return new Response.Value(new byte[] {'v'}, version, groupId, index);
     }
 
-    private int answered(String keys, Response... responses) {
+    private int countReplies(String keys, Response... responses) {
         List<Command> reads = Arrays.stream(keys.split(" "))
                 .map(key -> new Command(RedisCommand.GET, new byte[][] {"GET".getBytes(UTF_8), key.getBytes(UTF_8)}))
                 .toList();
-        ArrayDeque<Response> left = new ArrayDeque<>(List.of(responses));
+        ArrayDeque<Response> remaining = new ArrayDeque<>(List.of(responses));
         List<Reply> replies = new ReadBatch(
                         reads,
-                        key -> CompletableFuture.completedFuture(new Result(left.remove(), null, 0, 1, "n1", 1, null)),
+                        key -> CompletableFuture.completedFuture(
+                                new Result(remaining.remove(), null, 0, 1, "n1", 1, null)),
                         bytes -> heldBytes += bytes)
                 .run()
                 .join();
-        assertThat(left).isEmpty();
+        assertThat(remaining).isEmpty();
         assertThat(heldBytes).isZero();
         return replies.size();
     }
 
     @Test
-    void readsInTheOrderOfOneLogNeedNoSecondRound() {
-        assertThat(answered("a b c", value(1, 1, 7), value(2, 1, 7), value(3, 1, 8)))
+    void readsInLogOrderOfOneGroupAreNotRepeated() {
+        assertThat(countReplies("a b c", value(1, 1, 7), value(2, 1, 7), value(3, 1, 8)))
                 .isEqualTo(3);
-        assertThat(answered("a a a", value(1, 1, 7))).isEqualTo(3);
+        assertThat(countReplies("a a a", value(1, 1, 7))).isEqualTo(3);
     }
 
     @Test
     void readsOfOtherGroupsAreAnsweredIfTheirKeysAreUnchanged() {
-        assertThat(answered("a b", value(1, 1, 7), value(2, 2, 9), value(2, 2, 10)))
+        assertThat(countReplies("a b", value(1, 1, 7), value(2, 2, 9), value(2, 2, 10)))
                 .isEqualTo(2);
-        assertThat(answered("a b", value(1, 1, 7), value(2, 2, 9), value(3, 2, 10)))
+        assertThat(countReplies("a b", value(1, 1, 7), value(2, 2, 9), value(3, 2, 10)))
                 .isEqualTo(1);
     }
 
     @Test
-    void oneReadValidatesAGroupWhoseLogHasNotGrown() {
+    void singleRereadValidatesGroupIfLogIndexIsUnchanged() {
         Response a = value(1, 1, 7);
         Response b = value(2, 2, 9);
         Response c = value(3, 2, 9);
-        assertThat(answered("a b c", a, b, c, b)).isEqualTo(3);
-        assertThat(answered("a b c", a, b, c, value(2, 2, 10), value(3, 2, 10))).isEqualTo(3);
-        assertThat(answered("a b c", a, b, c, value(2, 2, 10), value(4, 2, 10))).isEqualTo(2);
-    }
-
-    @Test
-    void readThatOvertookAnEarlierOneIsCheckedAgain() {
-        assertThat(answered("a b", value(2, 1, 8), value(1, 1, 6), value(3, 1, 8)))
-                .isEqualTo(1);
-    }
-
-    @Test
-    void repeatedKeyIsCheckedAgainAfterAReadOfAnotherGroup() {
-        assertThat(answered("a b a", value(1, 1, 7), value(2, 2, 9), value(3, 1, 8), value(2, 2, 9)))
+        assertThat(countReplies("a b c", a, b, c, b)).isEqualTo(3);
+        assertThat(countReplies("a b c", a, b, c, value(2, 2, 10), value(3, 2, 10)))
+                .isEqualTo(3);
+        assertThat(countReplies("a b c", a, b, c, value(2, 2, 10), value(4, 2, 10)))
                 .isEqualTo(2);
     }
 
     @Test
-    void missingKeyCountsAsUnchangedOnlyIfItsShardIs() {
+    void readServedOutOfOrderIsRevalidated() {
+        assertThat(countReplies("a b", value(2, 1, 8), value(1, 1, 6), value(3, 1, 8)))
+                .isEqualTo(1);
+    }
+
+    @Test
+    void repeatedKeyIsRevalidatedAfterReadFromAnotherGroup() {
+        assertThat(countReplies("a b a", value(1, 1, 7), value(2, 2, 9), value(3, 1, 8), value(2, 2, 9)))
+                .isEqualTo(2);
+    }
+
+    @Test
+    void missingKeyIsUnchangedOnlyIfShardVersionIsUnchanged() {
         Response missing = new Response.NotFound(4, 2, 9);
-        assertThat(answered("a b", value(1, 1, 7), missing, new Response.NotFound(4, 2, 11)))
+        assertThat(countReplies("a b", value(1, 1, 7), missing, new Response.NotFound(4, 2, 11)))
                 .isEqualTo(2);
-        assertThat(answered("a b", value(1, 1, 7), missing, new Response.NotFound(6, 2, 11)))
+        assertThat(countReplies("a b", value(1, 1, 7), missing, new Response.NotFound(6, 2, 11)))
                 .isEqualTo(1);
     }
 
     @Test
-    void batchEndsBeforeALargeValue() {
+    void batchStopsBeforeOversizedValue() {
         Response large = new Response.Value(new byte[ReadBatch.MAX_VALUE_BYTES + 1], 2, 1, 7);
-        assertThat(answered("a b c", value(1, 1, 7), large, value(3, 1, 7))).isEqualTo(1);
-        assertThat(answered("b c", large, value(3, 1, 7))).isZero();
+        assertThat(countReplies("a b c", value(1, 1, 7), large, value(3, 1, 7))).isEqualTo(1);
+        assertThat(countReplies("b c", large, value(3, 1, 7))).isZero();
     }
 }

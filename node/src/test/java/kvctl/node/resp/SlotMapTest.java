@@ -24,20 +24,20 @@ final class SlotMapTest {
         assertThat(each.masters()).isEqualTo(Map.of(2, 1, 4, 3));
 
         SlotMap two = SlotMap.of(MAP, Map.of(1, 3, 2, 3, 3, 5), node -> node != 2);
-        assertThat(two.ledBy(3)).extracting(SlotMap.Range::text).containsExactly("0-5461", "5462-10922");
+        assertThat(two.rangesLedBy(3)).extracting(SlotMap.Range::format).containsExactly("0-5461", "5462-10922");
         assertThat(two.masters()).isEqualTo(Map.of(1, 3, 4, 3));
     }
 
     @Test
-    void whereEachNodeAnswersForAllThereIsOneMaster() {
-        SlotMap one = SlotMap.of(MAP, Map.of(1, 3, 2, 3, 3, 5), node -> true).withOneMaster(List.of(1, 3, 4, 5));
-        assertThat(one.ranges()).extracting(SlotMap.Range::text).containsExactly("0-16383");
+    void proxyModeReportsSingleMaster() {
+        SlotMap one = SlotMap.of(MAP, Map.of(1, 3, 2, 3, 3, 5), node -> true).withSingleMaster(List.of(1, 3, 4, 5));
+        assertThat(one.ranges()).extracting(SlotMap.Range::format).containsExactly("0-16383");
         assertThat(one.leaders()).containsExactly(3);
         assertThat(one.masters()).isEqualTo(Map.of(1, 3, 4, 3, 5, 3));
     }
 
     @Test
-    void nobodyIsAReplicaOfAnUnknownMaster() {
+    void groupWithUnknownLeaderReportsNoReplicas() {
         assertThat(SlotMap.of(MAP, Map.of(1, 0, 2, 3, 3, 0), node -> true).masters())
                 .isEqualTo(Map.of(4, 3, 5, 3));
     }

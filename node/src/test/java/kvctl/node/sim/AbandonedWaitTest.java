@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /** Checks that watches and scans lose nothing when the caller stops waiting for a result. */
 class AbandonedWaitTest {
-    private static final long LIMIT_MS = 60_000;
+    private static final long TIMEOUT_MS = 60_000;
     private static final byte[] KEY = bytes("key");
 
     /** Enough keys to fill more than two pages of a scan. */
@@ -41,7 +41,7 @@ class AbandonedWaitTest {
      * The ways in which a caller can stop waiting for a future. Virtual time does not advance meanwhile, so the future
      * cannot complete first.
      */
-    enum GiveUp {
+    enum AbandonMode {
         GET_TIMES_OUT,
         OR_TIMEOUT,
         COMPLETE_ON_TIMEOUT,
@@ -49,7 +49,7 @@ class AbandonedWaitTest {
         INTERRUPT,
         INTERRUPT_BEFORE_TIMEOUT;
 
-        void on(CompletableFuture<?> future) {
+        void abandon(CompletableFuture<?> future) {
             switch (this) {
                 case GET_TIMES_OUT ->
                     assertThatThrownBy(() -> future.get(0, MILLISECONDS)).isInstanceOf(TimeoutException.class);
@@ -74,16 +74,16 @@ class AbandonedWaitTest {
     void startCluster() {
         List<Topology.Group> groups = List.of(new Topology.Group(1, "g1", List.of(1, 2, 3)));
         cluster = new KvCluster(new Simulation(1), ShardSwarm.topology(2, 3, 40, 16 << 20, groups), true);
-        client = cluster.startAll().clientTimeout(10_000).client().kv();
+        client = cluster.startAll().withClientTimeout(10_000).newClient().kv();
     }
 
     @ParameterizedTest
     @EnumSource
-    void watchDeliversEveryEventOnceAfterAbandonedWaits(GiveUp giveUp) {
+    void watchDeliversEveryEventOnceAfterAbandonedWaits(AbandonMode mode) {
         Watch watch = startWatch();
         String start = watch.position();
-        giveUp.on(watch.nextAsync());
-        giveUp.on(watch.nextAsync());
+        mode.abandon(watch.nextAsync());
+        mode.abandon(watch.nextAsync());
         put("1");
         put("2");
 
@@ -117,14 +117,14 @@ class AbandonedWaitTest {
     void eventThatIsReadAfterATimeoutIsNotRepeated() {
         Watch watch = startWatch();
         CompletableFuture<List<KeyEvent>> polled = watch.nextAsync();
-        GiveUp.GET_TIMES_OUT.on(polled);
+        AbandonMode.GET_TIMES_OUT.abandon(polled);
         put("1");
         List<String> received = new ArrayList<>(values(polled.join()));
         polled.cancel(true);
 
         CompletableFuture<List<KeyEvent>> withCallback = watch.nextAsync();
         CompletableFuture<?> unused = withCallback.thenAccept(events -> received.addAll(values(events)));
-        GiveUp.GET_TIMES_OUT.on(withCallback);
+        AbandonMode.GET_TIMES_OUT.abandon(withCallback);
         assertThatThrownBy(watch::nextAsync).isInstanceOf(IllegalStateException.class);
         put("2");
         put("3");
@@ -134,24 +134,24 @@ class AbandonedWaitTest {
 
     @ParameterizedTest
     @EnumSource
-    void watchBeginsAfterAnAbandonedWaitForItsStart(GiveUp giveUp) {
+    void watchStartsAfterAbandonedWaitForItsStart(AbandonMode mode) {
         Watch watch = client.watch(KeyEvent.Scope.KEY, KEY, null);
-        giveUp.on(watch.begun());
+        mode.abandon(watch.begun());
         await(watch.begun());
         assertThat(watch.position()).isEqualTo("0");
     }
 
     @ParameterizedTest
     @EnumSource
-    void scanReturnsEveryRowOnceAfterAbandonedWaits(GiveUp giveUp) {
+    void scanReturnsEveryRowOnceAfterAbandonedWaits(AbandonMode mode) {
         Scan scan = startScan();
-        giveUp.on(scan.next());
-        giveUp.on(scan.next());
+        mode.abandon(scan.next());
+        mode.abandon(scan.next());
         cluster.runFor(1000);
         List<Response.Row> rows = new ArrayList<>(await(scan.next()));
-        giveUp.on(scan.count());
+        mode.abandon(scan.count());
         cluster.runFor(1000);
-        giveUp.on(scan.rest());
+        mode.abandon(scan.rest());
         cluster.runFor(1000);
         rows.addAll(await(scan.rest()));
         assertThat(rows).extracting(row -> text(row.key())).isEqualTo(ROWS);
@@ -181,7 +181,7 @@ class AbandonedWaitTest {
     }
 
     private <T> T await(CompletableFuture<T> future) {
-        return cluster.await(future, LIMIT_MS);
+        return cluster.await(future, TIMEOUT_MS);
     }
 
     private static List<String> values(List<KeyEvent> events) {

@@ -28,27 +28,30 @@ import kvctl.storage.MemoryDisk;
 class ClusterFaultsTest {
     private static final int GROUP = 1;
     /** The maximum election timeout of simulated clusters. */
-    private static final int ET = 400;
+    private static final int ELECTION_TIMEOUT_MS = 400;
 
-    private static final long SOON_MS = 3_000;
-    private static final long LONG_MS = 60_000;
-    private static final Load.Options BUSY = new Load.Options(3, 8, 5, 0.3, 0.2);
+    private static final long SHORT_TIMEOUT_MS = 3_000;
+    private static final long LONG_TIMEOUT_MS = 60_000;
+    private static final SimWorkload.Options BUSY_WORKLOAD = new SimWorkload.Options(3, 8, 5, 0.3, 0.2);
 
-    private static KvCluster cluster(long seed, int shards, int nodes, List<List<Integer>> groups) {
-        List<Topology.Group> made = IntStream.range(0, groups.size())
+    private static KvCluster startCluster(long seed, int shards, int nodes, List<List<Integer>> groups) {
+        List<Topology.Group> topologyGroups = IntStream.range(0, groups.size())
                 .mapToObj(i -> new Topology.Group(i + 1, "g" + (i + 1), groups.get(i)))
                 .toList();
-        return new KvCluster(new Simulation(seed), ShardSwarm.topology(shards, nodes, 5_000, 16 << 20, made), false)
+        return new KvCluster(
+                        new Simulation(seed),
+                        ShardSwarm.topology(shards, nodes, 5_000, 16 << 20, topologyGroups),
+                        false)
                 .startAll();
     }
 
-    private static KvCluster oneGroup(long seed) {
-        return cluster(seed, 2, 3, List.of(List.of(1, 2, 3)));
+    private static KvCluster startSingleGroupCluster(long seed) {
+        return startCluster(seed, 2, 3, List.of(List.of(1, 2, 3)));
     }
 
-    private static void end(KvCluster cluster, Load load) {
+    private static void stopAndVerify(KvCluster cluster, SimWorkload load) {
         load.stop();
-        cluster.awaitQuiet(LONG_MS);
+        cluster.awaitQuiescenceAndVerify(LONG_TIMEOUT_MS);
         load.verify();
     }
 
@@ -62,11 +65,11 @@ class ClusterFaultsTest {
      * Corrupts an acknowledged log record or truncates the log on each node in turn, including the leader. The node
      * must recover the data from its peers and must not start an election until it has.
      */
-    @Seeds
-    void D4_D5_whatWasDamagedOrCutIsFetchedFromOthersAndNeverVotedWith(long seed) {
-        KvCluster cluster = oneGroup(seed);
-        Load load = new Load(cluster, BUSY).start();
-        int forgetful = 0;
+    @ForEachClusterSeed
+    void D4_D5_corruptOrTruncatedLogIsRepairedBeforeNodeCampaigns(long seed) {
+        KvCluster cluster = startSingleGroupCluster(seed);
+        SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
+        int recoveries = 0;
         for (int round = 0; round < 9; round++) {
             cluster.runFor(400);
             SimServer server = cluster.server(1 + round % 3);
@@ -74,10 +77,10 @@ class ClusterFaultsTest {
                 server.crash();
                 assertThat(server.disk().corruptWrite(round / 4)).isTrue();
             } else {
-                assertThat(server.forget(3)).isPositive();
+                assertThat(server.crashAndRollBackDisk(3)).isPositive();
             }
             server.start();
-            forgetful += status(server).recovering() ? 1 : 0;
+            recoveries += status(server).recovering() ? 1 : 0;
             boolean[] campaigned = {false};
             cluster.await(
                     "repair",
@@ -87,33 +90,33 @@ class ClusterFaultsTest {
                         return server.core().groups().stream()
                                 .noneMatch(id -> server.core().status(id).recovering());
                     },
-                    SOON_MS);
+                    SHORT_TIMEOUT_MS);
             assertThat(campaigned[0]).isFalse();
         }
-        assertThat(forgetful).as("rounds that took something away").isGreaterThanOrEqualTo(4);
-        end(cluster, load);
+        assertThat(recoveries).as("rounds that took something away").isGreaterThanOrEqualTo(4);
+        stopAndVerify(cluster, load);
     }
 
     /**
      * An entry is stored only on the leader and one follower. After that follower is wiped and the leader crashes, the
      * third node must not be able to win an election.
      */
-    @Seeds
-    void D11_aWipedNodeCopiesEverythingBeforeItVotesAgain(long seed) {
-        KvCluster cluster = oneGroup(seed);
-        Load load = new Load(cluster, new Load.Options(1, 4, 10, 0.3, 0));
-        cluster.await(load.put("k", "1"), SOON_MS);
+    @ForEachClusterSeed
+    void D11_wipedNodeCatchesUpBeforeItVotesAgain(long seed) {
+        KvCluster cluster = startSingleGroupCluster(seed);
+        SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 4, 10, 0.3, 0));
+        cluster.await(load.put("k", "1"), SHORT_TIMEOUT_MS);
         cluster.runFor(500); // Waits until only one node considers itself the leader.
         int leader = cluster.leader(GROUP);
         int wiped = leader % 3 + 1;
         int behind = wiped % 3 + 1;
         cluster.network().isolate(behind);
-        cluster.await(load.put("k", "2"), SOON_MS);
-        cluster.server(wiped).wipe();
+        cluster.await(load.put("k", "2"), SHORT_TIMEOUT_MS);
+        cluster.server(wiped).crashAndWipeDisk();
         cluster.crash(leader);
         cluster.network().healAll();
         cluster.start(wiped);
-        assertThat(cluster.until(() -> cluster.leader(GROUP) != 0, 5_000))
+        assertThat(cluster.runUntil(() -> cluster.leader(GROUP) != 0, 5_000))
                 .as("a leader without what was acknowledged; %s", cluster)
                 .isFalse();
 
@@ -121,14 +124,14 @@ class ClusterFaultsTest {
         load.start();
         cluster.runFor(1_000);
         load.stop();
-        assertThat(cluster.await(load.get("k"), SOON_MS).value()).isEqualTo(Load.bytes("2"));
-        cluster.awaitQuiet(LONG_MS);
+        assertThat(cluster.await(load.get("k"), SHORT_TIMEOUT_MS).value()).isEqualTo(SimWorkload.bytes("2"));
+        cluster.awaitQuiescenceAndVerify(LONG_TIMEOUT_MS);
         assertThat(status(cluster.server(wiped)).members().voters())
                 .as("another replica has taken the place of the lost one")
                 .hasSize(3)
                 .anyMatch(member -> member.nodeId() == wiped && member.replicaId() != 0);
         cluster.crash(behind);
-        cluster.await(load.put("k", "3"), SOON_MS);
+        cluster.await(load.put("k", "3"), SHORT_TIMEOUT_MS);
         load.verify();
     }
 
@@ -136,147 +139,147 @@ class ClusterFaultsTest {
      * A wiped node must rejoin as a new replica instead of bootstrapping its groups. Each peer readmits it at its own
      * time, possibly before sending it the current cluster state.
      */
-    @Seeds
-    void D19_aNodeThatIsLetInAgainBeginsNothing(long seed) {
-        KvCluster cluster = oneGroup(seed);
-        Load load = new Load(cluster, BUSY).start();
+    @ForEachClusterSeed
+    void D19_readmittedWipedNodeDoesNotBootstrapItsGroups(long seed) {
+        KvCluster cluster = startSingleGroupCluster(seed);
+        SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
         cluster.runFor(500);
         int wiped = 1 + (int) (seed % 3);
-        cluster.server(wiped).wipe();
+        cluster.server(wiped).crashAndWipeDisk();
         cluster.start(wiped);
         cluster.await(
                 "another replica",
                 () -> cluster.server(wiped).storage().groupIds().stream().anyMatch(groupId -> groupId == GROUP),
-                LONG_MS);
+                LONG_TIMEOUT_MS);
         assertThat(cluster.server(wiped).storage().replicaId(GROUP))
                 .as("its number")
                 .isNotZero();
-        end(cluster, load);
+        stopAndVerify(cluster, load);
     }
 
     /**
      * Two of three disks are wiped. The empty nodes must not bootstrap the group again while the third node still has
      * all the data.
      */
-    @Seeds
-    void D19_nodesWithEmptyDisksFoundNoSecondCluster(long seed) {
-        KvCluster cluster = oneGroup(seed);
-        Load load = new Load(cluster, new Load.Options(1, 4, 10, 0.3, 0));
-        cluster.await(load.put("k", "1"), SOON_MS);
-        int left = 1 + (int) (seed % 3);
+    @ForEachClusterSeed
+    void D19_wipedNodesDoNotBootstrapASecondCluster(long seed) {
+        KvCluster cluster = startSingleGroupCluster(seed);
+        SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 4, 10, 0.3, 0));
+        cluster.await(load.put("k", "1"), SHORT_TIMEOUT_MS);
+        int survivor = 1 + (int) (seed % 3);
         List<Integer> wiped =
-                cluster.nodeIds().stream().filter(id -> id != left).toList();
-        cluster.crash(left);
-        wiped.forEach(id -> cluster.server(id).wipe());
+                cluster.nodeIds().stream().filter(id -> id != survivor).toList();
+        cluster.crash(survivor);
+        wiped.forEach(id -> cluster.server(id).crashAndWipeDisk());
         wiped.forEach(cluster::start);
-        assertThat(cluster.until(() -> cluster.leader(GROUP) != 0, 5_000))
+        assertThat(cluster.runUntil(() -> cluster.leader(GROUP) != 0, 5_000))
                 .as("a leader while the node that has everything is away; %s", cluster)
                 .isFalse();
-        cluster.start(left);
-        assertThat(cluster.until(() -> cluster.leader(GROUP) != 0, 5_000))
+        cluster.start(survivor);
+        assertThat(cluster.runUntil(() -> cluster.leader(GROUP) != 0, 5_000))
                 .as("a leader beside the node that has everything; %s", cluster)
                 .isFalse();
-        assertThat(cluster.server(left).storage().groupIds()).contains(GROUP);
+        assertThat(cluster.server(survivor).storage().groupIds()).contains(GROUP);
     }
 
     /**
      * One disk is restored from an earlier copy, including its hard state. The node then behaves like a lagging
      * follower and catches up.
      */
-    @Seeds
-    void D20_aNodeWithADiskOfEarlierCatchesUp(long seed) {
-        KvCluster cluster = oneGroup(seed);
-        Load load = new Load(cluster, BUSY).start();
+    @ForEachClusterSeed
+    void D20_nodeRestoredFromOldBackupCatchesUp(long seed) {
+        KvCluster cluster = startSingleGroupCluster(seed);
+        SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
         cluster.runFor(500);
         int restored = 1 + (int) (seed % 3);
-        MemoryDisk earlier = cluster.server(restored).disk().copy();
+        MemoryDisk backup = cluster.server(restored).disk().copy();
         cluster.runFor(500);
-        cluster.server(restored).putBack(earlier);
+        cluster.server(restored).crashAndRestoreDisk(backup);
         cluster.start(restored);
         cluster.runFor(500);
-        end(cluster, load);
+        stopAndVerify(cluster, load);
     }
 
     /**
      * Two of three disks are restored from earlier copies while the third node, which has the later entries, is down.
      * Writes that the restored majority then acknowledges must survive the third node's return.
      */
-    @Seeds
-    void D20_whatAMajorityWithDisksOfEarlierAcknowledgesStays(long seed) {
-        KvCluster cluster = oneGroup(seed);
-        Load load = new Load(cluster, new Load.Options(1, 4, 10, 0.3, 0));
-        cluster.await(load.put("k", "1"), SOON_MS);
+    @ForEachClusterSeed
+    void D20_writesAcknowledgedByRestoredMajorityAreNotLost(long seed) {
+        KvCluster cluster = startSingleGroupCluster(seed);
+        SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 4, 10, 0.3, 0));
+        cluster.await(load.put("k", "1"), SHORT_TIMEOUT_MS);
         int third = 1 + (int) (seed % 3);
         List<Integer> restored =
                 cluster.nodeIds().stream().filter(id -> id != third).toList();
-        List<MemoryDisk> earlier =
+        List<MemoryDisk> backup =
                 restored.stream().map(id -> cluster.server(id).disk().copy()).toList();
         for (int i = 0; i < 10; i++) {
-            cluster.await(load.put("k", "lost with the disks"), SOON_MS);
+            cluster.await(load.put("k", "lost with the disks"), SHORT_TIMEOUT_MS);
         }
         cluster.runFor(500);
         cluster.crash(third);
         for (int i = 0; i < restored.size(); i++) {
-            cluster.server(restored.get(i)).putBack(earlier.get(i));
+            cluster.server(restored.get(i)).crashAndRestoreDisk(backup.get(i));
             cluster.start(restored.get(i));
         }
-        cluster.await(load.put("k", "2"), LONG_MS);
+        cluster.await(load.put("k", "2"), LONG_TIMEOUT_MS);
         cluster.runFor(500);
         cluster.start(third);
         cluster.runFor(2_000);
         assertThat(status(cluster.server(third)).leaderId()).as("%s", cluster).isZero();
         cluster.server(cluster.leader(GROUP))
-                .execute(nowMs -> cluster.server(cluster.leader(GROUP)).core().handOver(nowMs));
+                .execute(nowMs -> cluster.server(cluster.leader(GROUP)).core().transferLeaderships(nowMs));
         cluster.runFor(2_000);
         assertThat(cluster.leader(GROUP)).as("%s", cluster).isNotEqualTo(third);
-        assertThat(cluster.await(load.get("k"), LONG_MS).value()).isEqualTo(Load.bytes("2"));
-        cluster.await(load.put("k", "3"), LONG_MS);
+        assertThat(cluster.await(load.get("k"), LONG_TIMEOUT_MS).value()).isEqualTo(SimWorkload.bytes("2"));
+        cluster.await(load.put("k", "3"), LONG_TIMEOUT_MS);
     }
 
     /**
      * After a restore, the abandoned log and the new log have had the same number of elections, so their terms are
      * equal and only their lengths differ. They must still not be merged.
      */
-    @Seeds
-    void D20_aHistoryThatEndedIsNotMixedWithOneOfTheSameTerms(long seed) {
-        KvCluster cluster = oneGroup(seed);
-        Load load = new Load(cluster, new Load.Options(1, 4, 10, 0.3, 0));
+    @ForEachClusterSeed
+    void D20_divergedLogsWithEqualTermsAreNotMerged(long seed) {
+        KvCluster cluster = startSingleGroupCluster(seed);
+        SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 4, 10, 0.3, 0));
         int third = 1 + (int) (seed % 3);
-        beginAnotherHistory(cluster, load, third);
+        createDivergingLogs(cluster, load, third);
         for (int i = 0; i < seed % 5 * 5; i++) {
-            cluster.await(load.put("k", "after"), LONG_MS);
+            cluster.await(load.put("k", "after"), LONG_TIMEOUT_MS);
         }
-        cluster.await(load.put("k", "2"), LONG_MS);
+        cluster.await(load.put("k", "2"), LONG_TIMEOUT_MS);
         cluster.runFor(500);
         cluster.start(third);
         cluster.runFor(2_000);
         assertThat(status(cluster.server(third)).leaderId()).as("%s", cluster).isZero();
         SimServer leader = cluster.server(cluster.leader(GROUP));
-        leader.execute(nowMs -> leader.core().handOver(nowMs));
+        leader.execute(nowMs -> leader.core().transferLeaderships(nowMs));
         cluster.runFor(2_000);
         assertThat(cluster.leader(GROUP)).isNotEqualTo(third);
-        assertThat(cluster.await(load.get("k"), LONG_MS).value()).isEqualTo(Load.bytes("2"));
+        assertThat(cluster.await(load.get("k"), LONG_TIMEOUT_MS).value()).isEqualTo(SimWorkload.bytes("2"));
     }
 
     /**
      * The leader of the restored majority crashes. The node with the abandoned log may have more entries than the
      * remaining restored node, which then votes for it but must not follow it.
      */
-    @Seeds
-    void D20_aHistoryThatEndedIsNotMixedWithOneThatHasLostItsLeader(long seed) {
-        KvCluster cluster = oneGroup(seed);
-        Load load = new Load(cluster, new Load.Options(1, 4, 10, 0.3, 0));
+    @ForEachClusterSeed
+    void D20_divergedLogsAreNotMergedAfterLeaderCrash(long seed) {
+        KvCluster cluster = startSingleGroupCluster(seed);
+        SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 4, 10, 0.3, 0));
         int third = 1 + (int) (seed % 3);
-        beginAnotherHistory(cluster, load, third);
-        cluster.await(load.put("k", "2"), LONG_MS);
+        createDivergingLogs(cluster, load, third);
+        cluster.await(load.put("k", "2"), LONG_TIMEOUT_MS);
         cluster.runFor(500);
         int leader = cluster.leader(GROUP);
         cluster.crash(leader);
         cluster.start(third);
         cluster.runFor(3_000);
         cluster.start(leader);
-        assertThat(cluster.await(load.get("k"), LONG_MS).value()).isEqualTo(Load.bytes("2"));
-        cluster.await(load.put("k", "3"), LONG_MS);
+        assertThat(cluster.await(load.get("k"), LONG_TIMEOUT_MS).value()).isEqualTo(SimWorkload.bytes("2"));
+        cluster.await(load.put("k", "3"), LONG_TIMEOUT_MS);
         cluster.runFor(2_000);
         assertThat(cluster.leader(GROUP)).as("%s", cluster).isNotEqualTo(third);
     }
@@ -285,22 +288,22 @@ class ClusterFaultsTest {
      * Creates two diverging logs by restoring all nodes except {@code third} to their disks from before the last start.
      * Both logs then contain one election since the point of divergence.
      */
-    private void beginAnotherHistory(KvCluster cluster, Load load, int third) {
-        cluster.await(load.put("k", "1"), SOON_MS);
+    private void createDivergingLogs(KvCluster cluster, SimWorkload load, int third) {
+        cluster.await(load.put("k", "1"), SHORT_TIMEOUT_MS);
         cluster.runFor(500);
         cluster.nodeIds().forEach(cluster::crash);
-        List<MemoryDisk> earlier = cluster.nodeIds().stream()
+        List<MemoryDisk> backup = cluster.nodeIds().stream()
                 .map(id -> cluster.server(id).disk().copy())
                 .toList();
         cluster.startAll();
         for (int i = 0; i < 10; i++) {
-            cluster.await(load.put("k", "lost with the disks"), LONG_MS);
+            cluster.await(load.put("k", "lost with the disks"), LONG_TIMEOUT_MS);
         }
         cluster.runFor(500);
         cluster.nodeIds().forEach(cluster::crash);
         for (int id : cluster.nodeIds()) {
             if (id != third) {
-                cluster.server(id).putBack(earlier.get(id - 1));
+                cluster.server(id).crashAndRestoreDisk(backup.get(id - 1));
                 cluster.start(id);
             }
         }
@@ -309,74 +312,76 @@ class ClusterFaultsTest {
     // --- network faults ---
 
     /** One message in twenty arrives with a flipped bit. */
-    @Seeds
-    void A6_aFlippedBitEndsTheConnectionAndIsNeverApplied(long seed) {
-        KvCluster cluster = oneGroup(seed);
-        Load load = new Load(cluster, BUSY).start();
+    @ForEachClusterSeed
+    void A6_messageWithFlippedBitClosesConnectionAndIsNeverApplied(long seed) {
+        KvCluster cluster = startSingleGroupCluster(seed);
+        SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
         cluster.runFor(500);
         cluster.network().setBitFlipRate(0.05);
         for (int second = 0; second < 4; second++) {
-            long before = load.done();
+            long before = load.completedCount();
             cluster.runFor(1_000);
-            assertThat(load.done()).as("%s", cluster).isGreaterThan(before);
+            assertThat(load.completedCount()).as("%s", cluster).isGreaterThan(before);
         }
         assertThat(cluster.network().bitFlipCount()).isGreaterThan(100);
         cluster.network().setBitFlipRate(0);
-        end(cluster, load);
+        stopAndVerify(cluster, load);
     }
 
     /**
      * Between nodes, 30% of the messages are lost, half are duplicated, and some arrive late or are replayed. Clients
      * also lose their connections.
      */
-    @Seeds
-    void A5_E2_eachAppendTakesEffectOnceWhateverLinksDo(long seed) {
-        KvCluster cluster = oneGroup(seed);
-        Load load = new Load(cluster, BUSY).start();
+    @ForEachClusterSeed
+    void A5_E2_appendsApplyExactlyOnceOnUnreliableNetwork(long seed) {
+        KvCluster cluster = startSingleGroupCluster(seed);
+        SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
         cluster.network().setFaults(new LinkFaults(200, 3_000, 0.3, 0.5, 1, 0.1, 0.3));
-        LinkFaults ofClients = new LinkFaults(100, 3_000, 0.05, 0, 0, 0, 0);
-        cluster.clients().forEach(client -> client.transport().faults(ofClients));
+        LinkFaults clientFaults = new LinkFaults(100, 3_000, 0.05, 0, 0, 0, 0);
+        cluster.clients().forEach(client -> client.transport().setLinkFaults(clientFaults));
         for (int second = 0; second < 12; second += 4) {
-            long before = load.done();
+            long before = load.completedCount();
             cluster.runFor(4_000);
-            assertThat(load.done()).as("%s", cluster).isGreaterThan(before);
+            assertThat(load.completedCount()).as("%s", cluster).isGreaterThan(before);
         }
         cluster.healLinks();
-        end(cluster, load);
+        stopAndVerify(cluster, load);
     }
 
     // --- process faults ---
 
     /** Runs a workload on two groups that share a node, while the nodes are killed and restarted one at a time. */
-    @Seeds
-    void aRollingRestartHoldsUpClientsForAnElectionAtMost(long seed) {
-        KvCluster cluster = cluster(seed, 4, 5, List.of(List.of(1, 2, 3), List.of(3, 4, 5)));
-        Load load = new Load(cluster, new Load.Options(4, 8, 2, 0.3, 0.2)).start();
+    @ForEachClusterSeed
+    void rollingRestartStallsClientsForAtMostOneElection(long seed) {
+        KvCluster cluster = startCluster(seed, 4, 5, List.of(List.of(1, 2, 3), List.of(3, 4, 5)));
+        SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(4, 8, 2, 0.3, 0.2)).start();
         cluster.runFor(1_000);
         for (int nodeId : cluster.nodeIds()) {
             cluster.crash(nodeId);
-            assertThat(longestGapMs(cluster, load, 300)).isLessThan(2 * ET);
+            assertThat(measureLongestStallMs(cluster, load, 300)).isLessThan(2 * ELECTION_TIMEOUT_MS);
             cluster.start(nodeId);
-            assertThat(longestGapMs(cluster, load, 1_000)).isLessThan(2 * ET);
+            assertThat(measureLongestStallMs(cluster, load, 1_000)).isLessThan(2 * ELECTION_TIMEOUT_MS);
         }
-        end(cluster, load);
-        assertThat(load.failed() + load.unknown()).as("requests that failed").isZero();
+        stopAndVerify(cluster, load);
+        assertThat(load.failedCount() + load.unknownCount())
+                .as("requests that failed")
+                .isZero();
     }
 
     /** Restarts the nodes as the CLI does: each node transfers its leaderships before it stops. */
-    @Seeds
-    void aRollingRestartThatHandsOverHoldsUpNoWriteForLong(long seed) {
-        KvCluster cluster = cluster(seed, 4, 3, List.of(List.of(1, 2, 3), List.of(1, 2, 3)));
+    @ForEachClusterSeed
+    void rollingRestartWithLeadershipTransferKeepsWriteLatencyLow(long seed) {
+        KvCluster cluster = startCluster(seed, 4, 3, List.of(List.of(1, 2, 3), List.of(1, 2, 3)));
         cluster.runFor(1_000);
-        List<Writer> writers = Stream.of("a", "b", "c", "d", "e", "f")
-                .map(key -> new Writer(cluster, key))
+        List<ContinuousWriter> writers = Stream.of("a", "b", "c", "d", "e", "f")
+                .map(key -> new ContinuousWriter(cluster, key))
                 .toList();
         for (int nodeId : cluster.nodeIds()) {
-            for (ShardMap.Group group : cluster.map().groups()) {
+            for (ShardMap.Group group : cluster.shardMap().groups()) {
                 if (cluster.leader(group.groupId()) == nodeId) {
                     int next = nodeId % 3 + 1;
-                    cluster.client().kv().transferAsync(group.groupId(), next);
-                    cluster.await("next leader", () -> cluster.leader(group.groupId()) == next, SOON_MS);
+                    cluster.newClient().kv().transferAsync(group.groupId(), next);
+                    cluster.await("next leader", () -> cluster.leader(group.groupId()) == next, SHORT_TIMEOUT_MS);
                 }
             }
             cluster.crash(nodeId);
@@ -385,46 +390,46 @@ class ClusterFaultsTest {
             cluster.runFor(1_000);
         }
         writers.forEach(writer -> writer.stopped = true);
-        cluster.awaitQuiet(SOON_MS);
+        cluster.awaitQuiescenceAndVerify(SHORT_TIMEOUT_MS);
         assertThat(writers).allSatisfy(writer -> {
             assertThat(writer.failed).isZero();
-            assertThat(writer.longestUs).isLessThan(100_000);
+            assertThat(writer.maxLatencyUs).isLessThan(100_000);
         });
     }
 
     /** Repeats the transfer request, as CLI commands do until the target node has become the leader. */
-    @Seeds
-    void handingOverToANodeThatIsDownHoldsUpNoWrite(long seed) {
-        KvCluster cluster = cluster(seed, 4, 3, List.of(List.of(1, 2, 3)));
+    @ForEachClusterSeed
+    void leadershipTransferToStoppedNodeDoesNotBlockWrites(long seed) {
+        KvCluster cluster = startCluster(seed, 4, 3, List.of(List.of(1, 2, 3)));
         cluster.runFor(1_000);
         int leaderId = cluster.leader(1);
         int downId = leaderId % 3 + 1;
         cluster.crash(downId);
-        cluster.runFor(2 * ET);
-        Writer writer = new Writer(cluster, "a");
+        cluster.runFor(2 * ELECTION_TIMEOUT_MS);
+        ContinuousWriter writer = new ContinuousWriter(cluster, "a");
         for (int i = 0; i < 10; i++) {
-            cluster.client().kv().transferAsync(1, downId);
+            cluster.newClient().kv().transferAsync(1, downId);
             cluster.runFor(100);
         }
         cluster.start(downId);
         writer.stopped = true;
-        cluster.awaitQuiet(SOON_MS);
+        cluster.awaitQuiescenceAndVerify(SHORT_TIMEOUT_MS);
         assertThat(writer.failed).isZero();
-        assertThat(writer.longestUs).isLessThan(100_000);
+        assertThat(writer.maxLatencyUs).isLessThan(100_000);
     }
 
     /** A client that sends puts back to back and records the number of failures and the highest latency. */
-    private static final class Writer {
+    private static final class ContinuousWriter {
         private final KvCluster cluster;
         private final KvClient client;
         private final byte[] key;
         private boolean stopped;
-        private long longestUs;
+        private long maxLatencyUs;
         private int failed;
 
-        Writer(KvCluster cluster, String key) {
+        ContinuousWriter(KvCluster cluster, String key) {
             this.cluster = cluster;
-            this.client = cluster.client().kv();
+            this.client = cluster.newClient().kv();
             this.key = key.getBytes(UTF_8);
             put();
         }
@@ -432,7 +437,7 @@ class ClusterFaultsTest {
         private void put() {
             long fromUs = cluster.simulation().nowUs();
             client.putAsync(key, key).whenComplete((result, thrown) -> {
-                longestUs = Math.max(longestUs, cluster.simulation().nowUs() - fromUs);
+                maxLatencyUs = Math.max(maxLatencyUs, cluster.simulation().nowUs() - fromUs);
                 failed += thrown == null ? 0 : 1;
                 if (!stopped) {
                     put();
@@ -441,16 +446,16 @@ class ClusterFaultsTest {
         }
     }
 
-    private static long longestGapMs(KvCluster cluster, Load load, int forMs) {
+    private static long measureLongestStallMs(KvCluster cluster, SimWorkload load, int durationMs) {
         long longest = 0;
         long gap = 0;
-        long done = load.done();
-        for (int ms = 0; ms < forMs || gap > 0; ms += 5) {
+        long done = load.completedCount();
+        for (int ms = 0; ms < durationMs || gap > 0; ms += 5) {
             cluster.runFor(5);
-            gap = load.done() == done ? gap + 5 : 0;
+            gap = load.completedCount() == done ? gap + 5 : 0;
             longest = Math.max(longest, gap);
-            done = load.done();
-            assertThat(gap).as("%s", cluster).isLessThan(LONG_MS);
+            done = load.completedCount();
+            assertThat(gap).as("%s", cluster).isLessThan(LONG_TIMEOUT_MS);
         }
         return longest;
     }
@@ -462,45 +467,46 @@ class ClusterFaultsTest {
      * overwritten in its new group, and a second read reaches the paused leader. The first read started before the
      * write and may return the old value, but the second one must not.
      */
-    @Seeds
-    void C5_aReadInAPausedLeaderIsNotAnsweredFromAShardThatHasMoved(long seed) {
+    @ForEachClusterSeed
+    void C5_pausedLeaderDoesNotServeReadOfMigratedShard(long seed) {
         for (int waitUs : new int[] {0, 100, 300, 600, 1_000}) {
-            KvCluster cluster = cluster(seed, 1, 6, List.of(List.of(4, 5, 6), List.of(1, 2, 3)));
-            Load load = new Load(cluster, new Load.Options(1, 2, 10, 0.3, 0));
-            cluster.await(load.put("k", "old"), SOON_MS);
+            KvCluster cluster = startCluster(seed, 1, 6, List.of(List.of(4, 5, 6), List.of(1, 2, 3)));
+            SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 2, 10, 0.3, 0));
+            cluster.await(load.put("k", "old"), SHORT_TIMEOUT_MS);
             cluster.runFor(500);
             SimServer leader = cluster.server(cluster.leader(GROUP));
-            Answer first = read(leader);
+            CapturedResponse first = submitRead(leader);
             cluster.simulation().runFor(waitUs);
             leader.pause();
-            cluster.reconfigure(new Change.Move(0, "g2"), LONG_MS);
-            cluster.awaitComplete(LONG_MS);
-            cluster.await(load.put("k", "new"), SOON_MS);
-            Answer second = read(leader);
+            cluster.reconfigure(new Change.Move(0, "g2"), LONG_TIMEOUT_MS);
+            cluster.awaitMigrations(LONG_TIMEOUT_MS);
+            cluster.await(load.put("k", "new"), SHORT_TIMEOUT_MS);
+            CapturedResponse second = submitRead(leader);
             leader.resume();
-            cluster.await("answers", () -> first.response != null && second.response != null, SOON_MS);
+            cluster.await("answers", () -> first.response != null && second.response != null, SHORT_TIMEOUT_MS);
             if (first.response instanceof Response.Value value) {
-                assertThat(value.value()).isEqualTo(Load.bytes("old"));
+                assertThat(value.value()).isEqualTo(SimWorkload.bytes("old"));
             }
             assertThat(second.response)
                     .as("the first was asked %d us before the pause", waitUs)
                     .isInstanceOf(Response.Refused.class);
-            end(cluster, load);
+            stopAndVerify(cluster, load);
         }
     }
 
-    private static Answer read(SimServer server) {
-        Answer answer = new Answer();
-        server.take(new PendingRequest(answer, 1, new Request.Get(Load.bytes("k")), Long.MAX_VALUE, 100));
-        return answer;
+    private static CapturedResponse submitRead(SimServer server) {
+        CapturedResponse captured = new CapturedResponse();
+        server.submitRequest(
+                new PendingRequest(captured, 1, new Request.Get(SimWorkload.bytes("k")), Long.MAX_VALUE, 100));
+        return captured;
     }
 
-    private static final class Answer implements PendingRequest.ResponseSink {
+    private static final class CapturedResponse implements PendingRequest.ResponseSink {
         private Response response;
 
         @Override
-        public void answer(PendingRequest pending, Response answered) {
-            response = answered;
+        public void respond(PendingRequest pending, Response received) {
+            response = received;
         }
 
         @Override
@@ -510,50 +516,51 @@ class ClusterFaultsTest {
     }
 
     /** Two groups repeatedly migrate shards to each other, and must never deadlock. */
-    @Seeds
-    void G7_twoGroupsThatSwapShardsAllTheTimeNeverWaitForEachOther(long seed) {
-        KvCluster cluster = cluster(seed, 2, 6, List.of(List.of(1, 2, 3), List.of(4, 5, 6)));
-        Load load = new Load(cluster, BUSY).fill(12, 5_000).start();
+    @ForEachClusterSeed
+    void G7_groupsThatRepeatedlySwapShardsDoNotDeadlock(long seed) {
+        KvCluster cluster = startCluster(seed, 2, 6, List.of(List.of(1, 2, 3), List.of(4, 5, 6)));
+        SimWorkload load =
+                new SimWorkload(cluster, BUSY_WORKLOAD).preload(12, 5_000).start();
         for (int round = 0; round < 10; round++) {
             for (int shard = 0; shard < 2; shard++) {
                 String to = (round + shard) % 2 == 0 ? "g2" : "g1";
-                cluster.reconfigure(new Change.Move(shard, to), SOON_MS);
-                cluster.awaitComplete(SOON_MS);
+                cluster.reconfigure(new Change.Move(shard, to), SHORT_TIMEOUT_MS);
+                cluster.awaitMigrations(SHORT_TIMEOUT_MS);
             }
         }
-        assertThat(cluster.map().number()).isEqualTo(21);
-        end(cluster, load);
+        assertThat(cluster.shardMap().number()).isEqualTo(21);
+        stopAndVerify(cluster, load);
     }
 
     /**
      * Two admin clients both try to create configuration 2, and the controller's leader is killed at about the same
      * time.
      */
-    @Seeds
-    void G3_oneOfTwoAdministratorsWinsAndWhoeverLeadsFinishes(long seed) {
+    @ForEachClusterSeed
+    void G3_oneOfTwoConcurrentJoinsWinsAndCompletesDespiteLeaderCrash(long seed) {
         for (int afterUs : new int[] {300, 900, 2_000, 4_000}) {
-            KvCluster cluster = cluster(seed, 4, 6, List.of(List.of(1, 2, 3)));
-            Load load = new Load(cluster, BUSY).start();
+            KvCluster cluster = startCluster(seed, 4, 6, List.of(List.of(1, 2, 3)));
+            SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
             cluster.runFor(500);
-            List<CompletableFuture<Response.Reconfigured>> asked = List.of(
-                    cluster.client().kv().reconfigureAsync(KvCluster.join("g2", 4, 5, 6), 1, false),
-                    cluster.client().kv().reconfigureAsync(KvCluster.join("g3", 4, 5, 6), 1, false));
+            List<CompletableFuture<Response.Reconfigured>> requests = List.of(
+                    cluster.newClient().kv().reconfigureAsync(KvCluster.joinChange("g2", 4, 5, 6), 1, false),
+                    cluster.newClient().kv().reconfigureAsync(KvCluster.joinChange("g3", 4, 5, 6), 1, false));
             cluster.simulation().runFor(afterUs);
             int leader = cluster.leader(ShardMap.CONTROLLER);
             cluster.crash(leader);
-            cluster.await("both answers", () -> asked.stream().allMatch(CompletableFuture::isDone), LONG_MS);
-            cluster.awaitComplete(LONG_MS);
+            cluster.await("both answers", () -> requests.stream().allMatch(CompletableFuture::isDone), LONG_TIMEOUT_MS);
+            cluster.awaitMigrations(LONG_TIMEOUT_MS);
             cluster.start(leader);
 
-            Configuration second = cluster.await(cluster.client().kv().configurationAsync(2), SOON_MS)
+            Configuration second = cluster.await(cluster.newClient().kv().configurationAsync(2), SHORT_TIMEOUT_MS)
                     .configuration();
-            assertThat(cluster.map().number()).isEqualTo(2);
+            assertThat(cluster.shardMap().number()).isEqualTo(2);
             List<String> names =
                     second.groups().stream().map(Configuration.Group::name).toList();
             assertThat(names).as("after %d us", afterUs).isIn(List.of("g1", "g2"), List.of("g1", "g3"));
-            assertTold(asked.get(0), names.contains("g2"));
-            assertTold(asked.get(1), names.contains("g3"));
-            end(cluster, load);
+            assertResponseMatchesResult(requests.get(0), names.contains("g2"));
+            assertResponseMatchesResult(requests.get(1), names.contains("g3"));
+            stopAndVerify(cluster, load);
         }
     }
 
@@ -561,14 +568,15 @@ class ClusterFaultsTest {
      * Asserts that the response to a configuration change is truthful. The winner may get an unknown outcome if the
      * leader crashed, but the loser must never be told that it succeeded.
      */
-    private static void assertTold(CompletableFuture<Response.Reconfigured> asked, boolean won) {
-        KvException why = asked.handle((made, thrown) -> thrown == null ? null : KvClient.failure(thrown))
+    private static void assertResponseMatchesResult(CompletableFuture<Response.Reconfigured> requests, boolean won) {
+        KvException failure = requests.handle((response, thrown) -> thrown == null ? null : KvClient.failure(thrown))
                 .join();
-        if (why == null) {
+        if (failure == null) {
             assertThat(won).isTrue();
         } else {
-            assertThat(why.outcome() == KvException.Outcome.UNKNOWN || !won && why.code() == KvException.Code.CONFLICT)
-                    .as("%s, won: %s", why, won)
+            assertThat(failure.outcome() == KvException.Outcome.UNKNOWN
+                            || !won && failure.code() == KvException.Code.CONFLICT)
+                    .as("%s, won: %s", failure, won)
                     .isTrue();
         }
     }

@@ -22,40 +22,41 @@ class ClusterSeedsTest {
     private static final int SEEDS = 120;
 
     @Test
-    void G15_shardsMoveUnderChaosAndNothingIsLostOrDoubled() {
-        SeedRange asked = SeedRange.fromProperties(System.getProperties(), SEEDS);
-        if (asked.count() == 1) {
-            SeedResult outcome = ClusterRun.recorded(ClusterRun.Options.of(asked.first(), ClusterSize.DRAWN), 20_000);
+    void G15_shardsMigrateUnderFaultsWithoutLosingOrDuplicatingWrites() {
+        SeedRange range = SeedRange.fromProperties(System.getProperties(), SEEDS);
+        if (range.count() == 1) {
+            SeedResult outcome =
+                    ClusterRun.runWithTrace(ClusterRun.Options.of(range.first(), ClusterSize.RANDOM), 20_000);
             System.out.println(outcome.formatReport());
             assertThat(outcome.violation()).isNull();
             return;
         }
         long startNs = System.nanoTime();
-        Coverage coverage = new Coverage();
-        List<SeedResult> outcomes = asked.seeds()
-                .mapToObj(seed -> ClusterRun.run(ClusterRun.Options.of(seed, ClusterSize.DRAWN), coverage))
+        FaultCoverage coverage = new FaultCoverage();
+        List<SeedResult> outcomes = range.seeds()
+                .mapToObj(seed -> ClusterRun.run(ClusterRun.Options.of(seed, ClusterSize.RANDOM), coverage))
                 .toList();
         System.out.println(
                 "cluster simulator: " + SeedResult.formatSummary(outcomes, (System.nanoTime() - startNs) / 1e6));
         assertThat(SeedResult.formatFailures(outcomes)).isEmpty();
-        if (asked.count() >= SEEDS) {
+        if (range.count() >= SEEDS) {
             assertEveryOperationAndEveryFaultIsCounted(coverage);
         }
     }
 
     @Test
-    void theSameSeedIsTheSameRun() {
+    void sameSeedProducesSameRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
-            SeedResult once = ClusterRun.run(seed);
-            SeedResult again = ClusterRun.recorded(ClusterRun.Options.of(seed, ClusterSize.DRAWN), 10);
-            assertThat(again.traceHash()).as("trace of seed %d", seed).isEqualTo(once.traceHash());
-            assertThat(again.events()).isEqualTo(once.events());
-            assertThat(again.counters()).isEqualTo(once.counters());
+            SeedResult first = ClusterRun.run(seed);
+            SeedResult replay = ClusterRun.runWithTrace(ClusterRun.Options.of(seed, ClusterSize.RANDOM), 10);
+            assertThat(replay.traceHash()).as("trace of seed %d", seed).isEqualTo(first.traceHash());
+            assertThat(replay.events()).isEqualTo(first.events());
+            assertThat(replay.counters()).isEqualTo(first.counters());
         }
     }
 
     @Test
-    void anotherSeedIsAnotherRun() {
+    void differentSeedsProduceDifferentRuns() {
         assertThat(LongStream.range(6_000, 6_005)
                         .map(seed -> ClusterRun.run(seed).traceHash())
                         .distinct())
@@ -64,23 +65,24 @@ class ClusterSeedsTest {
 
     /** Covers the extremes of the allowed cluster sizes and a typical size. */
     @Test
-    void theSizeIsTheOneAskedForAndTheReplayAsksForItToo() {
-        for (ClusterSize shape :
+    void requestedClusterSizeIsUsedAndAppearsInReplayCommand() {
+        for (ClusterSize size :
                 List.of(new ClusterSize(5, 4), new ClusterSize(3, 8), new ClusterSize(9, 1), new ClusterSize(9, 8))) {
-            SeedResult outcome = ClusterRun.run(ClusterRun.Options.of(17, shape), new Coverage());
-            assertThat(outcome.violation()).as("%s", shape).isNull();
+            SeedResult outcome = ClusterRun.run(ClusterRun.Options.of(17, size), new FaultCoverage());
+            assertThat(outcome.violation()).as("%s", size).isNull();
             ShardSwarm swarm = (ShardSwarm) outcome.options();
-            assertThat(swarm.nodes()).isEqualTo(shape.nodes());
-            assertThat(swarm.groups()).isEqualTo(shape.groups());
+            assertThat(swarm.nodes()).isEqualTo(size.nodes());
+            assertThat(swarm.groups()).isEqualTo(size.groups());
             assertThat(outcome.formatReport())
-                    .contains("kvctl simulate --trace --nodes " + shape.nodes() + " --groups " + shape.groups()
+                    .contains("kvctl simulate --trace --nodes " + size.nodes() + " --groups " + size.groups()
                             + " --seed 17");
         }
-        ShardSwarm drawn = (ShardSwarm) ClusterRun.run(17).options();
-        ShardSwarm fixed = (ShardSwarm) ClusterRun.run(ClusterRun.Options.of(17, new ClusterSize(0, 4)), new Coverage())
-                .options();
-        assertThat(fixed.nodes()).isEqualTo(drawn.nodes());
-        assertThat(fixed.load()).isEqualTo(drawn.load());
+        ShardSwarm randomSize = (ShardSwarm) ClusterRun.run(17).options();
+        ShardSwarm fixedGroups =
+                (ShardSwarm) ClusterRun.run(ClusterRun.Options.of(17, new ClusterSize(0, 4)), new FaultCoverage())
+                        .options();
+        assertThat(fixedGroups.nodes()).isEqualTo(randomSize.nodes());
+        assertThat(fixedGroups.load()).isEqualTo(randomSize.load());
         assertThat(ClusterRun.run(17).formatReport()).contains("kvctl simulate --trace --seed 17");
     }
 
@@ -89,11 +91,11 @@ class ClusterSeedsTest {
      * of the original run.
      */
     @Test
-    void allThatASeedDidDoneAgainIsTheSameRun() {
+    void replayingFullFaultScheduleReproducesRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
-            ClusterRun.Options options = ClusterRun.Options.of(seed, ClusterSize.DRAWN);
+            ClusterRun.Options options = ClusterRun.Options.of(seed, ClusterSize.RANDOM);
             List<FaultSchedule.InjectedFault> rows =
-                    ClusterRun.timetable(options).injectedFaults();
+                    ClusterRun.recordFaultSchedule(options).injectedFaults();
             assertThat(rows)
                     .extracting(FaultSchedule.InjectedFault::number)
                     .containsExactlyElementsOf(
@@ -101,57 +103,59 @@ class ClusterSeedsTest {
             assertThat(rows).isSortedAccordingTo(Comparator.comparingLong(FaultSchedule.InjectedFault::atUs));
             List<Integer> all =
                     rows.stream().map(FaultSchedule.InjectedFault::number).toList();
-            SeedResult once = ClusterRun.run(options, new Coverage());
-            SeedResult again = ClusterRun.run(options.only(all), new Coverage());
-            assertThat(again.traceHash()).as("trace of seed %d", seed).isEqualTo(once.traceHash());
-            assertThat(again.counters().subList(0, 4)).isEqualTo(once.counters().subList(0, 4));
+            SeedResult first = ClusterRun.run(options, new FaultCoverage());
+            SeedResult replay = ClusterRun.run(options.withOnlyFaults(all), new FaultCoverage());
+            assertThat(replay.traceHash()).as("trace of seed %d", seed).isEqualTo(first.traceHash());
+            assertThat(replay.counters().subList(0, 4))
+                    .isEqualTo(first.counters().subList(0, 4));
         }
     }
 
     @Test
-    void aFaultThatIsLeftOutDoesNotHappen() {
-        ClusterRun.Options options = ClusterRun.Options.of(1, ClusterSize.DRAWN);
-        SeedResult none = ClusterRun.recorded(options.only(List.of()), 20_000);
-        assertThat(none.violation()).isNull();
-        assertThat(none.trace())
+    void omittedFaultIsNotInjected() {
+        ClusterRun.Options options = ClusterRun.Options.of(1, ClusterSize.RANDOM);
+        SeedResult withoutFaults = ClusterRun.runWithTrace(options.withOnlyFaults(List.of()), 20_000);
+        assertThat(withoutFaults.violation()).isNull();
+        assertThat(withoutFaults.trace())
                 .doesNotContain("fault ")
                 .doesNotContain("crash")
                 .doesNotContain("lost: ");
-        assertThat(none.formatReport()).contains("kvctl simulate --trace --only none --seed 1");
-        FaultSchedule.InjectedFault kill = ClusterRun.timetable(options).injectedFaults().stream()
+        assertThat(withoutFaults.formatReport()).contains("kvctl simulate --trace --only none --seed 1");
+        FaultSchedule.InjectedFault kill = ClusterRun.recordFaultSchedule(options).injectedFaults().stream()
                 .filter(row -> row.kind() == Fault.Kind.KILL)
                 .findFirst()
                 .orElseThrow();
-        SeedResult one = ClusterRun.recorded(options.only(List.of(kill.number())), 20_000);
-        assertThat(one.violation()).isNull();
-        assertThat(one.trace().lines().filter(line -> line.contains(" crash"))).hasSize(1);
-        assertThat(one.trace()).contains("fault " + kill.number() + ": " + kill.description());
-        assertThat(one.counters().get(4)).hasToString("1 faults");
+        SeedResult withOneFault = ClusterRun.runWithTrace(options.withOnlyFaults(List.of(kill.number())), 20_000);
+        assertThat(withOneFault.violation()).isNull();
+        assertThat(withOneFault.trace().lines().filter(line -> line.contains(" crash")))
+                .hasSize(1);
+        assertThat(withOneFault.trace()).contains("fault " + kill.number() + ": " + kill.description());
+        assertThat(withOneFault.counters().get(4)).hasToString("1 faults");
     }
 
     /**
      * Asserts that every operation and every fault kind was counted, which shows that all of them report to the
      * coverage tracker.
      */
-    private static void assertEveryOperationAndEveryFaultIsCounted(Coverage coverage) {
-        for (Coverage.Operation operation : Coverage.Operation.values()) {
-            assertThat(Coverage.FAULTS.stream().mapToLong(fault -> coverage.runs(operation, fault)))
+    private static void assertEveryOperationAndEveryFaultIsCounted(FaultCoverage coverage) {
+        for (FaultCoverage.Operation operation : FaultCoverage.Operation.values()) {
+            assertThat(FaultCoverage.FAULT_KINDS.stream().mapToLong(fault -> coverage.overlapCount(operation, fault)))
                     .as("%s", operation)
                     .anyMatch(runs -> runs > 0);
         }
-        for (Fault.Kind fault : Coverage.FAULTS) {
-            assertThat(coverage.runs(Coverage.Operation.APPEND, fault))
+        for (Fault.Kind fault : FaultCoverage.FAULT_KINDS) {
+            assertThat(coverage.overlapCount(FaultCoverage.Operation.APPEND, fault))
                     .as("%s", fault)
-                    .isBetween(1L, coverage.runs() - 1L);
+                    .isBetween(1L, coverage.runCount() - 1L);
         }
-        assertThat(coverage.covered()).isBetween(Coverage.pairs() / 2, Coverage.pairs());
+        assertThat(coverage.coveredPairs()).isBetween(FaultCoverage.totalPairs() / 2, FaultCoverage.totalPairs());
     }
 
     @Test
-    void whereNoFaultHappensNoneIsCounted() {
-        Coverage quiet = new Coverage();
-        ClusterRun.run(ClusterRun.Options.of(1, ClusterSize.DRAWN).only(List.of()), quiet);
-        assertThat(quiet.runs()).isEqualTo(1);
-        assertThat(quiet.covered()).isZero();
+    void runWithoutFaultsHasNoFaultCoverage() {
+        FaultCoverage coverage = new FaultCoverage();
+        ClusterRun.run(ClusterRun.Options.of(1, ClusterSize.RANDOM).withOnlyFaults(List.of()), coverage);
+        assertThat(coverage.runCount()).isEqualTo(1);
+        assertThat(coverage.coveredPairs()).isZero();
     }
 }

@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that full disks cause no data loss, crash no node and need no restart to recover from (HAZARDS D12). */
 class FullDiskTest {
-    private static final long SOON_MS = 3_000;
-    private static final long LITTLE = DiskWatermarks.LITTLE_DISK_BYTES - 1;
+    private static final long SHORT_TIMEOUT_MS = 3_000;
+    private static final long LOW_SPACE_BYTES = DiskWatermarks.DISK_LOW_WATERMARK_BYTES - 1;
     private static final byte[] KEY = "a".getBytes(UTF_8);
 
     private final KvCluster cluster = new KvCluster(
@@ -35,115 +35,116 @@ class FullDiskTest {
                                     new Topology.Group(2, "g2", List.of(4, 5, 6)))),
                     false)
             .startAll();
-    private final KvClient client = cluster.client().kv();
+    private final KvClient client = cluster.newClient().kv();
 
-    private void room(long bytes, int... nodeIds) {
+    private void setFreeDiskSpace(long bytes, int... nodeIds) {
         IntStream.of(nodeIds).forEach(id -> cluster.server(id).disk().setFreeBytes(bytes));
         // Nodes check their free disk space once per event-loop iteration and then report it to their peers.
         cluster.runFor(100);
     }
 
     private void put(String value) {
-        cluster.await(client.putAsync(KEY, value.getBytes(UTF_8)), SOON_MS);
+        cluster.await(client.putAsync(KEY, value.getBytes(UTF_8)), SHORT_TIMEOUT_MS);
     }
 
     private String get() {
-        return new String(cluster.await(client.getAsync(KEY), SOON_MS).value(), UTF_8);
+        return new String(cluster.await(client.getAsync(KEY), SHORT_TIMEOUT_MS).value(), UTF_8);
     }
 
-    private void assertRefused(CompletableFuture<Result> write) {
-        cluster.until(write::isDone, 60_000);
+    private void assertRejectedAsDiskFull(CompletableFuture<Result> write) {
+        cluster.runUntil(write::isDone, 60_000);
         assertThat(write).isCompletedExceptionally();
-        KvException why = (KvException) write.handle((done, e) -> e instanceof CompletionException ? e.getCause() : e)
-                .join();
-        assertThat(why.code()).isEqualTo(KvException.Code.BUSY);
-        assertThat(why.outcome()).isEqualTo(KvException.Outcome.NOT_APPLIED);
-        assertThat(why.getMessage()).contains("is nearly full");
+        KvException failure =
+                (KvException) write.handle((done, e) -> e instanceof CompletionException ? e.getCause() : e)
+                        .join();
+        assertThat(failure.code()).isEqualTo(KvException.Code.BUSY);
+        assertThat(failure.outcome()).isEqualTo(KvException.Outcome.NOT_APPLIED);
+        assertThat(failure.getMessage()).contains("is nearly full");
     }
 
     @Test
-    void D12_aLeaderWithoutRoomHandsOverAndWritesGoOn() {
+    void D12_leaderWithFullDiskTransfersLeadershipAndWritesContinue() {
         put("0");
         int leader = cluster.leader(1);
-        room(0, leader);
+        setFreeDiskSpace(0, leader);
         put("1");
         assertThat(cluster.leader(1)).isNotEqualTo(leader);
-        room(Long.MAX_VALUE, leader);
+        setFreeDiskSpace(Long.MAX_VALUE, leader);
         cluster.await(
                 "caught up",
                 () -> cluster.server(leader).core().status(1).lastApplied()
                         == cluster.server(cluster.leader(1)).core().status(1).lastApplied(),
-                SOON_MS);
+                SHORT_TIMEOUT_MS);
         assertThat(get()).isEqualTo("1");
-        cluster.awaitQuiet(60_000);
+        cluster.awaitQuiescenceAndVerify(60_000);
     }
 
     @Test
-    void D12_aMajorityWithoutRoomTakesNoWritesServesReadsAndGoesOnWithoutARestart() {
+    void D12_majorityWithFullDisksIsReadOnlyAndRecoversWithoutRestart() {
         put("0");
-        for (long left : new long[] {LITTLE, 0}) {
+        for (long freeBytes : new long[] {LOW_SPACE_BYTES, 0}) {
             for (int[] full : new int[][] {{1, 2}, {2, 3}, {1, 2, 3}}) {
-                room(left, full);
-                assertRefused(client.appendAsync(KEY, new byte[] {'x'}));
+                setFreeDiskSpace(freeBytes, full);
+                assertRejectedAsDiskFull(client.appendAsync(KEY, new byte[] {'x'}));
                 assertThat(get()).isEqualTo("0");
-                room(Long.MAX_VALUE, 1, 2, 3);
+                setFreeDiskSpace(Long.MAX_VALUE, 1, 2, 3);
                 put("1");
                 put("0");
             }
         }
-        cluster.awaitQuiet(60_000);
+        cluster.awaitQuiescenceAndVerify(60_000);
     }
 
     @Test
-    void D12_deletesAreTakenWhileThereIsALittleRoom() {
+    void D12_deletesAreAcceptedWhileDiskSpaceIsLow() {
         put("0");
-        room(LITTLE, 1, 2, 3);
-        cluster.await(client.deleteAsync(KEY), SOON_MS);
-        room(0, 1, 2, 3);
-        assertRefused(client.deleteAsync(KEY));
-        room(Long.MAX_VALUE, 1, 2, 3);
+        setFreeDiskSpace(LOW_SPACE_BYTES, 1, 2, 3);
+        cluster.await(client.deleteAsync(KEY), SHORT_TIMEOUT_MS);
+        setFreeDiskSpace(0, 1, 2, 3);
+        assertRejectedAsDiskFull(client.deleteAsync(KEY));
+        setFreeDiskSpace(Long.MAX_VALUE, 1, 2, 3);
         put("1");
-        cluster.awaitQuiet(60_000);
+        cluster.awaitQuiescenceAndVerify(60_000);
     }
 
     @Test
-    void D12_noKeyIsReadAfterItsEndWhereNoEntryCanEndIt() {
-        cluster.await(client.txnAsync(Txn.of(Txn.Write.put(KEY, KEY, 2_000)), null), SOON_MS);
-        room(0, 1, 2, 3);
+    void D12_expiredKeyIsNotReturnedWhenFullDisksPreventItsDeletion() {
+        cluster.await(client.txnAsync(Txn.of(Txn.Write.put(KEY, KEY, 2_000)), null), SHORT_TIMEOUT_MS);
+        setFreeDiskSpace(0, 1, 2, 3);
         assertThat(get()).isEqualTo("a");
         cluster.runFor(2_000);
-        assertRefused(client.getAsync(KEY));
-        room(Long.MAX_VALUE, 1, 2, 3);
-        assertThat(cluster.await(client.getAsync(KEY), SOON_MS).done()).isFalse();
+        assertRejectedAsDiskFull(client.getAsync(KEY));
+        setFreeDiskSpace(Long.MAX_VALUE, 1, 2, 3);
+        assertThat(cluster.await(client.getAsync(KEY), SHORT_TIMEOUT_MS).done()).isFalse();
     }
 
     @Test
-    void D12_aNewLeaderOfFullNodesServesReads() {
+    void D12_leaderElectedWhileDisksAreFullServesReads() {
         put("0");
         cluster.runFor(500);
-        room(0, 1, 2, 3);
+        setFreeDiskSpace(0, 1, 2, 3);
         int leader = cluster.leader(1);
         cluster.crash(leader);
-        cluster.await("new leader", () -> cluster.leader(1) != 0 && cluster.leader(1) != leader, 2 * SOON_MS);
+        cluster.await("new leader", () -> cluster.leader(1) != 0 && cluster.leader(1) != leader, 2 * SHORT_TIMEOUT_MS);
         assertThat(get()).isEqualTo("0");
-        assertRefused(client.appendAsync(KEY, new byte[] {'x'}));
-        room(Long.MAX_VALUE, 1, 2, 3);
+        assertRejectedAsDiskFull(client.appendAsync(KEY, new byte[] {'x'}));
+        setFreeDiskSpace(Long.MAX_VALUE, 1, 2, 3);
         cluster.start(leader);
         put("1");
-        cluster.awaitQuiet(60_000);
+        cluster.awaitQuiescenceAndVerify(60_000);
     }
 
     @Test
-    void D12_aShardArrivesOnlyWhereThereIsRoom() {
+    void D12_migrationWaitsUntilTargetHasFreeDiskSpace() {
         put("0");
-        room(LITTLE, 5, 6);
-        cluster.reconfigure(new Change.Move(0, "g2"), SOON_MS);
+        setFreeDiskSpace(LOW_SPACE_BYTES, 5, 6);
+        cluster.reconfigure(new Change.Move(0, "g2"), SHORT_TIMEOUT_MS);
         cluster.runFor(5_000);
-        assertThat(cluster.map().moves()).isEqualTo(1);
+        assertThat(cluster.shardMap().moves()).isEqualTo(1);
         put("1");
-        room(Long.MAX_VALUE, 5, 6);
-        cluster.awaitComplete(SOON_MS);
+        setFreeDiskSpace(Long.MAX_VALUE, 5, 6);
+        cluster.awaitMigrations(SHORT_TIMEOUT_MS);
         assertThat(get()).isEqualTo("1");
-        cluster.awaitQuiet(60_000);
+        cluster.awaitQuiescenceAndVerify(60_000);
     }
 }

@@ -13,28 +13,28 @@ import kvctl.sim.Simulation;
  */
 class KvRaftScenariosTest {
     private static final int GROUP = 1;
-    private static final long LIMIT_MS = 60_000;
+    private static final long TIMEOUT_MS = 60_000;
     private static final int MAX_RAFT_STATE = 1_000;
 
-    @Seeds
+    @ForEachClusterSeed
     void SnapshotSize(long seed) {
         Topology topology = ShardSwarm.topology(
                 4, 3, 8, MAX_RAFT_STATE, List.of(new Topology.Group(GROUP, "g1", List.of(1, 2, 3))));
-        KvCluster cluster = new KvCluster(new Simulation(seed), topology, false).clientTimeout(LIMIT_MS);
-        Load load = new Load(cluster, new Load.Options(1, 1, 5, 0.5, 0));
+        KvCluster cluster = new KvCluster(new Simulation(seed), topology, false).withClientTimeout(TIMEOUT_MS);
+        SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 1, 5, 0.5, 0));
         cluster.startAll();
         for (int i = 0; i < 400; i++) {
-            cluster.await(load.put("x", "" + i % 2), LIMIT_MS);
-            cluster.await(load.get("x"), LIMIT_MS);
+            cluster.await(load.put("x", "" + i % 2), TIMEOUT_MS);
+            cluster.await(load.get("x"), TIMEOUT_MS);
         }
         for (SimServer server : cluster.servers()) {
             cluster.await(
                     "short log of n" + server.nodeId(),
                     () -> server.core().status(GROUP).logBytes() <= 8 * MAX_RAFT_STATE,
-                    LIMIT_MS);
+                    TIMEOUT_MS);
         }
-        cluster.awaitQuiet(LIMIT_MS);
+        cluster.awaitQuiescenceAndVerify(TIMEOUT_MS);
         load.verify();
-        assertThat(cluster.server(1).core().machine(GROUP).keys()).isEqualTo(1);
+        assertThat(cluster.server(1).core().machine(GROUP).keyCount()).isEqualTo(1);
     }
 }

@@ -8,69 +8,69 @@ import static org.assertj.core.api.Assertions.assertThat;
  * test methods have the names of the course's tests.
  */
 class ShardKvScenariosTest {
-    @Seeds
+    @ForEachClusterSeed
     void Snapshot(long seed) {
-        MitShards c = new MitShards(seed, 1_000);
-        c.join(0);
+        ShardKvHarness harness = new ShardKvHarness(seed, 1_000);
+        harness.join(0);
         for (int i = 0; i < 30; i++) {
-            c.put("s" + i, 20);
+            harness.put("s" + i, 20);
         }
-        c.checkAll();
-        c.join(1, 2);
-        c.settle();
-        c.leave(0);
-        c.checkAll();
-        c.appendAll(20);
-        c.settle();
-        c.leave(1);
-        c.settle();
-        c.join(0);
-        c.checkAll();
-        c.appendAll(20);
-        c.sleep(1_000);
-        c.checkAll();
-        c.checkLogs();
-        c.settle();
-        c.shutdown(0, 1, 2);
-        c.start(0, 1, 2);
-        c.checkAll();
-        c.finish();
+        harness.checkAllValues();
+        harness.join(1, 2);
+        harness.awaitMigrations();
+        harness.leave(0);
+        harness.checkAllValues();
+        harness.appendToAllKeys(20);
+        harness.awaitMigrations();
+        harness.leave(1);
+        harness.awaitMigrations();
+        harness.join(0);
+        harness.checkAllValues();
+        harness.appendToAllKeys(20);
+        harness.sleep(1_000);
+        harness.checkAllValues();
+        harness.checkLogSizes();
+        harness.awaitMigrations();
+        harness.shutdown(0, 1, 2);
+        harness.start(0, 1, 2);
+        harness.checkAllValues();
+        harness.stopAndVerify();
     }
 
     /** Checks that a group deletes a shard's data after the shard has migrated away (HAZARDS G9). */
-    @Seeds
+    @ForEachClusterSeed
     void Challenge1Delete(long seed) {
-        MitShards c = new MitShards(seed, 1);
-        c.join(0);
+        ShardKvHarness harness = new ShardKvHarness(seed, 1);
+        harness.join(0);
         for (int i = 0; i < 30; i++) {
-            c.put("d" + i, 1_000);
+            harness.put("d" + i, 1_000);
         }
-        c.checkAll();
+        harness.checkAllValues();
         for (int cycle = 0; cycle < 2; cycle++) {
-            c.settle();
-            c.join(1);
-            c.sleep(300);
-            c.settle();
-            c.leave(0);
-            c.sleep(300);
-            c.settle();
-            c.join(0);
-            c.sleep(300);
-            c.settle();
-            c.leave(1);
-            c.sleep(300);
-            c.settle();
+            harness.awaitMigrations();
+            harness.join(1);
+            harness.sleep(300);
+            harness.awaitMigrations();
+            harness.leave(0);
+            harness.sleep(300);
+            harness.awaitMigrations();
+            harness.join(0);
+            harness.sleep(300);
+            harness.awaitMigrations();
+            harness.leave(1);
+            harness.sleep(300);
+            harness.awaitMigrations();
         }
-        c.join(1, 2);
-        c.settle();
-        c.sleep(1_000);
-        c.checkAll();
-        c.sleep(8_000); // The data of a group that has left is deleted in batches, about one per second.
-        long bytes = c.cluster.servers().stream()
+        harness.join(1, 2);
+        harness.awaitMigrations();
+        harness.sleep(1_000);
+        harness.checkAllValues();
+        harness.sleep(8_000); // The data of a group that has left is deleted in batches, about one per second.
+        long bytes = harness.cluster.servers().stream()
                 .filter(server -> server.nodeId() > 3)
                 .mapToLong(server -> server.disk().tableBytes())
                 .sum();
         assertThat(bytes).as("bytes of 30,000 on three servers each").isLessThanOrEqualTo(117_000);
-        c.finish();
+        harness.stopAndVerify();
     }
 }

@@ -16,15 +16,15 @@ class TxnSeedsTest {
     private static final int SEEDS = 6;
 
     private static ClusterRun.Options options(long seed) {
-        return ClusterRun.Options.of(seed, ClusterSize.DRAWN).withTxn(true);
+        return ClusterRun.Options.of(seed, ClusterSize.RANDOM).withTxn(true);
     }
 
     private static SeedResult run(ClusterRun.Options options) {
-        return ClusterRun.run(options, new Coverage());
+        return ClusterRun.run(options, new FaultCoverage());
     }
 
     @Test
-    void keysEndInTimeAndTransactionsAndWatchesAreWholeUnderChaos() {
+    void ttlsTransactionsAndWatchesStayCorrectUnderFaults() {
         long startNs = System.nanoTime();
         List<SeedResult> outcomes = SeedRange.fromProperties(System.getProperties(), SEEDS)
                 .seeds()
@@ -35,23 +35,24 @@ class TxnSeedsTest {
     }
 
     @Test
-    void withoutFaultsEveryKeyIsGoneOnTimeAndNoWatchIsLost() {
-        SeedResult calm = ClusterRun.recorded(options(1).only(List.of()), 20_000);
-        assertThat(calm.violation()).isNull();
-        assertThat(calm.counters())
+    void withoutFaultsKeysExpireOnTimeAndNoWatchIsLost() {
+        SeedResult faultFree = ClusterRun.runWithTrace(options(1).withOnlyFaults(List.of()), 20_000);
+        assertThat(faultFree.violation()).isNull();
+        assertThat(faultFree.counters())
                 .allMatch(count -> !count.label().startsWith("watches lost") || count.value() == 0)
                 .anyMatch(count -> count.label().equals("gets at an end") && count.value() > 10);
-        assertThat(calm.trace()).contains("if lock is missing: put lock", "watch shard 0 after v", "[expire {");
-        assertThat(calm.formatReport()).contains("kvctl simulate --trace --txn --only none --seed 1");
+        assertThat(faultFree.trace()).contains("if lock is missing: put lock", "watch shard 0 after v", "[expire {");
+        assertThat(faultFree.formatReport()).contains("kvctl simulate --trace --txn --only none --seed 1");
     }
 
     @Test
-    void allThatASeedDidDoneAgainIsTheSameRunWithItsJumps() {
+    void replayingFullScheduleWithClockJumpsReproducesRun() {
         List<FaultSchedule.InjectedFault> rows =
-                ClusterRun.timetable(options(3)).injectedFaults();
+                ClusterRun.recordFaultSchedule(options(3)).injectedFaults();
         assertThat(rows).anyMatch(row -> row.description().contains("jumps"));
-        SeedResult again = run(options(3)
-                .only(rows.stream().map(FaultSchedule.InjectedFault::number).toList()));
-        assertThat(again.traceHash()).isEqualTo(run(options(3)).traceHash());
+        SeedResult replay = run(options(3)
+                .withOnlyFaults(
+                        rows.stream().map(FaultSchedule.InjectedFault::number).toList()));
+        assertThat(replay.traceHash()).isEqualTo(run(options(3)).traceHash());
     }
 }

@@ -21,30 +21,31 @@ import kvctl.sim.Simulation;
  * migrate and clients are already sending requests.
  */
 class VersionFloorScenarioTest {
-    private static final long FLOOR = 1L << 48;
-    private static final long LIMIT_MS = 60_000;
+    private static final long VERSION_FLOOR = 1L << 48;
+    private static final long TIMEOUT_MS = 60_000;
     private static final List<byte[]> KEYS =
             IntStream.range(0, 12).mapToObj(i -> ("k" + i).getBytes(UTF_8)).toList();
 
     private KvCluster cluster;
 
-    @Seeds
+    @ForEachClusterSeed
     void T6_noClientGetsAVersionFromBeforeTheRestore(long seed) {
         List<Topology.Group> groups = List.of(new Topology.Group(1, "g1", List.of(1, 2, 3)));
         cluster = new KvCluster(new Simulation(seed), ShardSwarm.topology(4, 3, 40, 16 << 20, groups), true);
-        KvClient client = cluster.startAll().clientTimeout(LIMIT_MS).client().kv();
+        KvClient client =
+                cluster.startAll().withClientTimeout(TIMEOUT_MS).newClient().kv();
         KEYS.forEach(key -> await(client.putAsync(key, key)));
         byte[] lock = "lock".getBytes(UTF_8);
         long token = await(client.putAsync(lock, lock)).version();
-        cluster.reconfigure(KvCluster.join("g2", 1, 2, 3), LIMIT_MS);
+        cluster.reconfigure(KvCluster.joinChange("g2", 1, 2, 3), TIMEOUT_MS);
         cluster.runFor(seed % 10 * 20);
 
         cluster.nodeIds().forEach(cluster::crash);
         List<CompletableFuture<Result>> early = KEYS.stream()
                 .flatMap(key -> Stream.of(client.getAsync(key), client.appendAsync(key, key)))
                 .toList();
-        startWithFloor();
-        early.forEach(result -> assertThat(await(result).version()).isGreaterThanOrEqualTo(FLOOR));
+        startWithVersionFloor();
+        early.forEach(result -> assertThat(await(result).version()).isGreaterThanOrEqualTo(VERSION_FLOOR));
         Txn fenced = Txn.when(Txn.Condition.version(lock, token)).then(Txn.Write.delete(lock));
         assertThat(await(client.txnAsync(fenced, null)).done()).isFalse();
         assertThat(await(client.casAsync(lock, token, lock)).done()).isFalse();
@@ -55,21 +56,21 @@ class VersionFloorScenarioTest {
                         KvException.class, e -> assertThat(e.code()).isEqualTo(KvException.Code.CONFLICT));
 
         // Neither a migration nor a restart applies the version floor a second time.
-        cluster.awaitComplete(LIMIT_MS);
-        cluster.reconfigure(KvCluster.leave("g1"), LIMIT_MS);
-        cluster.awaitComplete(LIMIT_MS);
+        cluster.awaitMigrations(TIMEOUT_MS);
+        cluster.reconfigure(KvCluster.leaveChange("g1"), TIMEOUT_MS);
+        cluster.awaitMigrations(TIMEOUT_MS);
         cluster.nodeIds().forEach(cluster::crash);
-        startWithFloor();
-        assertThat(await(client.scan(lock, lock, 1).rest()).get(0).version()).isEqualTo(FLOOR);
-        assertThat(await(client.casAsync(lock, FLOOR, lock)).done()).isTrue();
-        cluster.awaitQuiet(LIMIT_MS);
+        startWithVersionFloor();
+        assertThat(await(client.scan(lock, lock, 1).rest()).get(0).version()).isEqualTo(VERSION_FLOOR);
+        assertThat(await(client.casAsync(lock, VERSION_FLOOR, lock)).done()).isTrue();
+        cluster.awaitQuiescenceAndVerify(TIMEOUT_MS);
     }
 
-    private void startWithFloor() {
-        cluster.startAll().servers().forEach(server -> server.core().setVersionFloor(FLOOR));
+    private void startWithVersionFloor() {
+        cluster.startAll().servers().forEach(server -> server.core().setVersionFloor(VERSION_FLOOR));
     }
 
     private <T> T await(CompletableFuture<T> future) {
-        return cluster.await(future, LIMIT_MS);
+        return cluster.await(future, TIMEOUT_MS);
     }
 }

@@ -13,13 +13,13 @@ final class ProgramTopologyTest {
     private static final String NODES = "cluster: mine\nnodes:\n  n1:\n  n2: { port: 9000 }\n";
 
     @Test
-    void aProgramRunsBesideItsFileInOneGroup(@TempDir Path folder) throws Exception {
+    void programRunsInTopologyFileDirectoryAsOneGroup(@TempDir Path dir) throws Exception {
         String command = "./my-raft --id {name} '{data}' # \"x\": y";
-        Path file = folder.resolve("t.yaml");
+        Path file = dir.resolve("t.yaml");
         Files.writeString(file, NODES + "program: '" + command.replace("'", "''") + "'\n");
         Topology topology = Topology.read(file);
         assertThat(topology.program().command()).isEqualTo(command);
-        assertThat(topology.program().folder()).isEqualTo(folder.toString());
+        assertThat(topology.program().folder()).isEqualTo(dir.toString());
         assertThat(topology.shardMap().isOfPrograms()).isTrue();
         assertThat(topology.shardMap().groups().get(0).nodeIds()).containsExactly(1, 2);
         assertThat(Topology.parse("t.yaml", topology.toYaml())).isEqualTo(topology);
@@ -28,7 +28,7 @@ final class ProgramTopologyTest {
     }
 
     @Test
-    void settingsOfTheStoreAndOtherMachinesAreRefused() {
+    void storeSettingsAndRemoteHostsAreRejected() {
         assertThatThrownBy(() -> Topology.parse("t.yaml", NODES + "program: ./a\nshards: 4\n"))
                 .hasMessageContaining("'shards' is a setting of kvctl's own store, not of a program.");
         assertThatThrownBy(() -> Topology.parse("t.yaml", NODES + "  n3: { host: 10.0.0.1 }\nprogram: ./a\n"))

@@ -20,7 +20,7 @@ class ReusedNameTest {
             """;
 
     @Test
-    void M11_groupsNameTheNodesThatTheyBeganWith() {
+    void M11_groupsMustListTheirOriginalMembers() {
         Topology topology = Topology.parse("t.yaml", TEXT);
         assertThat(topology.groups().get(0).nodeIds()).containsExactly(1, 2, 3);
         assertThat(Topology.parse("t.yaml", topology.toYaml())).isEqualTo(topology);
@@ -41,7 +41,7 @@ class ReusedNameTest {
      * currently has it.
      */
     @Test
-    void whatARunningClusterIsToBecomeNamesItsNodes() {
+    void reusedNameRefersToNewNodeInLocalCluster() {
         String text = TEXT.replaceAll("host: db[0-9]", "faults: true").replace("db3.removed-3]", "db3]");
         assertThat(Topology.parse("t.yaml", text).groups())
                 .extracting(Topology.Group::nodeIds)

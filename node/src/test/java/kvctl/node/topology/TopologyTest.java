@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the parsing, validation, defaults and serialization of topologies. */
 class TopologyTest {
-    static final String GOOD = """
+    static final String VALID_YAML = """
             cluster: demo
             nodes:
               a: { port: 1 }
@@ -33,7 +33,7 @@ class TopologyTest {
             """;
 
     @Test
-    void exampleOfTheDesignIsRead() {
+    void fullExampleIsParsed() {
         Topology topology = Topology.parse("topology.yaml", """
                 cluster: demo            # a comment
                 shards: 32
@@ -71,7 +71,7 @@ class TopologyTest {
     }
 
     @Test
-    void whatIsLeftOutHasDefaults() {
+    void omittedSettingsGetDefaults() {
         Topology topology = Topology.parse("t.yaml", """
                 cluster: demo
                 base_port: 9000
@@ -109,18 +109,18 @@ class TopologyTest {
                 "{ faults: false }                 |               | false",
                 "{ host: 10.0.0.2 }                | faults: true  | true",
             })
-    void nodesOfThisMachineObeyFaultsUnlessTheyAreToldNotTo(String node, String all, boolean obeys) {
+    void faultInjectionIsEnabledByDefaultOnlyOnLoopback(String node, String all, boolean faultsEnabled) {
         Topology topology = Topology.parse(
                 "t.yaml",
                 "cluster: demo\nnodes: { a: " + node + " }\ngroups: { g1: [a] }\nnode: { " + (all == null ? "" : all)
                         + " }\n");
 
-        assertThat(topology.node("a").settings().faults()).isEqualTo(obeys);
+        assertThat(topology.node("a").settings().faults()).isEqualTo(faultsEnabled);
         assertThat(Topology.parse("t.yaml", topology.toYaml())).isEqualTo(topology);
     }
 
     @Test
-    void whatClientsGetIsReadAndWritten() {
+    void serviceSettingsRoundTripThroughYaml() {
         Topology topology = Topology.parse("t.yaml", """
                 cluster: demo
                 nodes: { a: }
@@ -147,7 +147,7 @@ class TopologyTest {
                         List.of("kv.example.org"),
                         null));
         assertThat(Topology.parse("t.yaml", topology.toYaml())).isEqualTo(topology);
-        assertThat(headlines("""
+        assertThat(errorHeadlines("""
                         cluster: demo
                         nodes: { a: }
                         groups: { g1: [a] }
@@ -157,8 +157,8 @@ class TopologyTest {
     }
 
     @Test
-    void unknownFieldNamesPlaceNearestFieldLineAndCaret() {
-        TopologyException problem = problemOf("""
+    void unknownFieldErrorShowsPositionSuggestionAndCaret() {
+        TopologyException problem = parseExpectingFailure("""
                 cluster: demo
                 nodes:
                   n1: { port: 7101 }
@@ -179,8 +179,8 @@ class TopologyTest {
     }
 
     @Test
-    void allProblemsAreReportedAtOnceInTheOrderOfTheFile() {
-        assertThat(headlines("""
+    void allProblemsAreReportedAtOnceInFileOrder() {
+        assertThat(errorHeadlines("""
                         cluster: -demo
                         shards: 5000
                         replicas: 3
@@ -229,13 +229,13 @@ class TopologyTest {
     }
 
     @Test
-    void whatIsMissingIsNamed() {
-        assertThat(headlines("shards: 4\n"))
+    void missingRequiredFieldsAreReported() {
+        assertThat(errorHeadlines("shards: 4\n"))
                 .containsExactly(
                         "topology.yaml:1:1: missing field 'cluster'.",
                         "topology.yaml:1:1: missing field 'nodes'.",
                         "topology.yaml:1:1: missing field 'groups'.");
-        assertThat(headlines("cluster:\nnodes: {}\ngroups: [g1]\n"))
+        assertThat(errorHeadlines("cluster:\nnodes: {}\ngroups: [g1]\n"))
                 .containsExactly(
                         "topology.yaml:1:1: missing field 'cluster'.",
                         "topology.yaml:2:1: 'nodes' has 0 entries; 1 to 128 are allowed.",
@@ -244,53 +244,56 @@ class TopologyTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"", "# nothing\n", "just words\n", "- a\n- b\n", "null\n"})
-    void whatIsNoMappingIsNoTopology(String yaml) {
-        assertThat(headlines(yaml)).singleElement().asString().contains("a topology begins with fields");
+    void documentThatIsNotAMappingIsRejected(String yaml) {
+        assertThat(errorHeadlines(yaml)).singleElement().asString().contains("a topology begins with fields");
     }
 
     @Test
-    void brokenYamlIsReportedWithItsPlace() {
-        assertThat(headlines("cluster: demo\nnodes: { a: [\n"))
+    void invalidYamlIsReportedWithItsPosition() {
+        assertThat(errorHeadlines("cluster: demo\nnodes: { a: [\n"))
                 .singleElement()
                 .asString()
                 .startsWith("topology.yaml:3:1: this is not valid YAML: ");
-        assertThat(headlines("cluster: demo\n\tnodes: a\n"))
+        assertThat(errorHeadlines("cluster: demo\n\tnodes: a\n"))
                 .singleElement()
                 .asString()
                 .startsWith("topology.yaml:2:1: this is not valid YAML: ");
-        assertThat(headlines("a: *b\n")).singleElement().asString().contains("there is no anchor 'b' above");
-        assertThat(headlines(GOOD + "---\na: b\n")).singleElement().asString().contains("second one begins here");
-        assertThat(headlines("a: " + "[".repeat(100) + "]".repeat(100)))
+        assertThat(errorHeadlines("a: *b\n")).singleElement().asString().contains("there is no anchor 'b' above");
+        assertThat(errorHeadlines(VALID_YAML + "---\na: b\n"))
+                .singleElement()
+                .asString()
+                .contains("second one begins here");
+        assertThat(errorHeadlines("a: " + "[".repeat(100) + "]".repeat(100)))
                 .singleElement()
                 .asString()
                 .contains("too deeply");
     }
 
     @Test
-    void heartbeatsMustFitIntoAnElectionTimeoutOfEveryNode() {
-        assertThat(headlines(GOOD + "node: { heartbeat: 300ms }\n"))
+    void electionTimeoutMustBeAtLeastTwiceTheHeartbeat() {
+        assertThat(errorHeadlines(VALID_YAML + "node: { heartbeat: 300ms }\n"))
                 .containsExactly(
                         "topology.yaml:8:20: 'election' (500ms) must be at least twice 'heartbeat' (300ms), otherwise "
                                 + "one late heartbeat replaces the leader.");
-        assertThat(headlines(GOOD.replace("port: 2 }", "port: 2, election: 60ms }")))
+        assertThat(errorHeadlines(VALID_YAML.replace("port: 2 }", "port: 2, election: 60ms }")))
                 .singleElement()
                 .asString()
                 .startsWith("topology.yaml:4:27: 'election' (60ms)");
     }
 
     @Test
-    void samePortOnAnotherHostIsFine() {
-        Topology topology = Topology.parse("t", GOOD.replace("port: 2", "port: 1, host: other"));
+    void samePortOnDifferentHostsIsAllowed() {
+        Topology topology = Topology.parse("t", VALID_YAML.replace("port: 2", "port: 1, host: other"));
         assertThat(topology.node(2).address()).isEqualTo("other:1");
-        assertThat(headlines(GOOD.replace("port: 2", "port: 1, host: localhost")))
+        assertThat(errorHeadlines(VALID_YAML.replace("port: 2", "port: 1, host: localhost")))
                 .singleElement()
                 .asString()
                 .contains("already used by node 'a'");
     }
 
     @Test
-    void evenGroupWarns() {
-        Topology topology = Topology.parse("t", GOOD.replace("[a, b, c]", "[a, b]"));
+    void evenReplicaCountProducesWarning() {
+        Topology topology = Topology.parse("t", VALID_YAML.replace("[a, b, c]", "[a, b]"));
         assertThat(topology.warnings())
                 .containsExactly(
                         "Group 'g1' has 2 replicas. It survives no more failures than with 1, but each write needs "
@@ -298,13 +301,14 @@ class TopologyTest {
     }
 
     @Test
-    void moreGroupsThanShardsWarns() {
-        Topology topology = Topology.parse("t", GOOD.replace("g1: [a, b, c]", "{ g1: [a], g2: [b] }") + "shards: 1\n");
+    void moreGroupsThanShardsProducesWarning() {
+        Topology topology =
+                Topology.parse("t", VALID_YAML.replace("g1: [a, b, c]", "{ g1: [a], g2: [b] }") + "shards: 1\n");
         assertThat(topology.warnings()).containsExactly("1 of 2 groups will have no shards, because there are only 1.");
     }
 
     @Test
-    void inMemoryAGroupNeedsThreeNodesToSurviveARestart() {
+    void inMemoryGroupWithFewerThanThreeNodesProducesWarning() {
         String yaml = "cluster: x\nnodes: { a: , b: , c: }\ngroups: { g1: [a], g2: [a, b, c] }\nstorage: ";
         assertThat(Topology.parse("t", yaml + "xodus").warnings()).isEmpty();
         assertThat(Topology.parse("t", yaml + "memory").warnings())
@@ -323,22 +327,22 @@ class TopologyTest {
         "1G,1073741824",
         "2048B,2048"
     })
-    void sizesAreBinary(String text, long bytes) {
-        assertThat(TopologyValues.bytes(text, 1, Long.MAX_VALUE)).isEqualTo(bytes);
-        assertThat(TopologyValues.bytes(TopologyValues.bytesText(bytes), 1, Long.MAX_VALUE))
+    void sizeUnitsArePowersOf1024(String text, long bytes) {
+        assertThat(TopologyValues.parseSize(text, 1, Long.MAX_VALUE)).isEqualTo(bytes);
+        assertThat(TopologyValues.parseSize(TopologyValues.formatSize(bytes), 1, Long.MAX_VALUE))
                 .isEqualTo(bytes);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "m", "-1m", "1.5m", "16MB", "1t", "999999999999999g", "16MiBs"})
-    void oddSizesAreRefused(String text) {
+    void malformedSizesAreRejected(String text) {
         assertThat(catchThrowableOfType(
-                        IllegalArgumentException.class, () -> TopologyValues.bytes(text, 1, Long.MAX_VALUE)))
+                        IllegalArgumentException.class, () -> TopologyValues.parseSize(text, 1, Long.MAX_VALUE)))
                 .hasMessageContaining("must be a size");
     }
 
     @Test
-    void writtenTopologyReadsBackEqual() {
+    void topologyRoundTripsThroughYaml() {
         Topology odd = Topology.parse("t", """
                 cluster: "1"
                 shards: 7
@@ -351,13 +355,13 @@ class TopologyTest {
                 """);
         assertThat(odd.node(4).name()).isEqualTo("007");
         assertThat(odd.node(1).address()).isEqualTo("[::1]:1");
-        for (Topology topology : List.of(odd, Topology.parse("t", GOOD), Topology.defaults("x", 5, 3, 7101))) {
+        for (Topology topology : List.of(odd, Topology.parse("t", VALID_YAML), Topology.defaults("x", 5, 3, 7101))) {
             assertThat(Topology.parse("again", topology.toYaml())).isEqualTo(topology);
         }
     }
 
     @Test
-    void withoutAFileThreeNodesHoldOneGroup() {
+    void defaultTopologyPlacesOneGroupOnThreeNodes() {
         Topology topology = Topology.defaults("demo", 3, 1, Topology.DEFAULT_BASE_PORT);
         assertThat(topology.nodes()).extracting(Topology.Node::name).containsExactly("n1", "n2", "n3");
         assertThat(topology.nodes()).extracting(Topology.Node::port).containsExactly(7101, 7102, 7103);
@@ -374,9 +378,9 @@ class TopologyTest {
                 Map<Integer, Integer> load = new TreeMap<>();
                 topology.nodes()
                         .forEach(n -> load.put(n.id(), topology.groupsOn(n.id()).size()));
-                int most = load.values().stream().max(Integer::compare).orElseThrow();
-                int least = load.values().stream().min(Integer::compare).orElseThrow();
-                assertThat(most - least)
+                int maxLoad = load.values().stream().max(Integer::compare).orElseThrow();
+                int minLoad = load.values().stream().min(Integer::compare).orElseThrow();
+                assertThat(maxLoad - minLoad)
                         .as(nodes + " nodes, " + groups + " groups")
                         .isLessThanOrEqualTo(1);
                 topology.groups()
@@ -387,7 +391,7 @@ class TopologyTest {
     }
 
     @Test
-    void impossibleDefaultsAreRefused() {
+    void defaultTopologyRejectsInvalidArguments() {
         assertThat(catchThrowableOfType(TopologyException.class, () -> Topology.defaults("a/b", 3, 1, 7101)))
                 .hasMessageStartingWith("'a/b' is not a valid cluster name");
         assertThat(catchThrowableOfType(TopologyException.class, () -> Topology.defaults("a", 0, 1, 7101)))
@@ -399,7 +403,7 @@ class TopologyTest {
     }
 
     @Test
-    void firstShardMapSplitsShardsEvenly() {
+    void initialShardMapSplitsShardsEvenly() {
         ShardMap map = Topology.defaults("demo", 5, 3, 7101).shardMap();
         assertThat(map.number()).isEqualTo(1);
         assertThat(map.clusterId()).isEqualTo("demo");
@@ -424,7 +428,7 @@ class TopologyTest {
      * map must never change.
      */
     @Test
-    void firstShardMapStaysAsItWasWhateverNodesComeAndGo() {
+    void initialShardMapIsUnaffectedByAddedAndRemovedNodes() {
         Topology topology =
                 Topology.parse("test", "cluster: demo\nnodes: { a: , b: , c: , d: }\ngroups: { g1: [a, b, c] }");
         Topology later = topology.removing(4).adding(5, "d", "127.0.0.1", 7200);
@@ -433,47 +437,48 @@ class TopologyTest {
     }
 
     @Test
-    void unknownNodeIsRefusedWithTheNearestName() {
-        Topology topology = Topology.parse("t", GOOD.replace("a:", "alpha:").replace("[a", "[alpha"));
+    void unknownNodeErrorSuggestsClosestName() {
+        Topology topology =
+                Topology.parse("t", VALID_YAML.replace("a:", "alpha:").replace("[a", "[alpha"));
         assertThat(catchThrowableOfType(TopologyException.class, () -> topology.node("alhpa")))
                 .hasMessage("Cluster 'demo' has no node 'alhpa'. Did you mean 'alpha'?");
     }
 
     @Test
-    void filesAreRead(@TempDir Path dir) throws IOException {
+    void readParsesFileAndReportsMissingOrInvalidFile(@TempDir Path dir) throws IOException {
         Path file = dir.resolve("my.yaml");
         assertThat(catchThrowableOfType(TopologyException.class, () -> Topology.read(file)))
                 .hasMessage("There is no file " + file + ".");
-        Files.writeString(file, "cluster: [a]\n" + GOOD.substring(GOOD.indexOf('\n') + 1));
+        Files.writeString(file, "cluster: [a]\n" + VALID_YAML.substring(VALID_YAML.indexOf('\n') + 1));
         assertThat(catchThrowableOfType(TopologyException.class, () -> Topology.read(file))
                         .problems())
                 .extracting(TopologyException.Problem::headline)
                 .containsExactly("my.yaml:1:10: 'cluster' must be a single value.");
-        Files.writeString(file, GOOD);
+        Files.writeString(file, VALID_YAML);
         assertThat(Topology.read(file).withCluster("other").cluster()).isEqualTo("other");
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"three-nodes.yaml", "five-cities.yaml"})
-    void shippedExampleHasNoProblemAndNoWarning(String name) {
+    void shippedExamplesAreValidWithoutWarnings(String name) {
         Topology topology = Topology.read(Path.of("..", "examples", name));
         assertThat(topology.warnings()).isEmpty();
         assertThat(topology.groups()).allSatisfy(g -> assertThat(g.nodeIds()).hasSize(3));
     }
 
     @Test
-    void exampleOfThreeNodesIsWhatAStartWithoutAFileGets() {
+    void threeNodeExampleEqualsDefaultTopology() {
         assertThat(Topology.read(Path.of("..", "examples", "three-nodes.yaml")))
                 .isEqualTo(Topology.defaults("demo", 3, 2, 7101));
     }
 
-    static List<String> headlines(String yaml) {
-        return problemOf(yaml).problems().stream()
+    static List<String> errorHeadlines(String yaml) {
+        return parseExpectingFailure(yaml).problems().stream()
                 .map(TopologyException.Problem::headline)
                 .toList();
     }
 
-    static TopologyException problemOf(String yaml) {
+    static TopologyException parseExpectingFailure(String yaml) {
         TopologyException problem =
                 catchThrowableOfType(TopologyException.class, () -> Topology.parse("topology.yaml", yaml));
         assertThat(problem).isNotNull();

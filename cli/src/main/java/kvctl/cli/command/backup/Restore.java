@@ -108,7 +108,7 @@ public final class Restore implements Callable<Integer> {
             VersionCheck.check(connection, "restore");
             shards = connection.freshMap().shardGroups().length;
             checkCluster();
-            versionFloor = VersionFloor.next(content.version(), System.currentTimeMillis());
+            versionFloor = VersionFloor.computeForRestore(content.version(), System.currentTimeMillis());
             raiseVersions();
             progress = new BackupProgress(shell, "restored");
             sent = 0;

@@ -23,7 +23,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
 import kvctl.protocol.Certificates;
@@ -63,7 +63,7 @@ import picocli.CommandLine.Option;
         })
 final class CertsCommand implements Callable<Integer> {
     private static final String AUTHORITY = Certificates.CA_NAME;
-    private static final List<String> TOKENS = List.of(Access.ADMIN_FILE, Access.DATA_FILE);
+    private static final List<String> TOKENS = List.of(AccessPolicy.ADMIN_TOKEN_FILE, AccessPolicy.DATA_TOKEN_FILE);
     private static final int USUAL_DAYS = 365;
     private static final int MOST_DAYS = 1_000_000;
 
@@ -198,7 +198,7 @@ final class CertsCommand implements Callable<Integer> {
                 .or(() -> firstWith(AUTHORITY + ".pem", tls, usual))
                 .orElse(usual);
         Path tokens = service.tokens().isEmpty() || !folder.equals(tls) ? folder : Path.of(service.tokens());
-        tokensFolder = firstWith(Access.ADMIN_FILE, tokens).orElse(folder);
+        tokensFolder = firstWith(AccessPolicy.ADMIN_TOKEN_FILE, tokens).orElse(folder);
     }
 
     private static Optional<Path> firstWith(String name, Path... folders) {
@@ -297,7 +297,7 @@ final class CertsCommand implements Callable<Integer> {
         Path tokens = tokensFolder.resolve(name);
         Path note = tokensFolder.resolve("." + name + ".next");
         List<String> old = Files.exists(tokens) ? Tokens.parseAll(TextDecoder.readFile(tokens)) : List.of();
-        if (old.isEmpty() && name.equals(Access.DATA_FILE)) {
+        if (old.isEmpty() && name.equals(AccessPolicy.DATA_TOKEN_FILE)) {
             return false; // Data access needs no token at present, and adding one would lock clients out.
         } else if (old.isEmpty()) {
             throw nothingToChange(name);
@@ -454,6 +454,6 @@ final class CertsCommand implements Callable<Integer> {
         shell.note("      a node on another machine needs ca.pem, its own certificate and key, and both tokens");
         shell.note("      clients on other machines need ca.pem, client.pem, client-key.pem and a token:");
         shell.note("        kvctl -c HOST:PORT --tls " + folder.getFileName() + " --token-file " + folder.getFileName()
-                + "/" + Access.DATA_FILE + " status");
+                + "/" + AccessPolicy.DATA_TOKEN_FILE + " status");
     }
 }

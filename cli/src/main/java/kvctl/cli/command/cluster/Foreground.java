@@ -82,7 +82,7 @@ final class Foreground {
             long toldMs = System.currentTimeMillis();
             while (!interrupts.await(STEP_MS)) {
                 for (ProgramDiagnostic remark : ProgramHostDir.of(plan.dir()).remarks(toldMs + 1)) {
-                    shell.note(remark.told());
+                    shell.note(remark.formatWithTime());
                     toldMs = remark.atMs();
                 }
                 if (!isOurs()) {

@@ -217,7 +217,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
     }
 
     public static void checkFree(ClusterDir dir, Topology topology, Topology.Node node, Launch launch) {
-        String exposed = launch.insecure() ? null : BindSafetyCheck.problem(topology, node);
+        String exposed = launch.insecure() ? null : BindSafetyCheck.findSecurityProblem(topology, node);
         if (exposed != null) {
             throw new UserException(ExitCode.CONFIG, exposed, null);
         }

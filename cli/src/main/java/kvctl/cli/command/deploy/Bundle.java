@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
-import kvctl.node.auth.Access;
+import kvctl.node.auth.AccessPolicy;
 import kvctl.node.topology.Topology;
 
 /**
@@ -93,7 +93,12 @@ record Bundle(Map<String, String> files, boolean hasImage, List<String> steps) {
      * not included.
      */
     static List<String> secrets(String node) {
-        return List.of("ca.pem", node + ".pem", node + "-key.pem", Access.ADMIN_FILE, Access.DATA_FILE);
+        return List.of(
+                "ca.pem",
+                node + ".pem",
+                node + "-key.pem",
+                AccessPolicy.ADMIN_TOKEN_FILE,
+                AccessPolicy.DATA_TOKEN_FILE);
     }
 
     /** Returns the names of the certificate, key and token files that any node needs, without duplicates. */

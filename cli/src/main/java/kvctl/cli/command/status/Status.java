@@ -106,7 +106,7 @@ public final class Status implements Callable<Integer> {
             shell.note(CertificateEnds.note(ends, System.currentTimeMillis()));
         }
         if (ProgramHostDir.isIn(target.dir())) {
-            ProgramHostDir.of(target.dir()).remarks(0).forEach(remark -> shell.note(remark.told()));
+            ProgramHostDir.of(target.dir()).remarks(0).forEach(remark -> shell.note(remark.formatWithTime()));
         }
     }
 

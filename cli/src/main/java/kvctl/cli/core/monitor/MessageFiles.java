@@ -197,14 +197,14 @@ public record MessageFiles(Path folder) {
 
     private List<Path> files() {
         try {
-            return MessageLog.files(folder);
+            return MessageLog.listFiles(folder);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
     private static long base(Path file) {
-        return MessageLog.block(file) << OFFSET_BITS;
+        return MessageLog.parseBlockNumber(file) << OFFSET_BITS;
     }
 
     private static byte[] read(Path file, long offset, int most) {

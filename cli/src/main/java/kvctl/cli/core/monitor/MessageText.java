@@ -2,7 +2,7 @@ package kvctl.cli.core.monitor;
 
 import java.util.List;
 import kvctl.node.external.LoggedMessage;
-import kvctl.node.external.LoggedMessage.Fate;
+import kvctl.node.external.LoggedMessage.Outcome;
 import kvctl.text.Bytes;
 
 /** Formats logged messages for the terminal and the web UI. All results are escaped, so they are safe to print. */
@@ -25,7 +25,7 @@ public final class MessageText {
     }
 
     public static boolean isLost(LoggedMessage message) {
-        return message.fate() != Fate.ARRIVED && message.fate() != Fate.HELD;
+        return message.outcome() != Outcome.ARRIVED && message.outcome() != Outcome.HELD;
     }
 
     /**
@@ -33,7 +33,7 @@ public final class MessageText {
      */
     public static String fate(LoggedMessage message) {
         long ms = (message.loggedUs() - message.sentUs()) / 1000;
-        return switch (message.fate()) {
+        return switch (message.outcome()) {
             case ARRIVED -> ms < LATE_MS ? "" : "after " + ms + " ms";
             case HELD -> "held";
             case CUT -> "lost: link cut";

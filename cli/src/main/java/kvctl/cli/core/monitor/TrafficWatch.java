@@ -39,7 +39,7 @@ final class TrafficWatch {
         Map<String, Integer> byType = new TreeMap<>();
         place = Math.min(place, messages.end()); // The log starts over when the cluster is recreated.
         place = messages.forward(place, message -> {
-            if (message.fate() != LoggedMessage.Fate.HELD) {
+            if (message.outcome() != LoggedMessage.Outcome.HELD) {
                 // Skip held messages, which are logged again when they are delivered.
                 String type = MessageText.shown(message.type());
                 count(byType, type, 1);
@@ -71,6 +71,6 @@ final class TrafficWatch {
 
     private static Traffic.Wrong wrong(ProgramDiagnostic remark) {
         String kind = remark.kind().name().toLowerCase(Locale.ROOT);
-        return new Traffic.Wrong(remark.atMs(), ProgramDiagnostic.timeOfDay(remark.atMs()), kind, remark.text());
+        return new Traffic.Wrong(remark.atMs(), ProgramDiagnostic.formatTimeOfDay(remark.atMs()), kind, remark.text());
     }
 }

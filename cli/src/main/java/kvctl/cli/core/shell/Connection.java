@@ -454,7 +454,7 @@ public final class Connection implements AutoCloseable {
         return !ProgramHostDir.isIn(target.dir())
                 ? ""
                 : ProgramHostDir.of(target.dir()).remarks(System.currentTimeMillis() - REMARKS_MS).stream()
-                        .map(ProgramDiagnostic::told)
+                        .map(ProgramDiagnostic::formatWithTime)
                         .collect(Collectors.joining("\n"));
     }
 

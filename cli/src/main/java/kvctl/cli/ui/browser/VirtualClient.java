@@ -49,7 +49,7 @@ final class VirtualClient {
     }
 
     static String text(Entry entry) {
-        return entry.kind() == Entry.Kind.COMMAND ? CommandText.of(write(entry)) : "no-op";
+        return entry.kind() == Entry.Kind.COMMAND ? CommandText.summarize(write(entry)) : "no-op";
     }
 
     private static Request.Write write(Entry entry) {

@@ -68,7 +68,7 @@ final class VirtualGroup {
             RaftStatus before = status;
             status = node.isUp() ? node.status(GROUP) : null;
             if (before != null && status != null) {
-                diary.changed(before, status, node.nowMs());
+                diary.recordStateChange(before, status, node.nowMs());
             }
         }
 
@@ -151,7 +151,7 @@ final class VirtualGroup {
     List<Happened> takeNews() {
         List<Happened> taken = new ArrayList<>(news);
         news.clear();
-        nodes.forEach((id, node) -> node.diary.after(node.told).forEach(event -> {
+        nodes.forEach((id, node) -> node.diary.eventsAfter(node.told).forEach(event -> {
             node.told = event.number();
             taken.add(new Happened(id, event));
         }));

@@ -9,7 +9,7 @@ import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.node.external.LoggedMessage;
-import kvctl.node.external.LoggedMessage.Fate;
+import kvctl.node.external.LoggedMessage.Outcome;
 import kvctl.node.external.ProgramDiagnostic;
 
 /**
@@ -75,7 +75,9 @@ final class MessageDrawing {
         places.forEach(place -> bars.setCharAt(place, '|'));
         String arrow = arrow(message, to - from);
         int left = Math.min(from, to);
-        Color ink = MessageText.isLost(message) ? Color.RED : message.fate() == Fate.HELD ? Color.YELLOW : Color.PLAIN;
+        Color ink = MessageText.isLost(message)
+                ? Color.RED
+                : message.outcome() == Outcome.HELD ? Color.YELLOW : Color.PLAIN;
         String picture = console.paint(Color.DIM, bars.substring(0, left))
                 + console.paint(ink, arrow)
                 + console.paint(Color.DIM, bars.substring(left + arrow.length()));
@@ -105,7 +107,7 @@ final class MessageDrawing {
      * @param distance the receiver's column minus the sender's; negative if the arrow points left
      */
     private static String arrow(LoggedMessage message, int distance) {
-        boolean isHeld = message.fate() == Fate.HELD;
+        boolean isHeld = message.outcome() == Outcome.HELD;
         String tip = MessageText.isLost(message) ? "x" : distance > 0 ? ">" : "<";
         String shaft = (isHeld ? "." : "-").repeat(Math.max(0, Math.abs(distance) - 2));
         return distance == 0 ? "o" + tip : distance > 0 ? "o" + shaft + tip + "|" : "|" + tip + shaft + "o";
@@ -130,7 +132,7 @@ final class MessageDrawing {
     private String time(long atUs) {
         if (atUs / 1000 != shownMs) {
             shownMs = atUs / 1000;
-            shownTime = console.paint(Color.DIM, ProgramDiagnostic.timeOfDay(shownMs));
+            shownTime = console.paint(Color.DIM, ProgramDiagnostic.formatTimeOfDay(shownMs));
         }
         return shownTime;
     }

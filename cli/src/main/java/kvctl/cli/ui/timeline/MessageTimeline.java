@@ -117,7 +117,7 @@ final class MessageTimeline {
                             message.from(),
                             message.to(),
                             message.type(),
-                            message.fate().word(),
+                            message.outcome().label(),
                             message.loggedUs() - message.sentUs(),
                             message.body()),
                     mark -> {});
@@ -164,7 +164,7 @@ final class MessageTimeline {
                 first == null || last == null
                         ? "No message has been logged yet."
                         : "No message matches. The log goes from "
-                                + ProgramDiagnostic.timeOfDay(first.loggedUs() / 1000) + " to "
-                                + ProgramDiagnostic.timeOfDay(last.loggedUs() / 1000) + ".");
+                                + ProgramDiagnostic.formatTimeOfDay(first.loggedUs() / 1000) + " to "
+                                + ProgramDiagnostic.formatTimeOfDay(last.loggedUs() / 1000) + ".");
     }
 }

@@ -100,7 +100,7 @@ final class MessageWindow {
                 .name("at")
                 .number(atUs)
                 .name("time")
-                .text(ProgramDiagnostic.timeOfDay(atUs / 1000));
+                .text(ProgramDiagnostic.formatTimeOfDay(atUs / 1000));
         LoggedMessage first = files.first();
         LoggedMessage last = files.last();
         json.name("first").number(first == null ? atUs : first.loggedUs());
@@ -142,7 +142,11 @@ final class MessageWindow {
     }
 
     private static void row(Json json, List<String> nodes, Row row) {
-        json.open('{').name("at").number(row.atUs()).name("time").text(ProgramDiagnostic.timeOfDay(row.atUs() / 1000));
+        json.open('{')
+                .name("at")
+                .number(row.atUs())
+                .name("time")
+                .text(ProgramDiagnostic.formatTimeOfDay(row.atUs() / 1000));
         LoggedMessage message = row.message();
         if (message == null) {
             json.name("text")
@@ -155,7 +159,10 @@ final class MessageWindow {
             json.name("way").text(MessageText.shown(message.from() + " → " + message.to()));
             json.name("type").text(MessageText.shown(message.type()));
             json.name("kind")
-                    .text(MessageText.isLost(message) ? "lost" : message.fate().word());
+                    .text(
+                            MessageText.isLost(message)
+                                    ? "lost"
+                                    : message.outcome().label());
             json.name("fate").text(MessageText.fate(message));
             json.name("gist").text(MessageText.gist(message));
             json.name("body").text(MessageText.shown(message.body()));

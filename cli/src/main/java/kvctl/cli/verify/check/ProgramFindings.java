@@ -88,7 +88,8 @@ final class ProgramFindings {
             return verdict;
         }
         Verdict.Kind kind = broken != null ? Verdict.Kind.VIOLATED : Verdict.Kind.UNKNOWN;
-        return new Verdict(kind, null, worst.told(), List.of(), List.of(), false, verdict.counts(), verdict.stale());
+        return new Verdict(
+                kind, null, worst.formatWithTime(), List.of(), List.of(), false, verdict.counts(), verdict.stale());
     }
 
     /**
@@ -98,8 +99,9 @@ final class ProgramFindings {
     void tell(Verdict verdict, ProgramDiagnostic broken, Check.Outcome outcome) {
         Stream.concat(stage.remarks(0).stream(), stage.remarks(startMs).stream())
                 .distinct()
-                .filter(remark -> !remark.told().equals(verdict.reason()))
-                .forEach(remark -> shell.note((remark.atMs() < startMs ? "Before this check: " : "") + remark.told()));
+                .filter(remark -> !remark.formatWithTime().equals(verdict.reason()))
+                .forEach(remark ->
+                        shell.note((remark.atMs() < startMs ? "Before this check: " : "") + remark.formatWithTime()));
         Timeline timeline = outcome.timeline();
         if (verdict.kind() == Verdict.Kind.OK) {
             String elections = timeline.elections().isEmpty()
@@ -181,7 +183,7 @@ final class ProgramFindings {
         ArrayDeque<LoggedMessage> last = new ArrayDeque<>();
         files.backward(files.at(untilUs + 1), message -> {
             boolean isWanted = (message.from().equals(node) || message.to().equals(node))
-                    && message.fate() != LoggedMessage.Fate.HELD
+                    && message.outcome() != LoggedMessage.Outcome.HELD
                     && (!isOfClient(message) || ofClients.contains(message));
             if (isWanted && (last.isEmpty() || !isRepeat(message, last.getFirst()))) {
                 last.addFirst(message);
@@ -192,21 +194,21 @@ final class ProgramFindings {
             shell.note("The last messages of " + node + " until then:");
             last.forEach(message -> shell.note("  " + line(message)));
             shell.note("More of them: " + shell.kvctl() + " timeline --messages --until "
-                    + ProgramDiagnostic.timeOfDay(untilUs / 1000));
+                    + ProgramDiagnostic.formatTimeOfDay(untilUs / 1000));
         }
     }
 
     private static boolean isRepeat(LoggedMessage message, LoggedMessage other) {
         return message.from().equals(other.from())
                 && message.to().equals(other.to())
-                && message.fate() == other.fate()
+                && message.outcome() == other.outcome()
                 && message.body().equals(other.body());
     }
 
     private static String line(LoggedMessage message) {
-        String fate = MessageText.isLost(message) ? message.fate().word() : "";
+        String fate = MessageText.isLost(message) ? message.outcome().label() : "";
         String way = "%3s > %-3s %-7s %s ".formatted(message.from(), message.to(), fate, message.type());
-        return ProgramDiagnostic.timeOfDay(message.loggedUs() / 1000) + "  "
+        return ProgramDiagnostic.formatTimeOfDay(message.loggedUs() / 1000) + "  "
                 + TextWidth.cut(MessageText.shown(way) + MessageText.gist(message), LINE_COLUMNS);
     }
 

@@ -10,8 +10,8 @@ import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Json;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
-import kvctl.node.sim.Coverage;
-import kvctl.node.sim.Coverage.Operation;
+import kvctl.node.sim.FaultCoverage;
+import kvctl.node.sim.FaultCoverage.Operation;
 import kvctl.sim.Fault;
 
 /**
@@ -21,20 +21,20 @@ import kvctl.sim.Fault;
  */
 final class CoverageTable {
     private static final int NAMED_MAX = 6;
-    private static final int ROW_WIDTH = Coverage.FAULTS.stream()
+    private static final int ROW_WIDTH = FaultCoverage.FAULT_KINDS.stream()
             .mapToInt(fault -> fault.cliName().length())
             .max()
             .orElse(0);
 
-    private final Coverage coverage;
+    private final FaultCoverage coverage;
 
-    CoverageTable(Coverage coverage) {
+    CoverageTable(FaultCoverage coverage) {
         this.coverage = coverage;
     }
 
     /** Returns a one-line summary, for example {@code operations × faults seen together: 350 of 352}. */
     String summary() {
-        return "operations × faults seen together: " + coverage.covered() + " of " + Coverage.pairs();
+        return "operations × faults seen together: " + coverage.coveredPairs() + " of " + FaultCoverage.totalPairs();
     }
 
     /** Writes one output row for each pair of an operation and a fault. */
@@ -42,8 +42,8 @@ final class CoverageTable {
         try (Rows rows = shell.rows(
                 "simulate-coverage", Column.text("operation"), Column.text("fault"), Column.number("seeds"))) {
             for (Operation operation : Operation.values()) {
-                for (Fault.Kind fault : Coverage.FAULTS) {
-                    rows.row(operation.word(), fault.cliName(), coverage.runs(operation, fault));
+                for (Fault.Kind fault : FaultCoverage.FAULT_KINDS) {
+                    rows.row(operation.label(), fault.cliName(), coverage.overlapCount(operation, fault));
                 }
             }
         }
@@ -53,10 +53,12 @@ final class CoverageTable {
     void json(Json json) {
         json.open('[');
         for (Operation operation : Operation.values()) {
-            for (Fault.Kind fault : Coverage.FAULTS) {
-                json.open('{').name("operation").text(operation.word());
+            for (Fault.Kind fault : FaultCoverage.FAULT_KINDS) {
+                json.open('{').name("operation").text(operation.label());
                 json.name("fault").text(fault.cliName());
-                json.name("seeds").number(coverage.runs(operation, fault)).close('}');
+                json.name("seeds")
+                        .number(coverage.overlapCount(operation, fault))
+                        .close('}');
             }
         }
         json.close(']');
@@ -68,7 +70,7 @@ final class CoverageTable {
      */
     void matrix(Console console) {
         console.line("");
-        console.line("The percentage of the " + String.format(Locale.ROOT, "%,d", coverage.runs())
+        console.line("The percentage of the " + String.format(Locale.ROOT, "%,d", coverage.runCount())
                 + " seeds in which an operation (column) ran while a fault (row) was active.");
         List<Operation> all = Arrays.asList(Operation.values());
         int cut = all.indexOf(Operation.ELECTION);
@@ -82,15 +84,15 @@ final class CoverageTable {
         console.line("");
         StringBuilder head = new StringBuilder(" ".repeat(ROW_WIDTH));
         for (Operation operation : operations) {
-            head.append(' ').append(right(operation.word(), width(operation)));
+            head.append(' ').append(right(operation.label(), width(operation)));
         }
         console.line(console.paint(Color.BOLD, head.toString()));
-        for (Fault.Kind fault : Coverage.FAULTS) {
+        for (Fault.Kind fault : FaultCoverage.FAULT_KINDS) {
             StringBuilder line = new StringBuilder(fault.cliName());
             line.append(" ".repeat(ROW_WIDTH - line.length()));
             for (Operation operation : operations) {
-                String cell = right(share(coverage.runs(operation, fault)), width(operation));
-                boolean never = coverage.runs(operation, fault) == 0;
+                String cell = right(share(coverage.overlapCount(operation, fault)), width(operation));
+                boolean never = coverage.overlapCount(operation, fault) == 0;
                 line.append(' ').append(never ? console.paint(Color.YELLOW, cell) : cell);
             }
             console.line(line.toString());
@@ -98,7 +100,7 @@ final class CoverageTable {
     }
 
     private static int width(Operation operation) {
-        return Math.max(4, operation.word().length());
+        return Math.max(4, operation.label().length());
     }
 
     private static String right(String text, int width) {
@@ -106,7 +108,7 @@ final class CoverageTable {
     }
 
     private String share(long seeds) {
-        long percent = 100 * seeds / Math.max(1, coverage.runs());
+        long percent = 100 * seeds / Math.max(1, coverage.runCount());
         return seeds == 0 ? "-" : percent == 0 ? "<1" : Long.toString(percent);
     }
 
@@ -117,9 +119,9 @@ final class CoverageTable {
     private String never() {
         List<String> names = new ArrayList<>();
         for (Operation operation : Operation.values()) {
-            for (Fault.Kind fault : Coverage.FAULTS) {
-                if (coverage.runs(operation, fault) == 0) {
-                    names.add(operation.word() + " and " + fault.cliName());
+            for (Fault.Kind fault : FaultCoverage.FAULT_KINDS) {
+                if (coverage.overlapCount(operation, fault) == 0) {
+                    names.add(operation.label() + " and " + fault.cliName());
                 }
             }
         }

@@ -131,7 +131,7 @@ public final class SimulateCommand implements Callable<Integer> {
 
     private ClusterRun.Options options(long each) {
         ClusterRun.Options all = ClusterRun.Options.of(each, size()).withTxn(txn);
-        return only == null ? all : all.only(numbers());
+        return only == null ? all : all.withOnlyFaults(numbers());
     }
 
     private List<Integer> numbers() {
@@ -145,7 +145,8 @@ public final class SimulateCommand implements Callable<Integer> {
             throw UserException.usage(
                     "'" + only + "' is not a list of fault numbers.", "write for example --only 2,17, or --only none");
         }
-        int known = ClusterRun.timetable(ClusterRun.Options.of(seed, size()).withTxn(txn))
+        int known = ClusterRun.recordFaultSchedule(
+                        ClusterRun.Options.of(seed, size()).withTxn(txn))
                 .injectedFaults()
                 .size();
         List<Integer> numbers =
@@ -154,7 +155,7 @@ public final class SimulateCommand implements Callable<Integer> {
             if (number < 1 || number > known) {
                 throw UserException.usage(
                         "Seed %d has %d faults; there is no fault %d.".formatted(seed, known, number),
-                        "kvctl simulate " + (txn ? "--txn " : "") + size().options() + "--seed " + seed
+                        "kvctl simulate " + (txn ? "--txn " : "") + size().toCommandLineOptions() + "--seed " + seed
                                 + " --trace shows them");
             }
         }
@@ -163,8 +164,8 @@ public final class SimulateCommand implements Callable<Integer> {
 
     private ClusterSize size() {
         return new ClusterSize(
-                within("--nodes", nodes, ClusterSize.NODES_MIN, ClusterSize.NODES_MAX),
-                within("--groups", groups, ClusterSize.GROUPS_MIN, ClusterSize.GROUPS_MAX));
+                within("--nodes", nodes, ClusterSize.MIN_NODES, ClusterSize.MAX_NODES),
+                within("--groups", groups, ClusterSize.MIN_GROUPS, ClusterSize.MAX_GROUPS));
     }
 
     private static int within(String option, Integer number, int min, int max) {
@@ -190,11 +191,11 @@ public final class SimulateCommand implements Callable<Integer> {
                     "kvctl simulate --seed 7 --trace");
         }
         ClusterRun.Options options = options(seed);
-        ClusterRun.timetable(options)
+        ClusterRun.recordFaultSchedule(options)
                 .injectedFaults()
                 .forEach(row -> shell.console().line(row.toString()));
         shell.console().line("");
-        SeedResult outcome = ClusterRun.recorded(options, rows);
+        SeedResult outcome = ClusterRun.runWithTrace(options, rows);
         shell.console().print(outcome.trace());
         shell.console().flush();
         shell.note(outcome.formatVerdict());
@@ -215,7 +216,7 @@ public final class SimulateCommand implements Callable<Integer> {
                     progress.say(outcome.formatReport());
                     if (shrink && result.shortest == null) {
                         long fromNs = System.nanoTime();
-                        result.shortest = ScheduleShrinker.of(options, RUNS_MAX, stop::isAsked);
+                        result.shortest = ScheduleShrinker.shrink(options, RUNS_MAX, stop::isAsked);
                         progress.say(result.shortest.report());
                         shrinkingNs = System.nanoTime() - fromNs;
                     }

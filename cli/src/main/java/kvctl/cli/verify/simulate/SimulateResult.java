@@ -7,14 +7,14 @@ import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.Json;
 import kvctl.cli.core.output.Rows;
 import kvctl.cli.core.shell.Shell;
-import kvctl.node.sim.Coverage;
+import kvctl.node.sim.FaultCoverage;
 import kvctl.node.sim.ScheduleShrinker;
 import kvctl.sim.FaultSchedule;
 import kvctl.sim.SeedResult;
 
 /** Accumulates the outcomes of all simulated seeds and writes them in the selected output format. */
 final class SimulateResult {
-    final Coverage coverage = new Coverage();
+    final FaultCoverage coverage = new FaultCoverage();
 
     /**
      * The minimized fault schedule of the first failing seed, or null if no seed failed or {@code --shrink} was not
@@ -112,8 +112,8 @@ final class SimulateResult {
                     realMs,
                     ratio(realMs),
                     firstFailed(),
-                    coverage.covered(),
-                    Coverage.pairs());
+                    coverage.coveredPairs(),
+                    FaultCoverage.totalPairs());
         }
     }
 
@@ -132,7 +132,7 @@ final class SimulateResult {
         } else {
             json.number(firstFailed);
         }
-        json.name("pairs_covered").number(coverage.covered()).name("pairs").number(Coverage.pairs());
+        json.name("pairs_covered").number(coverage.coveredPairs()).name("pairs").number(FaultCoverage.totalPairs());
         json.name("coverage");
         covered.json(json);
         if (shortest != null) {
@@ -143,7 +143,7 @@ final class SimulateResult {
 
     private void shortest(Json json) {
         json.open('{').name("seed").number(shortest.outcome().seed());
-        json.name("of").number(shortest.of()).name("runs").number(shortest.runs());
+        json.name("of").number(shortest.originalFaultCount()).name("runs").number(shortest.runs());
         json.name("minimal").bool(shortest.isMinimal());
         json.name("broken").text(shortest.outcome().violation().getMessage());
         json.name("again")

@@ -33,7 +33,7 @@ final class SimulatedPageIT {
 
     @BeforeAll
     static void open(@TempDir Path temp) throws Exception {
-        assumeTrue(Chromium.isInstalled(), Chromium.MISSING);
+        assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
         page = LivePage.open(Files.createDirectory(temp.resolve("profile")), "about:blank");
     }
 

@@ -69,7 +69,7 @@ final class AgreementTest {
                 "no majority: writes wait"),
         DISK_LOST(
                 (cluster, node) -> {
-                    cluster.server(node).wipe();
+                    cluster.server(node).crashAndWipeDisk();
                     // Isolate the wiped node; otherwise the others would readmit it immediately.
                     cluster.network().isolate(node);
                     cluster.start(node);
@@ -144,7 +144,7 @@ final class AgreementTest {
                 node: %s
                 """.formatted(timers));
         cluster = new KvCluster(new Simulation(1), topology, false).startAll();
-        KvClient client = cluster.client().kv();
+        KvClient client = cluster.newClient().kv();
         cluster.await("leaders", () -> cluster.leader(0) != 0 && cluster.leader(1) != 0, 10 * SETTLED_MS);
         cluster.runFor(SETTLED_MS);
         state.cause.accept(cluster, afterMs == SETTLED_MS ? cluster.leader(1) : cluster.leader(1) % 3 + 1);
@@ -164,7 +164,7 @@ final class AgreementTest {
         assertThat(leader).as("check").isEqualTo(moment.leader(1) == 0 ? null : "n" + moment.leader(1));
         assertThat(leader != null).as("it leads until it notices").isEqualTo(state.spare >= 0 || afterMs < SETTLED_MS);
         assertThat(view.isHealthy()).as("wait healthy: %s", view.unhealthy()).isEqualTo(state == State.HEALTHY);
-        assumeTrue(page != null, Chromium.MISSING);
+        assumeTrue(page != null, Chromium.NOT_INSTALLED_MESSAGE);
         await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
             VIEWERS.show(moment, List.of());
             assertThat(page.ask("document.getElementById('state')?.textContent"))

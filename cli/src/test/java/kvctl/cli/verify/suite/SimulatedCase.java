@@ -37,7 +37,7 @@ public final class SimulatedCase {
 
     /**
      * Runs a test case with the given seed and returns a hash of the simulation's events. The simulator throws
-     * {@code RuleViolation} if one of its own invariants is violated.
+     * {@code RuleViolationException} if one of its own invariants is violated.
      *
      * @throws Failed if an assertion of the case fails
      */

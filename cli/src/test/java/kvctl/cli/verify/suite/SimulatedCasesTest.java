@@ -9,9 +9,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import kvctl.cli.verify.harness.Scenario;
+import kvctl.node.mutants.InMemoryCompiler;
 import kvctl.node.mutants.Mutant;
-import kvctl.node.mutants.Sources;
-import kvctl.node.mutants.World;
+import kvctl.node.mutants.MutantClassLoader;
 import kvctl.sim.SeedRange;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Tag;
@@ -54,13 +54,13 @@ final class SimulatedCasesTest {
         "a repeat is executed, kvsrv/UnreliableNet"
     })
     void aPlantedBugIsFound(String bug, String name) throws Exception {
-        Mutant mutant = Mutant.all().stream()
+        Mutant mutant = Mutant.loadAll().stream()
                 .filter(each -> each.name().equals(bug))
                 .findFirst()
                 .orElseThrow();
-        try (Sources sources = new Sources()) {
-            Map<String, byte[]> planted = sources.compile(mutant.file(), mutant.source(Path.of("..")));
-            Method run = Class.forName(SimulatedCase.class.getName(), true, new World(planted))
+        try (InMemoryCompiler sources = new InMemoryCompiler()) {
+            Map<String, byte[]> planted = sources.compile(mutant.file(), mutant.mutatedSource(Path.of("..")));
+            Method run = Class.forName(SimulatedCase.class.getName(), true, new MutantClassLoader(planted))
                     .getMethod("run", String.class, long.class);
             assertThatThrownBy(() -> {
                         for (long seed = 1; seed <= 3; seed++) {

@@ -22,32 +22,32 @@ import java.util.function.Supplier;
  * host's thread.
  */
 final class ConnectionPool {
-    private static final int CONNECTIONS = 256;
+    private static final int MAX_CONNECTIONS = 256;
 
     /** The reason why a request got no reply. */
     enum Failure {
         /** The request was not sent because too many requests are in flight. */
-        CROWDED,
+        POOL_EXHAUSTED,
         /** The request was not sent because no connection could be established. */
-        UNSENT,
+        NOT_CONNECTED,
         /** The connection was closed before the reply arrived. */
-        BROKEN,
+        CONNECTION_CLOSED,
         /** The reply could not be decoded. */
-        GARBLED,
+        MALFORMED_REPLY,
         /** No reply arrived before the timeout. */
-        LATE
+        TIMEOUT
     }
 
     private final EventLoop loop;
-    private final InetSocketAddress program;
-    private final Dialect dialect;
-    private final Set<Line> lines = new HashSet<>();
-    private final ArrayDeque<Line> idle = new ArrayDeque<>();
+    private final InetSocketAddress programAddress;
+    private final ProtocolAdapter protocol;
+    private final Set<PooledConnection> connections = new HashSet<>();
+    private final ArrayDeque<PooledConnection> idle = new ArrayDeque<>();
 
-    ConnectionPool(EventLoop loop, InetSocketAddress program, Dialect dialect) {
+    ConnectionPool(EventLoop loop, InetSocketAddress programAddress, ProtocolAdapter protocol) {
         this.loop = loop;
-        this.program = program;
-        this.dialect = dialect;
+        this.programAddress = programAddress;
+        this.protocol = protocol;
     }
 
     /**
@@ -55,11 +55,11 @@ final class ConnectionPool {
      *
      * @param callback called exactly once with a {@link Failure} or with the reply, which it must not retain
      */
-    void ask(Supplier<Object> message, long limitMs, Consumer<Object> outcome) {
-        if (idle.isEmpty() && lines.size() >= CONNECTIONS) {
-            outcome.accept(Failure.CROWDED);
+    void sendRequest(Supplier<Object> message, long timeoutMs, Consumer<Object> callback) {
+        if (idle.isEmpty() && connections.size() >= MAX_CONNECTIONS) {
+            callback.accept(Failure.POOL_EXHAUSTED);
         } else {
-            (idle.isEmpty() ? new Line() : idle.pop()).ask(message, limitMs, outcome);
+            (idle.isEmpty() ? new PooledConnection() : idle.pop()).sendRequest(message, timeoutMs, callback);
         }
     }
 
@@ -67,33 +67,33 @@ final class ConnectionPool {
      * Closes the idle connections after the process has exited. Busy connections stay open so that replies that were
      * already sent can still be read.
      */
-    void close() {
-        List.copyOf(idle).forEach(line -> line.fail(Failure.BROKEN));
+    void closeIdleConnections() {
+        List.copyOf(idle).forEach(connection -> connection.fail(Failure.CONNECTION_CLOSED));
     }
 
-    private final class Line extends SimpleChannelInboundHandler<Object> {
+    private final class PooledConnection extends SimpleChannelInboundHandler<Object> {
         private final Channel channel = new NioSocketChannel();
-        private Consumer<Object> waiting;
-        private Future<?> timer;
+        private Consumer<Object> pendingCallback;
+        private Future<?> timeoutTask;
         private boolean isSent;
 
-        void ask(Supplier<Object> message, long limitMs, Consumer<Object> outcome) {
-            waiting = outcome;
+        void sendRequest(Supplier<Object> message, long timeoutMs, Consumer<Object> callback) {
+            pendingCallback = callback;
             isSent = false;
-            timer = loop.schedule(() -> fail(Failure.LATE), limitMs, TimeUnit.MILLISECONDS);
-            if (lines.add(this)) {
-                dialect.equip(channel.pipeline());
+            timeoutTask = loop.schedule(() -> fail(Failure.TIMEOUT), timeoutMs, TimeUnit.MILLISECONDS);
+            if (connections.add(this)) {
+                protocol.configurePipeline(channel.pipeline());
                 channel.pipeline().addLast(this);
                 loop.register(channel);
-                channel.connect(program).addListener(done -> send(message));
+                channel.connect(programAddress).addListener(done -> writeRequest(message));
             } else {
-                send(message);
+                writeRequest(message);
             }
         }
 
-        private void send(Supplier<Object> message) {
+        private void writeRequest(Supplier<Object> message) {
             if (!channel.isActive()) {
-                fail(Failure.UNSENT);
+                fail(Failure.NOT_CONNECTED);
                 return;
             }
             isSent = true;
@@ -102,35 +102,35 @@ final class ConnectionPool {
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, Object reply) {
-            Consumer<Object> outcome = stopWaiting();
-            if (outcome != null && dialect.keepsConnections()) {
+            Consumer<Object> callback = takePendingCallback();
+            if (callback != null && protocol.reusesConnections()) {
                 idle.push(this);
             } else {
-                fail(Failure.BROKEN);
+                fail(Failure.CONNECTION_CLOSED);
             }
-            if (outcome != null) {
-                outcome.accept(reply);
+            if (callback != null) {
+                callback.accept(reply);
             }
         }
 
         @Override
         public void channelInactive(ChannelHandlerContext context) {
-            fail(Failure.BROKEN);
+            fail(Failure.CONNECTION_CLOSED);
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            fail(cause instanceof DecoderException ? Failure.GARBLED : Failure.BROKEN);
+            fail(cause instanceof DecoderException ? Failure.MALFORMED_REPLY : Failure.CONNECTION_CLOSED);
         }
 
         /** Closes the connection and fails its in-flight request, if there is one. */
         void fail(Failure failure) {
-            Consumer<Object> outcome = stopWaiting();
-            lines.remove(this);
+            Consumer<Object> callback = takePendingCallback();
+            connections.remove(this);
             idle.remove(this);
             channel.close();
-            if (outcome != null) {
-                outcome.accept(isSent ? failure : Failure.UNSENT);
+            if (callback != null) {
+                callback.accept(isSent ? failure : Failure.NOT_CONNECTED);
             }
         }
 
@@ -139,11 +139,11 @@ final class ConnectionPool {
          *
          * @return the callback, or null if no request is in flight
          */
-        private Consumer<Object> stopWaiting() {
-            Consumer<Object> outcome = waiting;
-            waiting = null;
-            timer.cancel(false);
-            return outcome;
+        private Consumer<Object> takePendingCallback() {
+            Consumer<Object> callback = pendingCallback;
+            pendingCallback = null;
+            timeoutTask.cancel(false);
+            return callback;
         }
     }
 }

@@ -25,23 +25,23 @@ import java.util.function.Consumer;
  */
 final class LinkProxy {
     /**
-     * Together with {@link ProxyStream#WINDOW_BYTES}, this limit bounds the memory use of a link. Further connections
+     * Together with {@link ProxyStream#MAX_BUFFERED_BYTES}, this limit bounds the memory use of a link. Further connections
      * wait in the accept backlog.
      */
-    private static final int CONNECTIONS = 256;
+    private static final int MAX_CONNECTIONS = 256;
 
     private final EventLoop loop;
     private final InetSocketAddress address;
-    private final LinkShaper forth;
-    private final LinkShaper back;
-    private final Consumer<Throwable> cannotListen;
-    private final Set<ProxyStream> flows = new HashSet<>();
+    private final LinkShaper outbound;
+    private final LinkShaper inbound;
+    private final Consumer<Throwable> onBindFailure;
+    private final Set<ProxyStream> streams = new HashSet<>();
 
     /**
      * Connections that were opened while the link was cut. The operating system has accepted them, but they are never
      * forwarded to the target program.
      */
-    private final Set<SocketChannel> stranded = new HashSet<>();
+    private final Set<SocketChannel> blackholed = new HashSet<>();
 
     private InetSocketAddress target;
     private Channel listener;
@@ -50,19 +50,19 @@ final class LinkProxy {
      * Creates a proxy that is not listening yet.
      *
      * @param outbound the shaper for bytes sent by the connecting program
-     * @param onBindFailure called if the port cannot be bound; the next call to {@link #lead} tries again
+     * @param onBindFailure called if the port cannot be bound; the next call to {@link #setTarget} tries again
      */
     LinkProxy(
             EventLoop loop,
             InetSocketAddress address,
-            LinkShaper forth,
-            LinkShaper back,
-            Consumer<Throwable> cannotListen) {
+            LinkShaper outbound,
+            LinkShaper inbound,
+            Consumer<Throwable> onBindFailure) {
         this.loop = loop;
         this.address = address;
-        this.forth = forth;
-        this.back = back;
-        this.cannotListen = cannotListen;
+        this.outbound = outbound;
+        this.inbound = inbound;
+        this.onBindFailure = onBindFailure;
     }
 
     /**
@@ -70,30 +70,30 @@ final class LinkProxy {
      *
      * @param newTarget the address of the target program, or null if it is not listening
      */
-    void lead(InetSocketAddress newTarget) {
+    void setTarget(InetSocketAddress newTarget) {
         target = newTarget;
         // Keep listening while the link is cut, because a connection refusal could not cross a partition.
-        boolean isWanted = target != null || isCut();
-        if (isWanted && (listener == null || !listener.isOpen())) {
+        boolean shouldListen = target != null || isCut();
+        if (shouldListen && (listener == null || !listener.isOpen())) {
             listen();
-        } else if (!isWanted && listener != null) {
+        } else if (!shouldListen && listener != null) {
             listener.close();
             listener = null;
         }
     }
 
     /** Applies changed faults to the proxy's connections. Both {@link LinkShaper}s must have been refreshed first. */
-    void obey() {
-        List.copyOf(flows).forEach(ProxyStream::obey);
+    void onFaultsChanged() {
+        List.copyOf(streams).forEach(ProxyStream::onFaultsChanged);
         if (!isCut()) {
-            List.copyOf(stranded).forEach(LinkProxy::reset);
+            List.copyOf(blackholed).forEach(LinkProxy::closeWithReset);
         }
-        lead(target);
+        setTarget(target);
     }
 
     /** Returns true if either direction of the link is cut, because a TCP handshake needs both. */
     private boolean isCut() {
-        return forth.isCut() || back.isCut();
+        return outbound.isCut() || inbound.isCut();
     }
 
     private void listen() {
@@ -103,62 +103,63 @@ final class LinkProxy {
                         () -> new NioServerSocketChannel(SelectorProvider.provider(), SocketProtocolFamily.INET))
                 .childHandler(new ChannelInitializer<SocketChannel>() {
                     @Override
-                    protected void initChannel(SocketChannel caller) {
-                        accept(caller);
+                    protected void initChannel(SocketChannel clientChannel) {
+                        accept(clientChannel);
                     }
                 })
                 .bind(address);
         listener = bound.channel();
         bound.addListener(done -> {
             if (!done.isSuccess() && bound.channel().equals(listener)) {
-                cannotListen.accept(done.cause());
+                onBindFailure.accept(done.cause());
             }
         });
     }
 
-    private void accept(SocketChannel caller) {
+    private void accept(SocketChannel clientChannel) {
         if (isCut()) {
-            strand(caller);
+            blackhole(clientChannel);
         } else if (target == null) {
-            reset(caller);
+            closeWithReset(clientChannel);
         } else {
-            connect(caller);
+            connectToTarget(clientChannel);
         }
-        makeRoom();
+        updateAcceptBackpressure();
     }
 
-    private void connect(SocketChannel caller) {
-        SocketChannel callee = new NioSocketChannel();
-        ProxyStream requests = new ProxyStream(forth);
-        ProxyStream replies = new ProxyStream(back);
-        loop.register(callee);
-        requests.join(caller, replies);
-        replies.join(callee, requests);
-        flows.addAll(List.of(requests, replies));
-        caller.closeFuture()
-                .addListener(first -> callee.closeFuture().addListener(second -> {
-                    flows.removeAll(Set.of(requests, replies));
-                    makeRoom();
+    private void connectToTarget(SocketChannel clientChannel) {
+        SocketChannel targetChannel = new NioSocketChannel();
+        ProxyStream requests = new ProxyStream(outbound);
+        ProxyStream replies = new ProxyStream(inbound);
+        loop.register(targetChannel);
+        requests.attach(clientChannel, replies);
+        replies.attach(targetChannel, requests);
+        streams.addAll(List.of(requests, replies));
+        clientChannel
+                .closeFuture()
+                .addListener(first -> targetChannel.closeFuture().addListener(second -> {
+                    streams.removeAll(Set.of(requests, replies));
+                    updateAcceptBackpressure();
                 }));
-        callee.connect(target).addListener(done -> {
+        targetChannel.connect(target).addListener(done -> {
             if (done.isSuccess()) {
-                requests.pump();
+                requests.forwardDueChunks();
             } else {
-                requests.reset();
+                requests.resetConnection();
             }
         });
     }
 
-    private void strand(SocketChannel caller) {
-        (forth.isCut() ? forth : back).hitCut();
-        stranded.add(caller);
-        caller.closeFuture().addListener(closed -> {
-            stranded.remove(caller);
-            makeRoom();
+    private void blackhole(SocketChannel clientChannel) {
+        (outbound.isCut() ? outbound : inbound).recordCutHit();
+        blackholed.add(clientChannel);
+        clientChannel.closeFuture().addListener(closed -> {
+            blackholed.remove(clientChannel);
+            updateAcceptBackpressure();
         });
-        caller.pipeline().addLast(new SimpleChannelInboundHandler<Object>() {
+        clientChannel.pipeline().addLast(new SimpleChannelInboundHandler<Object>() {
             @Override
-            protected void channelRead0(ChannelHandlerContext context, Object lost) {}
+            protected void channelRead0(ChannelHandlerContext context, Object discarded) {}
 
             @Override
             public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
@@ -167,13 +168,13 @@ final class LinkProxy {
         });
     }
 
-    private void makeRoom() {
+    private void updateAcceptBackpressure() {
         if (listener != null && listener.isActive()) {
-            listener.config().setAutoRead(flows.size() / 2 + stranded.size() < CONNECTIONS);
+            listener.config().setAutoRead(streams.size() / 2 + blackholed.size() < MAX_CONNECTIONS);
         }
     }
 
-    static void reset(SocketChannel channel) {
+    static void closeWithReset(SocketChannel channel) {
         if (channel.isOpen()) {
             channel.config().setSoLinger(0);
             channel.close();

@@ -4,8 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
-import kvctl.node.fault.Faults;
-import kvctl.node.fault.LinkRules;
+import kvctl.node.fault.FaultRegistry;
+import kvctl.node.fault.LinkFaultRules;
 
 /**
  * Applies injected faults to the bytes that flow from one node to another, on all connections between the two,
@@ -14,59 +14,60 @@ import kvctl.node.fault.LinkRules;
  */
 final class LinkShaper {
     /** Number of chunks per second in which a throttled link releases bytes. */
-    private static final int PIECES_PER_S = 50;
+    private static final int CHUNKS_PER_SECOND = 50;
 
     /** Allowance for timers that fire late, so that a throttled link does not lose bandwidth to timer delays. */
-    private static final long LATE_NS = TimeUnit.MILLISECONDS.toNanos(5);
+    private static final long TIMER_SLACK_NS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private final int fromId;
     private final int toId;
-    private final IntFunction<Faults> faultsOf;
+    private final IntFunction<FaultRegistry> faultsByNodeId;
 
     /** The fault rules for this link: first the sender's copy, then the receiver's. */
-    private List<LinkRules> rules = List.of();
+    private List<LinkFaultRules> rules = List.of();
 
-    private int bytesPerS = Integer.MAX_VALUE;
-    private long freeAtNs;
+    private int bytesPerSecond = Integer.MAX_VALUE;
+    private long nextFreeNs;
 
     /**
      * Creates the shaper for one direction of a link.
      *
      * @param faultsByNodeId returns the faults of the node with the given id, or null if that node is not running
      */
-    LinkShaper(int fromId, int toId, IntFunction<Faults> faultsOf) {
+    LinkShaper(int fromId, int toId, IntFunction<FaultRegistry> faultsByNodeId) {
         this.fromId = fromId;
         this.toId = toId;
-        this.faultsOf = faultsOf;
+        this.faultsByNodeId = faultsByNodeId;
     }
 
     /** Reloads the active faults of the sender and the receiver. */
-    void refresh() {
-        Faults sender = faultsOf.apply(fromId);
-        Faults receiver = faultsOf.apply(toId);
+    void reloadFaults() {
+        FaultRegistry sender = faultsByNodeId.apply(fromId);
+        FaultRegistry receiver = faultsByNodeId.apply(toId);
         rules = new ArrayList<>();
-        rules.add(sender == null ? null : sender.toClientsAt(toId));
-        rules.add(receiver == null ? null : receiver.fromClientsAt(fromId));
+        rules.add(sender == null ? null : sender.outboundRulesTo(toId));
+        rules.add(receiver == null ? null : receiver.inboundRulesFrom(fromId));
         rules.removeIf(each -> each == null);
-        bytesPerS = rules.stream().mapToInt(LinkRules::bytesPerS).min().orElse(Integer.MAX_VALUE);
-        freeAtNs = System.nanoTime();
+        bytesPerSecond =
+                rules.stream().mapToInt(LinkFaultRules::maxBytesPerSecond).min().orElse(Integer.MAX_VALUE);
+        nextFreeNs = System.nanoTime();
     }
 
     boolean isCut() {
-        return rules.stream().anyMatch(LinkRules::cut);
+        return rules.stream().anyMatch(LinkFaultRules::isCut);
     }
 
     boolean isClogged() {
-        return rules.stream().anyMatch(LinkRules::clogged);
+        return rules.stream().anyMatch(LinkFaultRules::isClogged);
     }
 
     boolean isThrottled() {
-        return bytesPerS != Integer.MAX_VALUE;
+        return bytesPerSecond != Integer.MAX_VALUE;
     }
 
     /** Records that some bytes or a new connection were blocked because the link is cut. */
-    void hitCut() {
-        rules.stream().filter(LinkRules::cut).findFirst().ifPresent(LinkRules::hitCut);
+    void recordCutHit() {
+        rules.stream().filter(LinkFaultRules::isCut).findFirst().ifPresent(LinkFaultRules::recordCutHit);
     }
 
     /**
@@ -74,11 +75,14 @@ final class LinkShaper {
      *
      * @return the delay to apply to those bytes, in nanoseconds
      */
-    long enter() {
-        rules.stream().filter(LinkRules::clogged).findFirst().ifPresent(LinkRules::hitClog);
-        rules.stream().filter(each -> each.bytesPerS() == bytesPerS).findFirst().ifPresent(LinkRules::hitThrottle);
-        for (LinkRules each : rules) {
-            long delayMs = each.delayMs();
+    long admitAndGetDelayNs() {
+        rules.stream().filter(LinkFaultRules::isClogged).findFirst().ifPresent(LinkFaultRules::recordClogHit);
+        rules.stream()
+                .filter(each -> each.maxBytesPerSecond() == bytesPerSecond)
+                .findFirst()
+                .ifPresent(LinkFaultRules::recordThrottleHit);
+        for (LinkFaultRules each : rules) {
+            long delayMs = each.sampleDelayMs();
             if (delayMs > 0) {
                 return TimeUnit.MILLISECONDS.toNanos(delayMs);
             }
@@ -90,8 +94,8 @@ final class LinkShaper {
      * Returns the maximum number of bytes that one connection may send on a throttled link before it yields to the
      * others.
      */
-    int pieceBytes() {
-        return Math.max(1, bytesPerS / PIECES_PER_S);
+    int maxChunkBytes() {
+        return Math.max(1, bytesPerSecond / CHUNKS_PER_SECOND);
     }
 
     /**
@@ -99,8 +103,8 @@ final class LinkShaper {
      *
      * @return the {@link System#nanoTime} at which the last of the bytes has been transmitted
      */
-    long reserve(int bytes, long nowNs) {
-        freeAtNs = Math.max(freeAtNs, nowNs - LATE_NS) + TimeUnit.SECONDS.toNanos(bytes) / bytesPerS;
-        return freeAtNs;
+    long reserveBandwidth(int bytes, long nowNs) {
+        nextFreeNs = Math.max(nextFreeNs, nowNs - TIMER_SLACK_NS) + TimeUnit.SECONDS.toNanos(bytes) / bytesPerSecond;
+        return nextFreeNs;
     }
 }

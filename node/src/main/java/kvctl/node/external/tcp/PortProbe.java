@@ -16,13 +16,13 @@ import kvctl.protocol.PortOwner;
 
 /** Checks which ports an external program listens on. Both checks block briefly. */
 final class PortProbe {
-    private static final int CONNECT_MS = 200;
+    private static final int CONNECT_TIMEOUT_MS = 200;
 
     private PortProbe() {}
 
-    static boolean accepts(InetSocketAddress address) {
+    static boolean acceptsConnections(InetSocketAddress address) {
         try (Socket socket = new Socket(Proxy.NO_PROXY)) {
-            socket.connect(address, CONNECT_MS);
+            socket.connect(address, CONNECT_TIMEOUT_MS);
             // Rule out a TCP self-connect, which can succeed on a port that has no listener.
             return socket.getLocalPort() != address.getPort();
         } catch (IOException e) {
@@ -34,28 +34,28 @@ final class PortProbe {
      * Returns a port on which other machines can reach the process or one of its descendants, if there is one. Works
      * only on Linux.
      */
-    static Optional<Integer> exposedPort(Process process, int ownPort) {
+    static Optional<Integer> findExposedPort(Process process, int assignedPort) {
         Map<String, Integer> exposed = PortOwner.findExposedPorts();
-        if (exposed.isEmpty() || exposed.containsValue(ownPort)) {
-            return exposed.isEmpty() ? Optional.empty() : Optional.of(ownPort);
+        if (exposed.isEmpty() || exposed.containsValue(assignedPort)) {
+            return exposed.isEmpty() ? Optional.empty() : Optional.of(assignedPort);
         }
         return Stream.concat(Stream.of(process.toHandle()), process.descendants())
-                .flatMap(each -> openFiles(each.pid()).stream())
+                .flatMap(each -> listOpenFiles(each.pid()).stream())
                 .filter(file -> file.startsWith("socket:["))
                 .map(socket -> exposed.get(socket.replaceAll("\\D", "")))
                 .filter(Objects::nonNull)
                 .findFirst();
     }
 
-    private static List<String> openFiles(long pid) {
+    private static List<String> listOpenFiles(long pid) {
         try (Stream<Path> links = Files.list(Path.of("/proc", Long.toString(pid), "fd"))) {
-            return links.map(PortProbe::target).toList();
+            return links.map(PortProbe::readLinkTarget).toList();
         } catch (IOException | UncheckedIOException e) {
             return List.of(); // The process has just exited.
         }
     }
 
-    private static String target(Path link) {
+    private static String readLinkTarget(Path link) {
         try {
             return Files.readSymbolicLink(link).toString();
         } catch (IOException e) {

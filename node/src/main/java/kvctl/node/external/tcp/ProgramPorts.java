@@ -33,8 +33,8 @@ public final class ProgramPorts {
      *
      * @param directory the program host's directory
      */
-    public ProgramPorts(Topology topology, Path folder) throws IOException {
-        this.file = folder.resolve("ports.properties");
+    public ProgramPorts(Topology topology, Path directory) throws IOException {
+        this.file = directory.resolve("ports.properties");
         this.nodes = topology.nodes().stream().map(Topology.Node::name).toList();
         try (InputStream in = Files.newInputStream(file)) {
             ports.load(in);
@@ -43,33 +43,34 @@ public final class ProgramPorts {
         }
         for (String from : nodes) {
             for (String to : nodes) {
-                keepOrChoose(from.equals(to) ? from : from + ">" + to);
+                allocatePortIfNeeded(from.equals(to) ? from : from + ">" + to);
             }
         }
-        store();
+        save();
     }
 
     /**
      * Returns the values of the {@code port} and {@code peers} placeholders for a node that is about to start. The node
      * gets a new port if its previous one is now in use.
      */
-    public synchronized Map<String, String> wordsForStart(String node) throws IOException {
-        if (keepOrChoose(node)) {
-            store();
+    public synchronized Map<String, String> resolvePlaceholders(String node) throws IOException {
+        if (allocatePortIfNeeded(node)) {
+            save();
         }
         String peers = nodes.stream()
                 .filter(other -> !other.equals(node))
-                .map(other -> other + "=" + HOST + ":" + ofLink(node, other).getPort())
+                .map(other ->
+                        other + "=" + HOST + ":" + proxyAddress(node, other).getPort())
                 .collect(Collectors.joining(","));
         return Map.of("port", ports.getProperty(node), "peers", peers);
     }
 
-    InetSocketAddress ofProgram(String node) {
+    InetSocketAddress programAddress(String node) {
         return address(node);
     }
 
     /** Returns the address of the proxy that node {@code from} connects to in order to reach node {@code to}. */
-    InetSocketAddress ofLink(String from, String to) {
+    InetSocketAddress proxyAddress(String from, String to) {
         return address(from + ">" + to);
     }
 
@@ -82,16 +83,16 @@ public final class ProgramPorts {
      *
      * @return true if a new port was allocated
      */
-    private boolean keepOrChoose(String name) throws IOException {
-        String known = ports.getProperty(name, "");
-        if (known.matches("[1-9][0-9]{0,4}") && isFree(Integer.parseInt(known))) {
+    private boolean allocatePortIfNeeded(String name) throws IOException {
+        String storedPort = ports.getProperty(name, "");
+        if (storedPort.matches("[1-9][0-9]{0,4}") && isFree(Integer.parseInt(storedPort))) {
             return false;
         }
         String port;
         do {
             // Skip ports that are already assigned, because the operating system considers a port free until its
             // program listens.
-            port = Integer.toString(bound(0));
+            port = Integer.toString(bindAndRelease(0));
         } while (ports.containsValue(port));
         ports.setProperty(name, port);
         return true;
@@ -99,20 +100,20 @@ public final class ProgramPorts {
 
     private static boolean isFree(int port) {
         try {
-            return bound(port) == port;
+            return bindAndRelease(port) == port;
         } catch (IOException | IllegalArgumentException e) {
             return false;
         }
     }
 
-    private static int bound(int port) throws IOException {
+    private static int bindAndRelease(int port) throws IOException {
         try (ServerSocket socket = new ServerSocket()) {
             socket.bind(new InetSocketAddress(HOST, port));
             return socket.getLocalPort();
         }
     }
 
-    private void store() throws IOException {
+    private void save() throws IOException {
         try (OutputStream out = Files.newOutputStream(file)) {
             ports.store(out, "n1: where that program listens; n1>n2: where n1 reaches n2");
         }

@@ -17,9 +17,9 @@ import java.util.concurrent.TimeUnit;
  * backpressure as on a slow network.
  */
 final class ProxyStream extends SimpleChannelInboundHandler<ByteBuf> {
-    static final int WINDOW_BYTES = 128 << 10;
+    static final int MAX_BUFFERED_BYTES = 128 << 10;
 
-    private static final int OVERHEAD_BYTES = 64;
+    private static final int CHUNK_OVERHEAD_BYTES = 64;
 
     /**
      * Buffered data that is waiting to be forwarded.
@@ -29,30 +29,30 @@ final class ProxyStream extends SimpleChannelInboundHandler<ByteBuf> {
      */
     private record Chunk(ByteBuf bytes, long dueNs) {}
 
-    private final LinkShaper direction;
-    private final ArrayDeque<Chunk> held = new ArrayDeque<>();
+    private final LinkShaper shaper;
+    private final ArrayDeque<Chunk> buffered = new ArrayDeque<>();
     private SocketChannel source;
     private ProxyStream opposite;
-    private int heldBytes;
+    private int bufferedBytes;
     private Future<?> timer;
 
     /**
      * Number of bytes for which bandwidth on a throttled link is reserved, or 0 if there is no reservation. They may be
-     * written at {@link #turnNs}.
+     * written at {@link #reservationDueNs}.
      */
-    private int turnBytes;
+    private int reservedBytes;
 
-    private long turnNs;
-    private boolean hasLost;
-    private boolean hasReadEnd;
-    private boolean hasWrittenEnd;
+    private long reservationDueNs;
+    private boolean hasLostBytes;
+    private boolean hasReadEof;
+    private boolean hasWrittenEof;
 
-    ProxyStream(LinkShaper direction) {
-        this.direction = direction;
+    ProxyStream(LinkShaper shaper) {
+        this.shaper = shaper;
     }
 
     /** Attaches this stream to its source socket and pairs it with the stream for the opposite direction. */
-    void join(SocketChannel newSource, ProxyStream newOpposite) {
+    void attach(SocketChannel newSource, ProxyStream newOpposite) {
         source = newSource;
         opposite = newOpposite;
         source.config().setAllowHalfClosure(true);
@@ -63,55 +63,55 @@ final class ProxyStream extends SimpleChannelInboundHandler<ByteBuf> {
      * Applies changed faults to this stream. A stream that has lost bytes is unusable, but it is reset only after the
      * link heals, because a reset could not cross a partition.
      */
-    void obey() {
-        if (direction.isCut()) {
-            hasLost |= heldBytes > 0;
-            held.removeIf(chunk -> chunk.bytes != null);
-            heldBytes = 0;
-        } else if (hasLost) {
-            reset();
+    void onFaultsChanged() {
+        if (shaper.isCut()) {
+            hasLostBytes |= bufferedBytes > 0;
+            buffered.removeIf(chunk -> chunk.bytes != null);
+            bufferedBytes = 0;
+        } else if (hasLostBytes) {
+            resetConnection();
             return;
         }
-        turnBytes = 0;
-        pump();
+        reservedBytes = 0;
+        forwardDueChunks();
     }
 
     /** Closes both sockets with a TCP reset, so that neither program sees a graceful close. */
-    void reset() {
-        held.clear();
-        LinkProxy.reset(source);
-        LinkProxy.reset(opposite.source);
+    void resetConnection() {
+        buffered.clear();
+        LinkProxy.closeWithReset(source);
+        LinkProxy.closeWithReset(opposite.source);
     }
 
     @Override
     protected void channelRead0(ChannelHandlerContext context, ByteBuf bytes) {
-        if (direction.isCut()) {
-            direction.hitCut();
-            hasLost = true;
-        } else if (!hasLost && opposite.source.isOpen()) {
-            heldBytes += bytes.readableBytes() + OVERHEAD_BYTES;
+        if (shaper.isCut()) {
+            shaper.recordCutHit();
+            hasLostBytes = true;
+        } else if (!hasLostBytes && opposite.source.isOpen()) {
+            bufferedBytes += bytes.readableBytes() + CHUNK_OVERHEAD_BYTES;
             // Copy the bytes, because the read buffer may be much larger than its content.
-            hold(Unpooled.wrappedBuffer(ByteBufUtil.getBytes(bytes)));
+            enqueue(Unpooled.wrappedBuffer(ByteBufUtil.getBytes(bytes)));
         }
     }
 
     @Override
     public void userEventTriggered(ChannelHandlerContext context, Object event) {
         if (event instanceof ChannelInputShutdownEvent) {
-            readEnd();
+            handleEndOfInput();
         }
     }
 
     @Override
     public void channelInactive(ChannelHandlerContext context) {
-        readEnd();
-        closeIfOver();
-        opposite.pump();
+        handleEndOfInput();
+        closeIfFinished();
+        opposite.forwardDueChunks();
     }
 
     @Override
     public void channelWritabilityChanged(ChannelHandlerContext context) {
-        opposite.pump();
+        opposite.forwardDueChunks();
     }
 
     @Override
@@ -119,84 +119,84 @@ final class ProxyStream extends SimpleChannelInboundHandler<ByteBuf> {
         context.close();
     }
 
-    private void readEnd() {
-        if (!hasReadEnd) {
-            hasReadEnd = true;
-            hold(null);
+    private void handleEndOfInput() {
+        if (!hasReadEof) {
+            hasReadEof = true;
+            enqueue(null);
         }
     }
 
-    private void hold(ByteBuf bytes) {
-        held.add(new Chunk(bytes, System.nanoTime() + direction.enter()));
-        pump();
+    private void enqueue(ByteBuf bytes) {
+        buffered.add(new Chunk(bytes, System.nanoTime() + shaper.admitAndGetDelayNs()));
+        forwardDueChunks();
     }
 
     /** Writes the buffered chunks that are due, and schedules another call for when the next chunk is due. */
-    void pump() {
+    void forwardDueChunks() {
         SocketChannel sink = opposite.source;
         if (timer != null) {
             timer.cancel(false);
             timer = null;
         }
         if (!sink.isOpen()) {
-            held.clear();
-            heldBytes = 0;
+            buffered.clear();
+            bufferedBytes = 0;
         }
-        boolean isOpen = sink.isActive() && !hasLost && !direction.isCut() && !direction.isClogged();
-        while (isOpen && !held.isEmpty() && sink.isWritable()) {
-            long waitNs = waitNs(held.peek());
+        boolean canForward = sink.isActive() && !hasLostBytes && !shaper.isCut() && !shaper.isClogged();
+        while (canForward && !buffered.isEmpty() && sink.isWritable()) {
+            long waitNs = nanosUntilWritable(buffered.peek());
             if (waitNs > 0) {
-                timer = source.eventLoop().schedule(this::pump, waitNs, TimeUnit.NANOSECONDS);
+                timer = source.eventLoop().schedule(this::forwardDueChunks, waitNs, TimeUnit.NANOSECONDS);
                 break;
             }
-            writeNext(sink);
+            writeNextChunk(sink);
         }
-        source.config().setAutoRead(heldBytes < WINDOW_BYTES);
+        source.config().setAutoRead(bufferedBytes < MAX_BUFFERED_BYTES);
     }
 
-    private long waitNs(Chunk next) {
+    private long nanosUntilWritable(Chunk next) {
         long nowNs = System.nanoTime();
-        if (next.dueNs - nowNs > 0 || next.bytes == null || !direction.isThrottled()) {
+        if (next.dueNs - nowNs > 0 || next.bytes == null || !shaper.isThrottled()) {
             return next.dueNs - nowNs;
         }
-        if (turnBytes == 0) {
-            turnBytes = Math.min(next.bytes.readableBytes(), direction.pieceBytes());
-            turnNs = direction.reserve(turnBytes, nowNs);
+        if (reservedBytes == 0) {
+            reservedBytes = Math.min(next.bytes.readableBytes(), shaper.maxChunkBytes());
+            reservationDueNs = shaper.reserveBandwidth(reservedBytes, nowNs);
         }
-        return turnNs - nowNs;
+        return reservationDueNs - nowNs;
     }
 
     /**
      * Writes the next chunk, or the part of it for which bandwidth is reserved. The write comes after all state
-     * updates, because it may re-enter {@link #pump}.
+     * updates, because it may re-enter {@link #forwardDueChunks}.
      */
-    private void writeNext(SocketChannel sink) {
-        ByteBuf bytes = held.peek().bytes;
+    private void writeNextChunk(SocketChannel sink) {
+        ByteBuf bytes = buffered.peek().bytes;
         if (bytes == null) {
-            held.remove();
+            buffered.remove();
             sink.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(written -> {
-                hasWrittenEnd = true;
+                hasWrittenEof = true;
                 sink.shutdownOutput();
-                closeIfOver();
+                closeIfFinished();
             });
             return;
         }
-        ByteBuf piece = bytes.readRetainedSlice(turnBytes == 0 ? bytes.readableBytes() : turnBytes);
-        turnBytes = 0;
-        heldBytes -= piece.readableBytes();
+        ByteBuf slice = bytes.readRetainedSlice(reservedBytes == 0 ? bytes.readableBytes() : reservedBytes);
+        reservedBytes = 0;
+        bufferedBytes -= slice.readableBytes();
         if (!bytes.isReadable()) {
-            held.remove();
-            heldBytes -= OVERHEAD_BYTES;
+            buffered.remove();
+            bufferedBytes -= CHUNK_OVERHEAD_BYTES;
         }
-        sink.writeAndFlush(piece);
+        sink.writeAndFlush(slice);
     }
 
     /**
      * Closes both sockets once the connection is finished. A half-closed connection stays open, because a program that
      * has finished writing may still read.
      */
-    private void closeIfOver() {
-        if (hasWrittenEnd && (opposite.hasWrittenEnd || !source.isOpen())) {
+    private void closeIfFinished() {
+        if (hasWrittenEof && (opposite.hasWrittenEof || !source.isOpen())) {
             source.close();
             opposite.source.close();
         }

@@ -15,7 +15,7 @@ import kvctl.node.external.ProgramDriver;
 import kvctl.node.external.ProgramHost;
 import kvctl.node.external.ProgramNode;
 import kvctl.node.external.tcp.ConnectionPool.Failure;
-import kvctl.node.fault.Faults;
+import kvctl.node.fault.FaultRegistry;
 import kvctl.node.loop.RealClock;
 import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
@@ -32,93 +32,98 @@ import kvctl.text.Durations;
  * connections between them.
  */
 public final class TcpProgramDriver implements ProgramDriver {
-    private static final long STEP_MS = 20;
-    private static final int STEPS_A_LOOK = 10;
-    private static final long ROLE_MS = 1_000;
+    private static final long READY_POLL_INTERVAL_MS = 20;
+    private static final int POLLS_PER_EXPOSURE_CHECK = 10;
+    private static final long ROLE_QUERY_TIMEOUT_MS = 1_000;
 
-    private final ProgramHost stage;
+    private final ProgramHost host;
     private final ProgramPorts ports;
-    private final Dialect dialect;
-    private final List<LinkShaper> directions = new ArrayList<>();
+    private final ProtocolAdapter protocol;
+    private final List<LinkShaper> shapers = new ArrayList<>();
 
     /** The link proxies, keyed by the name of their target node. */
     private final Map<String, List<LinkProxy>> proxies = new HashMap<>();
 
     /** The processes that have started to accept connections, keyed by node name. */
-    private final Map<String, Ported> ready = new HashMap<>();
+    private final Map<String, ProcessState> readyProcesses = new HashMap<>();
 
     /** The connections and last known role of one program process. */
-    private final class Ported {
-        private final ProgramNode actor;
+    private final class ProcessState {
+        private final ProgramNode programNode;
         private final InetSocketAddress address;
-        private final ConnectionPool exchanges;
+        private final ConnectionPool connections;
         private Role role = Role.UNTOLD;
-        private boolean isRoleDue;
+        private boolean shouldQueryRole;
 
-        Ported(ProgramNode actor) {
-            this.actor = actor;
-            this.address = ports.ofProgram(actor.name());
-            this.exchanges = new ConnectionPool(stage.loop(), address, dialect);
+        ProcessState(ProgramNode programNode) {
+            this.programNode = programNode;
+            this.address = ports.programAddress(programNode.name());
+            this.connections = new ConnectionPool(host.eventLoop(), address, protocol);
         }
     }
 
-    public TcpProgramDriver(ProgramHost stage, ProgramPorts ports) {
-        this.stage = stage;
+    public TcpProgramDriver(ProgramHost host, ProgramPorts ports) {
+        this.host = host;
         this.ports = ports;
-        Program program = stage.topology().program();
-        this.dialect = program.speaks() == Program.Protocol.RESP ? new RespDialect() : new HttpDialect(program.paths());
-        List<Topology.Node> nodes = stage.topology().nodes();
+        Program program = host.topology().program();
+        this.protocol =
+                program.speaks() == Program.Protocol.RESP ? new RespAdapter() : new HttpAdapter(program.paths());
+        List<Topology.Node> nodes = host.topology().nodes();
         nodes.forEach(node -> proxies.put(node.name(), new ArrayList<>()));
         for (Topology.Node one : nodes) {
             for (Topology.Node other : nodes.subList(one.id(), nodes.size())) {
-                LinkShaper forth = new LinkShaper(one.id(), other.id(), this::faultsOf);
-                LinkShaper back = new LinkShaper(other.id(), one.id(), this::faultsOf);
-                directions.addAll(List.of(forth, back));
-                link(one.name(), other.name(), forth, back);
-                link(other.name(), one.name(), back, forth);
+                LinkShaper outbound = new LinkShaper(one.id(), other.id(), this::faultsOf);
+                LinkShaper inbound = new LinkShaper(other.id(), one.id(), this::faultsOf);
+                shapers.addAll(List.of(outbound, inbound));
+                addProxy(one.name(), other.name(), outbound, inbound);
+                addProxy(other.name(), one.name(), inbound, outbound);
             }
         }
     }
 
-    private void link(String from, String to, LinkShaper forth, LinkShaper back) {
-        InetSocketAddress address = ports.ofLink(from, to);
+    private void addProxy(String from, String to, LinkShaper outbound, LinkShaper inbound) {
+        InetSocketAddress address = ports.proxyAddress(from, to);
         String text =
                 "%s can't reach %s, since kvctl can't listen on port %d: %s. 'cluster down' and 'cluster up' choose another.";
-        Consumer<Throwable> cannotListen = cause -> stage.remark(
+        Consumer<Throwable> onBindFailure = cause -> host.reportDiagnostic(
                 from, ProgramDiagnostic.Kind.STAGE, text.formatted(from, to, address.getPort(), cause.getMessage()));
-        proxies.get(to).add(new LinkProxy(stage.loop(), address, forth, back, cannotListen));
+        proxies.get(to).add(new LinkProxy(host.eventLoop(), address, outbound, inbound, onBindFailure));
     }
 
-    private Faults faultsOf(int nodeId) {
-        ProgramNode actor = stage.actor(stage.topology().node(nodeId).name());
-        return actor == null ? null : actor.faults();
+    private FaultRegistry faultsOf(int nodeId) {
+        ProgramNode programNode =
+                host.findRunningNode(host.topology().node(nodeId).name());
+        return programNode == null ? null : programNode.faults();
     }
 
     // --- process lifecycle ---
 
     @Override
-    public void enter(ProgramNode actor) {}
+    public void onProcessStarted(ProgramNode programNode) {}
 
     @Override
-    public String awaitReady(ProgramNode actor, long limitMs) throws InterruptedException {
-        InetSocketAddress address = ports.ofProgram(actor.name());
-        long endMs = RealClock.nowMs() + limitMs;
-        for (int steps = 1; !PortProbe.accepts(address); steps++) {
-            String objection = steps % STEPS_A_LOOK == 0 ? objection(actor) : null;
-            if (objection != null || actor.process().waitFor(STEP_MS, TimeUnit.MILLISECONDS)) {
-                return objection;
-            } else if (RealClock.nowMs() > endMs) {
+    public String awaitReady(ProgramNode programNode, long timeoutMs) throws InterruptedException {
+        InetSocketAddress address = ports.programAddress(programNode.name());
+        long deadlineMs = RealClock.nowMs() + timeoutMs;
+        for (int polls = 1; !PortProbe.acceptsConnections(address); polls++) {
+            String terminationReason =
+                    polls % POLLS_PER_EXPOSURE_CHECK == 0 ? findTerminationReason(programNode) : null;
+            if (terminationReason != null
+                    || programNode.process().waitFor(READY_POLL_INTERVAL_MS, TimeUnit.MILLISECONDS)) {
+                return terminationReason;
+            } else if (RealClock.nowMs() > deadlineMs) {
                 return "%s accepts no connection after %s. It must listen on %s, port %d, which its command gets as {port}."
-                        .formatted(actor.name(), Durations.format(limitMs), ProgramPorts.HOST, address.getPort());
+                        .formatted(
+                                programNode.name(), Durations.format(timeoutMs), ProgramPorts.HOST, address.getPort());
             }
         }
-        String objection = objection(actor);
-        if (objection == null) {
-            CountDownLatch begun = new CountDownLatch(1);
-            stage.loop().execute(() -> begin(actor, begun::countDown));
-            begun.await();
+        String terminationReason = findTerminationReason(programNode);
+        if (terminationReason == null) {
+            CountDownLatch registered = new CountDownLatch(1);
+            host.eventLoop().execute(() -> registerReadyProcess(programNode, registered::countDown));
+            registered.await();
         }
-        return objection;
+        return terminationReason;
     }
 
     /**
@@ -127,52 +132,55 @@ public final class TcpProgramDriver implements ProgramDriver {
      * @param onReady runs once the role is known, or it is clear that the program reports none; before that, a replica
      *     would wrongly serve reads
      */
-    private void begin(ProgramNode actor, Runnable then) {
-        Ported ported = new Ported(actor);
-        ready.put(actor.name(), ported);
-        leadLinks();
-        if (dialect instanceof RespDialect) {
-            askRole(ported, then);
+    private void registerReadyProcess(ProgramNode programNode, Runnable onReady) {
+        ProcessState state = new ProcessState(programNode);
+        readyProcesses.put(programNode.name(), state);
+        updateProxyTargets();
+        if (protocol instanceof RespAdapter) {
+            queryRole(state, onReady);
         } else {
-            then.run();
+            onReady.run();
         }
     }
 
     @Override
-    public String objection(ProgramNode actor) {
-        return PortProbe.exposedPort(
-                        actor.process(), ports.ofProgram(actor.name()).getPort())
+    public String findTerminationReason(ProgramNode programNode) {
+        return PortProbe.findExposedPort(
+                        programNode.process(),
+                        ports.programAddress(programNode.name()).getPort())
                 .map(port -> "%s was ended, because other machines could reach its port %d. It must bind to %s."
-                        .formatted(actor.name(), port, ProgramPorts.HOST))
+                        .formatted(programNode.name(), port, ProgramPorts.HOST))
                 .orElse(null);
     }
 
     @Override
-    public void leave(ProgramNode actor) {
-        Ported ported = ready.remove(actor.name());
-        if (ported != null) {
-            ported.exchanges.close();
+    public void onProcessExited(ProgramNode programNode) {
+        ProcessState state = readyProcesses.remove(programNode.name());
+        if (state != null) {
+            state.connections.closeIdleConnections();
         }
-        leadLinks();
-        obey(actor);
+        updateProxyTargets();
+        onFaultsChanged(programNode);
     }
 
     @Override
-    public void obey(ProgramNode actor) {
-        directions.forEach(LinkShaper::refresh);
-        proxies.values().forEach(toNode -> toNode.forEach(LinkProxy::obey));
+    public void onFaultsChanged(ProgramNode programNode) {
+        shapers.forEach(LinkShaper::reloadFaults);
+        proxies.values().forEach(toNode -> toNode.forEach(LinkProxy::onFaultsChanged));
     }
 
     @Override
     public void tick() {
-        leadLinks();
-        ready.values().stream().filter(ported -> ported.isRoleDue).forEach(ported -> askRole(ported, () -> {}));
+        updateProxyTargets();
+        readyProcesses.values().stream()
+                .filter(state -> state.shouldQueryRole)
+                .forEach(state -> queryRole(state, () -> {}));
     }
 
-    private void leadLinks() {
+    private void updateProxyTargets() {
         proxies.forEach((node, toNode) -> {
-            Ported target = ready.get(node);
-            toNode.forEach(proxy -> proxy.lead(target == null ? null : target.address));
+            ProcessState target = readyProcesses.get(node);
+            toNode.forEach(proxy -> proxy.setTarget(target == null ? null : target.address));
         });
     }
 
@@ -180,37 +188,40 @@ public final class TcpProgramDriver implements ProgramDriver {
      * Queries a program's role with the ROLE command. A program that does not know the command is not queried again,
      * and an unresponsive one keeps its last known role.
      */
-    private void askRole(Ported ported, Runnable then) {
-        ported.isRoleDue = false;
-        ported.exchanges.ask(() -> RespDialect.command("ROLE"), ROLE_MS, reply -> {
-            Role role = RespDialect.role(reply);
-            if (role != Role.UNTOLD && role != ported.role) {
-                ported.role = role;
-                stage.cast(ported.actor, role);
+    private void queryRole(ProcessState state, Runnable onDone) {
+        state.shouldQueryRole = false;
+        state.connections.sendRequest(() -> RespAdapter.encodeCommand("ROLE"), ROLE_QUERY_TIMEOUT_MS, reply -> {
+            Role role = RespAdapter.parseRole(reply);
+            if (role != Role.UNTOLD && role != state.role) {
+                state.role = role;
+                host.setRole(state.programNode, role);
             }
-            ported.isRoleDue = !RespDialect.isUnknownCommand(reply);
-            then.run();
+            state.shouldQueryRole = !RespAdapter.isUnknownCommand(reply);
+            onDone.run();
         });
     }
 
     // --- client requests ---
 
     @Override
-    public void ask(ProgramNode actor, Request request, long deadlineMs, Consumer<Response> answer) {
-        Ported ported = ready.get(actor.name());
-        String lacking = lacking(request);
-        if (lacking != null) {
-            String has =
-                    Stream.of(Op.values()).filter(dialect::has).map(Op::word).collect(Collectors.joining(", "));
-            String text = "A program that speaks " + dialect.name() + " has no " + lacking + ": only " + has + ".";
-            answer.accept(new Response.Refused(Code.BAD_REQUEST, text, 0));
-        } else if (ported.role == Role.FOLLOWER) {
-            answer.accept(new Response.Refused(Code.NOT_LEADER, "it is a replica", 0));
+    public void sendRequest(ProgramNode programNode, Request request, long deadlineMs, Consumer<Response> callback) {
+        ProcessState state = readyProcesses.get(programNode.name());
+        String unsupported = findUnsupportedFeature(request);
+        if (unsupported != null) {
+            String supported = Stream.of(Op.values())
+                    .filter(protocol::supports)
+                    .map(Op::word)
+                    .collect(Collectors.joining(", "));
+            String text =
+                    "A program that speaks " + protocol.name() + " has no " + unsupported + ": only " + supported + ".";
+            callback.accept(new Response.Refused(Code.BAD_REQUEST, text, 0));
+        } else if (state.role == Role.FOLLOWER) {
+            callback.accept(new Response.Refused(Code.NOT_LEADER, "it is a replica", 0));
         } else {
-            ported.exchanges.ask(
-                    () -> dialect.message(request, ported.address),
-                    deadlineMs + LATE_MS - RealClock.nowMs(),
-                    reply -> answer.accept(response(actor.name(), request, reply)));
+            state.connections.sendRequest(
+                    () -> protocol.encodeRequest(request, state.address),
+                    deadlineMs + REPLY_GRACE_MS - RealClock.nowMs(),
+                    reply -> callback.accept(toResponse(programNode.name(), request, reply)));
         }
     }
 
@@ -218,24 +229,25 @@ public final class TcpProgramDriver implements ProgramDriver {
      * Returns the name of a feature that the request needs but the program's protocol does not support, or null if
      * there is none.
      */
-    private String lacking(Request request) {
+    private String findUnsupportedFeature(Request request) {
         if (request instanceof Request.OfPrograms) {
             return request instanceof Request.Send ? "'send'" : "'cas'";
         } else if (request instanceof Request.Write write && write.expectedVersion() != 0) {
             return "versions";
         }
-        return dialect.has(request.op()) ? null : "'" + request.op().word() + "'";
+        return protocol.supports(request.op()) ? null : "'" + request.op().word() + "'";
     }
 
-    private Response response(String node, Request request, Object reply) {
-        Response response = reply instanceof Failure failure ? instead(failure) : dialect.response(request, reply);
+    private Response toResponse(String node, Request request, Object reply) {
+        Response response =
+                reply instanceof Failure failure ? failureToResponse(failure) : protocol.decodeReply(request, reply);
         if (response == null) {
             String text = "%s's reply to a %s is not valid %s, is too large, or does not fit the request.";
-            stage.remark(
+            host.reportDiagnostic(
                     node,
                     ProgramDiagnostic.Kind.REPLY,
-                    text.formatted(node, request.op().word(), dialect.name()));
-            return Answers.UNFIT;
+                    text.formatted(node, request.op().word(), protocol.name()));
+            return ProgramResponses.INVALID_REPLY;
         }
         String tooLarge =
                 response instanceof Response.Value value ? Limits.validateValueSize(value.value().length) : null;
@@ -243,13 +255,14 @@ public final class TcpProgramDriver implements ProgramDriver {
     }
 
     /** Converts a connection failure to a response. Returns null if a reply was received but could not be decoded. */
-    private static Response instead(Failure failure) {
+    private static Response failureToResponse(Failure failure) {
         return switch (failure) {
-            case CROWDED -> new Response.Refused(Code.BUSY, "too many requests wait for the program", 0);
-            case UNSENT -> new Response.Refused(Code.NOT_LEADER, "the program accepts no connection", 0);
-            case BROKEN -> new Response.Refused(Code.LOST_LEADERSHIP, "the connection ended before the reply", 0);
-            case LATE -> Answers.NO_REPLY;
-            case GARBLED -> null;
+            case POOL_EXHAUSTED -> new Response.Refused(Code.BUSY, "too many requests wait for the program", 0);
+            case NOT_CONNECTED -> new Response.Refused(Code.NOT_LEADER, "the program accepts no connection", 0);
+            case CONNECTION_CLOSED ->
+                new Response.Refused(Code.LOST_LEADERSHIP, "the connection ended before the reply", 0);
+            case TIMEOUT -> ProgramResponses.NO_REPLY;
+            case MALFORMED_REPLY -> null;
         };
     }
 }

@@ -9,15 +9,15 @@ import kvctl.text.Durations;
 
 /** Formats the commands in a group's log as short, human-readable summaries. */
 public final class CommandText {
-    private static final int KEY_BYTES = 24;
-    private static final int VALUE_BYTES = 24;
-    private static final int WRITES = 2;
+    private static final int MAX_KEY_BYTES = 24;
+    private static final int MAX_VALUE_BYTES = 24;
+    private static final int MAX_WRITES_SHOWN = 2;
 
     /**
      * The number of leading bytes of a write command that are decoded. It covers all fields before the value and the
      * displayed part of the value, so a large value is not copied.
      */
-    private static final int HEAD_BYTES = 2048;
+    private static final int MAX_DECODED_BYTES = 2048;
 
     private CommandText() {}
 
@@ -25,32 +25,32 @@ public final class CommandText {
      * Returns a summary of an encoded command that is safe to print, such as {@code city=Delhi}, {@code log+=x},
      * {@code delete city} or {@code freeze shard 3}.
      */
-    public static String of(byte[] command) {
-        if (MoveCommand.is(command)) {
-            return MoveCommand.text(command);
-        } else if (RestoreCommand.is(command)) {
+    public static String summarize(byte[] command) {
+        if (MigrationCommand.matchesOpcode(command)) {
+            return MigrationCommand.summarize(command);
+        } else if (RestoreCommand.matchesOpcode(command)) {
             return "restore";
-        } else if (UpgradeCommand.is(command)) {
-            return of(UpgradeCommand.unwrap(command));
-        } else if (VersionFloorCommand.is(command)) {
+        } else if (UpgradeCommand.matchesOpcode(command)) {
+            return summarize(UpgradeCommand.unwrap(command));
+        } else if (VersionFloorCommand.matchesOpcode(command)) {
             return "raise versions";
-        } else if (TickCommand.is(command)) {
+        } else if (TickCommand.matchesOpcode(command)) {
             return "time passes";
-        } else if (TxnCommand.is(command)) {
-            return of(TxnCommand.decode(command).txn());
+        } else if (TxnCommand.matchesOpcode(command)) {
+            return summarize(TxnCommand.decode(command).txn());
         }
-        return of(WriteCommand.decode(Arrays.copyOf(command, Math.min(command.length, HEAD_BYTES)))
+        return summarize(WriteCommand.decode(Arrays.copyOf(command, Math.min(command.length, MAX_DECODED_BYTES)))
                 .write());
     }
 
     /** Returns a summary of a single write, such as {@code city=Delhi} or {@code delete city}. */
-    public static String of(Request.Write write) {
-        String key = shown(write.key(), KEY_BYTES);
+    public static String summarize(Request.Write write) {
+        String key = abbreviate(write.key(), MAX_KEY_BYTES);
         return switch (write.op()) {
             case DELETE -> "delete " + key;
-            case APPEND -> key + "+=" + shown(write.value(), VALUE_BYTES);
-            case CAS -> key + "=" + shown(write.value(), VALUE_BYTES) + " if v" + write.expectedVersion();
-            default -> key + "=" + shown(write.value(), VALUE_BYTES);
+            case APPEND -> key + "+=" + abbreviate(write.value(), MAX_VALUE_BYTES);
+            case CAS -> key + "=" + abbreviate(write.value(), MAX_VALUE_BYTES) + " if v" + write.expectedVersion();
+            default -> key + "=" + abbreviate(write.value(), MAX_VALUE_BYTES);
         };
     }
 
@@ -58,32 +58,36 @@ public final class CommandText {
      * Returns a summary of the first writes of a transaction, such as {@code lock=ann for 30 s if lock …} or
      * {@code a=1, b=2, …}.
      */
-    public static String of(Txn txn) {
-        String writes = txn.writes().stream().limit(WRITES).map(CommandText::of).collect(Collectors.joining(", "));
-        String text = txn.writes().isEmpty() ? "nothing" : txn.writes().size() > WRITES ? writes + ", …" : writes;
-        return txn.conditions().isEmpty() ? text : text + " if " + shown(txn.firstKey(), KEY_BYTES) + " …";
+    public static String summarize(Txn txn) {
+        String writes = txn.writes().stream()
+                .limit(MAX_WRITES_SHOWN)
+                .map(CommandText::summarize)
+                .collect(Collectors.joining(", "));
+        String text =
+                txn.writes().isEmpty() ? "nothing" : txn.writes().size() > MAX_WRITES_SHOWN ? writes + ", …" : writes;
+        return txn.conditions().isEmpty() ? text : text + " if " + abbreviate(txn.firstKey(), MAX_KEY_BYTES) + " …";
     }
 
-    private static String of(Txn.Write write) {
-        String key = shown(write.key(), KEY_BYTES);
-        String value = shown(write.value(), VALUE_BYTES);
-        String lifetime = write.number() > 0 ? " for " + Durations.format(write.number()) : "";
+    private static String summarize(Txn.Write write) {
+        String key = abbreviate(write.key(), MAX_KEY_BYTES);
+        String value = abbreviate(write.value(), MAX_VALUE_BYTES);
+        String ttlSuffix = write.number() > 0 ? " for " + Durations.format(write.number()) : "";
         return switch (write.action()) {
-            case PUT -> key + "=" + value + lifetime;
+            case PUT -> key + "=" + value + ttlSuffix;
             case APPEND -> key + "+=" + value;
             case DELETE -> "delete " + key;
             case INCR -> "incr " + key + (write.number() == 1 ? "" : " " + write.number());
-            case EXPIRE -> (write.number() == 0 ? "persist " : "keep ") + key + lifetime;
+            case EXPIRE -> (write.number() == 0 ? "persist " : "keep ") + key + ttlSuffix;
             case PUBLISH -> "publish " + key + " " + value;
         };
     }
 
-    private static String shown(byte[] bytes, int most) {
-        if (bytes.length <= most) {
+    private static String abbreviate(byte[] bytes, int maxBytes) {
+        if (bytes.length <= maxBytes) {
             return Bytes.toPrintable(bytes, false);
         }
-        int end = most;
-        while (end > most - 3 && (bytes[end] & 0xc0) == 0x80) { // Do not cut in the middle of a UTF-8 character.
+        int end = maxBytes;
+        while (end > maxBytes - 3 && (bytes[end] & 0xc0) == 0x80) { // Do not cut in the middle of a UTF-8 character.
             end--;
         }
         return Bytes.toPrintable(Arrays.copyOf(bytes, end), false) + "…";

@@ -19,7 +19,7 @@ public sealed interface DeduplicatedCommand permits WriteCommand, TxnCommand, Re
     List<byte[]> keys();
 
     /** Returns the shard time at which the leader proposed the command, or 0 if the command does not depend on time. */
-    default long stampMs() {
+    default long timestampMs() {
         return 0;
     }
 
@@ -30,34 +30,34 @@ public sealed interface DeduplicatedCommand permits WriteCommand, TxnCommand, Re
      *     written by a newer release
      */
     static DeduplicatedCommand decode(byte[] bytes) {
-        if (TxnCommand.is(bytes)) {
+        if (TxnCommand.matchesOpcode(bytes)) {
             return TxnCommand.decode(bytes);
         }
-        return RestoreCommand.is(bytes) ? RestoreCommand.decode(bytes) : WriteCommand.decode(bytes);
+        return RestoreCommand.matchesOpcode(bytes) ? RestoreCommand.decode(bytes) : WriteCommand.decode(bytes);
     }
 
     /**
      * Returns whether a request id is well formed. The session must have started after 1970, so that (0, 0) sorts below
      * all sessions, and the client cannot have acknowledged writes that it has not sent yet.
      */
-    static boolean isSane(Request.Tag tag) {
-        long beganMs = tag.isNamed() ? tag.sentMs() : tag.sessionMs();
-        return beganMs > 0 && tag.seq() > 0 && tag.answeredBelow() >= 0 && tag.answeredBelow() <= tag.seq();
+    static boolean isValidRequestId(Request.Tag tag) {
+        long startMs = tag.isNamed() ? tag.sentMs() : tag.sessionMs();
+        return startMs > 0 && tag.seq() > 0 && tag.answeredBelow() >= 0 && tag.answeredBelow() <= tag.seq();
     }
 
-    static void writeTag(BytesWriter out, Request.Tag tag) {
+    static void writeRequestId(BytesWriter out, Request.Tag tag) {
         out.varint(tag.sessionMs());
         out.u64(tag.sessionRandom());
         out.varint(tag.seq());
         out.varint(tag.seq() - tag.answeredBelow());
     }
 
-    static Request.Tag readTag(BytesReader in) throws ProtocolException {
+    static Request.Tag readRequestId(BytesReader in) throws ProtocolException {
         long sessionMs = in.varint();
         long sessionRandom = in.u64();
         long seq = in.varint();
         Request.Tag tag = new Request.Tag(sessionMs, sessionRandom, seq, seq - in.varint());
-        if (!isSane(tag)) {
+        if (!isValidRequestId(tag)) {
             throw new ProtocolException("a tag makes no sense");
         }
         return tag;

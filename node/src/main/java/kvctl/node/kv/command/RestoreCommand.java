@@ -21,17 +21,18 @@ import kvctl.protocol.Shards;
  *     nor TTLs.
  */
 public record RestoreCommand(
-        int shardId, Request.Tag tag, long version, long stampMs, List<Response.Row> rows, boolean keepsVersions)
+        int shardId, Request.Tag tag, long version, long timestampMs, List<Response.Row> rows, boolean keepsVersions)
         implements DeduplicatedCommand {
-    private static final int LEGACY_CODE = 32;
-    private static final int LEGACY_CODE_WITH_TTLS = 34;
-    private static final int CODE = 36;
+    private static final int LEGACY_OPCODE = 32;
+    private static final int LEGACY_OPCODE_WITH_TTLS = 34;
+    private static final int OPCODE = 36;
 
     /** The bytes allowed per row for its encoded lengths and version, in addition to its key and value. */
-    private static final int ROW_BYTES = 16;
+    private static final int ROW_OVERHEAD_BYTES = 16;
 
-    public static boolean is(byte[] bytes) {
-        return bytes.length > 0 && (bytes[0] == CODE || bytes[0] == LEGACY_CODE || bytes[0] == LEGACY_CODE_WITH_TTLS);
+    public static boolean matchesOpcode(byte[] bytes) {
+        return bytes.length > 0
+                && (bytes[0] == OPCODE || bytes[0] == LEGACY_OPCODE || bytes[0] == LEGACY_OPCODE_WITH_TTLS);
     }
 
     /**
@@ -41,16 +42,16 @@ public record RestoreCommand(
      * @throws IllegalArgumentException with a message for the user if the request is invalid, for example because a row
      *     does not belong to the shard; nothing has been written
      */
-    public static byte[] encode(Request.Restore restore, int shards, long stampMs) {
-        String problem = DeduplicatedCommand.isSane(restore.tag())
+    public static byte[] encode(Request.Restore restore, int shardCount, long timestampMs) {
+        String problem = DeduplicatedCommand.isValidRequestId(restore.tag())
                         && restore.version() >= 0
                         && restore.version() <= Limits.MAX_RESTORED_VERSION
                 ? null
                 : "its tag or version makes no sense";
         long bytes = 0;
         for (Response.Row row : restore.rows()) {
-            problem = problem == null ? problem(restore, row, shards) : problem;
-            bytes += row.key().length + row.value().length + ROW_BYTES;
+            problem = problem == null ? validateRow(restore, row, shardCount) : problem;
+            bytes += row.key().length + row.value().length + ROW_OVERHEAD_BYTES;
         }
         if (problem == null && bytes > Limits.MAX_ENTRY_BYTES) {
             problem = "it has " + bytes + " bytes; the limit is " + Limits.MAX_ENTRY_BYTES;
@@ -59,11 +60,11 @@ public record RestoreCommand(
             throw new IllegalArgumentException("Shard " + restore.shardId() + " can't be restored: " + problem + ".");
         }
         BytesWriter out = new BytesWriter((int) bytes + 60);
-        out.u8(CODE);
+        out.u8(OPCODE);
         out.varint(restore.shardId());
-        DeduplicatedCommand.writeTag(out, restore.tag());
+        DeduplicatedCommand.writeRequestId(out, restore.tag());
         out.varint(restore.version());
-        out.varint(stampMs);
+        out.varint(timestampMs);
         for (Response.Row row : restore.rows()) {
             out.bytes(row.key());
             out.bytes(row.value());
@@ -73,12 +74,12 @@ public record RestoreCommand(
         return out.toBytes();
     }
 
-    private static String problem(Request.Restore restore, Response.Row row, int shards) {
+    private static String validateRow(Request.Restore restore, Response.Row row, int shardCount) {
         if (Limits.validateWrite(row.key(), row.value()) != null || Limits.validateTtl(row.ttlMs()) != null) {
             return "a key, value or time to live is over its limit";
         }
-        if (Shards.forKey(row.key(), shards) != restore.shardId()) {
-            return "a key belongs to shard " + Shards.forKey(row.key(), shards);
+        if (Shards.forKey(row.key(), shardCount) != restore.shardId()) {
+            return "a key belongs to shard " + Shards.forKey(row.key(), shardCount);
         }
         return row.version() >= 1 && row.version() <= restore.version() ? null : "a key's version is above the shard's";
     }
@@ -93,15 +94,15 @@ public record RestoreCommand(
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);
             int shardId = in.varint(Limits.MAX_SHARDS - 1);
-            Request.Tag tag = DeduplicatedCommand.readTag(in);
+            Request.Tag tag = DeduplicatedCommand.readRequestId(in);
             long version = in.varint();
-            boolean withTtls = bytes[0] != LEGACY_CODE;
-            long stampMs = withTtls ? in.varint() : 0;
+            boolean withTtls = bytes[0] != LEGACY_OPCODE;
+            long timestampMs = withTtls ? in.varint() : 0;
             List<Response.Row> rows = new ArrayList<>();
             while (in.remaining() > 0) {
                 rows.add(new Response.Row(in.bytes(), in.bytes(), in.varint(), withTtls ? in.varint() : 0));
             }
-            return new RestoreCommand(shardId, tag, version, stampMs, rows, bytes[0] != CODE);
+            return new RestoreCommand(shardId, tag, version, timestampMs, rows, bytes[0] != OPCODE);
         } catch (ProtocolException e) {
             throw new IllegalStateException("an entry holds no rows of a backup: " + e.getMessage(), e);
         }

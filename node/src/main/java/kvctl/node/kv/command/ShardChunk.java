@@ -24,11 +24,11 @@ import kvctl.protocol.ProtocolException;
  */
 public record ShardChunk(
         int shardId,
-        long number,
-        byte[] before,
-        byte[] after,
+        long configNumber,
+        byte[] startCursor,
+        byte[] endCursor,
         byte[] rows,
-        boolean last,
+        boolean isLast,
         int changesLeft,
         long copiedBytes,
         long totalBytes) {
@@ -39,29 +39,29 @@ public record ShardChunk(
      * Writes the CRC32C into the start of the payload and returns this chunk. Only the code that has just created the
      * chunk may call this method.
      */
-    public ShardChunk sealed() {
-        int crc = crc();
+    public ShardChunk fillChecksum() {
+        int crc = computeCrc();
         for (int i = 0; i < CRC_BYTES; i++) {
             rows[i] = (byte) (crc >>> (24 - 8 * i));
         }
         return this;
     }
 
-    private int crc() {
-        BytesWriter head = new BytesWriter();
-        writeHead(head);
+    private int computeCrc() {
+        BytesWriter header = new BytesWriter();
+        writeHeader(header);
         CRC32C crc = new CRC32C();
-        crc.update(head.array(), 0, head.size());
+        crc.update(header.array(), 0, header.size());
         crc.update(rows, CRC_BYTES, rows.length - CRC_BYTES);
         return (int) crc.getValue();
     }
 
-    private void writeHead(BytesWriter out) {
+    private void writeHeader(BytesWriter out) {
         out.varint(shardId);
-        out.varint(number);
-        out.bytes(before);
-        out.bytes(after);
-        out.bool(last);
+        out.varint(configNumber);
+        out.bytes(startCursor);
+        out.bytes(endCursor);
+        out.bool(isLast);
         out.varint(changesLeft);
         out.varint(copiedBytes);
         out.varint(totalBytes);
@@ -69,7 +69,7 @@ public record ShardChunk(
 
     /** Encodes the chunk in the format that {@link #read} decodes. */
     public void write(BytesWriter out) {
-        writeHead(out);
+        writeHeader(out);
         out.bytes(rows);
     }
 
@@ -81,17 +81,17 @@ public record ShardChunk(
      */
     public static ShardChunk read(BytesReader in) throws ProtocolException {
         int shardId = in.varint(Limits.MAX_SHARDS - 1);
-        long number = in.varint();
-        byte[] before = in.bytes();
-        byte[] after = in.bytes();
-        boolean last = in.bool();
+        long configNumber = in.varint();
+        byte[] startCursor = in.bytes();
+        byte[] endCursor = in.bytes();
+        boolean isLast = in.bool();
         int changesLeft = in.varint(Integer.MAX_VALUE);
         long copiedBytes = in.varint();
         long totalBytes = in.varint();
         byte[] rows = in.bytes();
-        ShardChunk chunk =
-                new ShardChunk(shardId, number, before, after, rows, last, changesLeft, copiedBytes, totalBytes);
-        if (rows.length < CRC_BYTES || new BytesReader(rows).u32() != chunk.crc()) {
+        ShardChunk chunk = new ShardChunk(
+                shardId, configNumber, startCursor, endCursor, rows, isLast, changesLeft, copiedBytes, totalBytes);
+        if (rows.length < CRC_BYTES || new BytesReader(rows).u32() != chunk.computeCrc()) {
             throw new ProtocolException("a chunk of shard " + shardId + " is damaged");
         }
         return chunk;

@@ -12,19 +12,19 @@ import kvctl.protocol.ProtocolException;
  * @param timestampMs the shard time at which the leader proposed the command
  * @param maxRows the maximum number of expired keys to delete
  */
-public record TickCommand(int shardId, long stampMs, int mostRows) {
-    private static final int CODE = 35;
+public record TickCommand(int shardId, long timestampMs, int maxRows) {
+    private static final int OPCODE = 35;
 
-    public static boolean is(byte[] bytes) {
-        return bytes.length > 0 && bytes[0] == CODE;
+    public static boolean matchesOpcode(byte[] bytes) {
+        return bytes.length > 0 && bytes[0] == OPCODE;
     }
 
     public byte[] encode() {
         BytesWriter out = new BytesWriter(24);
-        out.u8(CODE);
+        out.u8(OPCODE);
         out.varint(shardId);
-        out.varint(stampMs);
-        out.varint(mostRows);
+        out.varint(timestampMs);
+        out.varint(maxRows);
         return out.toBytes();
     }
 

@@ -14,11 +14,11 @@ import kvctl.protocol.Txn;
  *
  * @param timestampMs the shard time at which the leader proposed the command
  */
-public record TxnCommand(int shardId, Request.Tag tag, long stampMs, Txn txn) implements DeduplicatedCommand {
-    private static final int CODE = 33;
+public record TxnCommand(int shardId, Request.Tag tag, long timestampMs, Txn txn) implements DeduplicatedCommand {
+    private static final int OPCODE = 33;
 
-    public static boolean is(byte[] bytes) {
-        return bytes.length > 0 && bytes[0] == CODE;
+    public static boolean matchesOpcode(byte[] bytes) {
+        return bytes.length > 0 && bytes[0] == OPCODE;
     }
 
     /**
@@ -27,14 +27,14 @@ public record TxnCommand(int shardId, Request.Tag tag, long stampMs, Txn txn) im
      * @throws IllegalArgumentException with a message for the user if the request id is invalid
      */
     public byte[] encode() {
-        if (!DeduplicatedCommand.isSane(tag)) {
+        if (!DeduplicatedCommand.isValidRequestId(tag)) {
             throw new IllegalArgumentException("The transaction's tag makes no sense: " + tag + ".");
         }
         BytesWriter out = new BytesWriter(60 + (int) txn.bytes());
-        out.u8(CODE);
+        out.u8(OPCODE);
         out.varint(shardId);
-        DeduplicatedCommand.writeTag(out, tag);
-        out.varint(stampMs);
+        DeduplicatedCommand.writeRequestId(out, tag);
+        out.varint(timestampMs);
         txn.write(out);
         return out.toBytes();
     }
@@ -49,7 +49,7 @@ public record TxnCommand(int shardId, Request.Tag tag, long stampMs, Txn txn) im
         try {
             BytesReader in = new BytesReader(bytes, 1, bytes.length);
             TxnCommand command = new TxnCommand(
-                    in.varint(Limits.MAX_SHARDS - 1), DeduplicatedCommand.readTag(in), in.varint(), Txn.read(in));
+                    in.varint(Limits.MAX_SHARDS - 1), DeduplicatedCommand.readRequestId(in), in.varint(), Txn.read(in));
             in.end();
             return command;
         } catch (ProtocolException e) {

@@ -8,17 +8,17 @@ import java.util.Arrays;
  * always did. Older releases stop at this entry. Encoding: opcode (1 byte), then the wrapped command.
  */
 public final class UpgradeCommand {
-    private static final int CODE = 37;
+    private static final int OPCODE = 37;
 
     private UpgradeCommand() {}
 
-    public static boolean is(byte[] bytes) {
-        return bytes.length > 0 && bytes[0] == CODE;
+    public static boolean matchesOpcode(byte[] bytes) {
+        return bytes.length > 0 && bytes[0] == OPCODE;
     }
 
     public static byte[] wrap(byte[] command) {
         byte[] bytes = new byte[1 + command.length];
-        bytes[0] = CODE;
+        bytes[0] = OPCODE;
         System.arraycopy(command, 0, bytes, 1, command.length);
         return bytes;
     }

@@ -10,15 +10,15 @@ import kvctl.protocol.ProtocolException;
  * byte), floor (varint).
  */
 public record VersionFloorCommand(long floor) {
-    private static final int CODE = 38;
+    private static final int OPCODE = 38;
 
-    public static boolean is(byte[] bytes) {
-        return bytes.length > 0 && bytes[0] == CODE;
+    public static boolean matchesOpcode(byte[] bytes) {
+        return bytes.length > 0 && bytes[0] == OPCODE;
     }
 
     public byte[] encode() {
         BytesWriter out = new BytesWriter(12);
-        out.u8(CODE);
+        out.u8(OPCODE);
         out.varint(floor);
         return out.toBytes();
     }

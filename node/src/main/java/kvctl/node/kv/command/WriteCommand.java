@@ -24,7 +24,7 @@ public record WriteCommand(int shardId, Request.Write write) implements Deduplic
      *     written
      */
     public static byte[] encode(Request.Write write, int shardId) {
-        if (!DeduplicatedCommand.isSane(write.tag())) {
+        if (!DeduplicatedCommand.isValidRequestId(write.tag())) {
             throw new IllegalArgumentException("The write's tag makes no sense: " + write.tag() + ".");
         }
         Op op = write.op();
@@ -33,7 +33,7 @@ public record WriteCommand(int shardId, Request.Write write) implements Deduplic
         BytesWriter out = new BytesWriter(40 + key.length + value.length);
         out.u8(op.logCode());
         out.varint(shardId);
-        DeduplicatedCommand.writeTag(out, write.tag());
+        DeduplicatedCommand.writeRequestId(out, write.tag());
         out.bytes(key);
         if (op.hasVersion()) {
             out.varint(write.expectedVersion());
@@ -63,7 +63,7 @@ public record WriteCommand(int shardId, Request.Write write) implements Deduplic
             throw new ProtocolException("unknown operation " + code);
         }
         int shardId = in.varint(Limits.MAX_SHARDS - 1);
-        Request.Tag tag = DeduplicatedCommand.readTag(in);
+        Request.Tag tag = DeduplicatedCommand.readRequestId(in);
         byte[] key = in.bytes();
         long expectedVersion = op.hasVersion() ? in.varint() : 0;
         byte[] value = op.hasValue() ? in.raw(in.remaining()) : null;

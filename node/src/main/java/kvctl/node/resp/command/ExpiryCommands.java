@@ -31,35 +31,36 @@ final class ExpiryCommands {
      * The ways to specify an expiry: relative or absolute, in seconds or milliseconds. The constants are named after
      * the options of {@code SET}.
      */
-    enum Unit {
+    enum ExpiryUnit {
         EX(1000, false, RedisCommand.EXPIRE, RedisCommand.TTL),
         PX(1, false, RedisCommand.PEXPIRE, RedisCommand.PTTL),
         EXAT(1000, true, RedisCommand.EXPIREAT, RedisCommand.EXPIRETIME),
         PXAT(1, true, RedisCommand.PEXPIREAT, RedisCommand.PEXPIRETIME);
 
-        final RedisCommand setter;
-        final RedisCommand getter;
-        private final int ms;
-        private final boolean isDate;
+        final RedisCommand setCommand;
+        final RedisCommand getCommand;
+        private final int unitMs;
+        private final boolean isAbsolute;
 
-        Unit(int ms, boolean isDate, RedisCommand setter, RedisCommand getter) {
-            this.ms = ms;
-            this.isDate = isDate;
-            this.setter = setter;
-            this.getter = getter;
+        ExpiryUnit(int unitMs, boolean isAbsolute, RedisCommand setCommand, RedisCommand getCommand) {
+            this.unitMs = unitMs;
+            this.isAbsolute = isAbsolute;
+            this.setCommand = setCommand;
+            this.getCommand = getCommand;
         }
 
         /**
          * Parses an expiry argument and returns the milliseconds from now until that time, or 0 if it has already
          * passed.
          */
-        long leftMs(RedisCommand verb, byte[] word, OptimisticTxn draft) {
-            long now = draft.dateMs();
+        long parseTtlMs(RedisCommand command, byte[] arg, OptimisticTxn txn) {
+            long now = txn.wallClockMs();
             try {
-                long date = Math.addExact(Math.multiplyExact(KeyCommands.whole(word), ms), isDate ? 0 : now);
-                return date <= now ? 0 : Math.min(date - now, Limits.MAX_TTL_MS);
+                long expiryMs =
+                        Math.addExact(Math.multiplyExact(KeyCommands.parseInteger(arg), unitMs), isAbsolute ? 0 : now);
+                return expiryMs <= now ? 0 : Math.min(expiryMs - now, Limits.MAX_TTL_MS);
             } catch (ArithmeticException e) {
-                throw invalid(verb);
+                throw invalidExpiryError(command);
             }
         }
 
@@ -67,11 +68,11 @@ final class ExpiryCommands {
          * Parses an expiry argument like {@link #parseTtlMs}, but rejects zero and negative numbers, as {@code SET} and
          * {@code GETEX} do.
          */
-        long positiveMs(RedisCommand verb, byte[] word, OptimisticTxn draft) {
-            if (KeyCommands.whole(word) <= 0) {
-                throw invalid(verb);
+        long parsePositiveTtlMs(RedisCommand command, byte[] arg, OptimisticTxn txn) {
+            if (KeyCommands.parseInteger(arg) <= 0) {
+                throw invalidExpiryError(command);
             }
-            return leftMs(verb, word, draft);
+            return parseTtlMs(command, arg, txn);
         }
 
         /**
@@ -80,49 +81,51 @@ final class ExpiryCommands {
          * timestamps never match exactly.
          */
         long toleranceMs(long ttlMs) {
-            if (!isDate || ttlMs == 0) {
+            if (!isAbsolute || ttlMs == 0) {
                 return 0;
             }
             return this == EXAT ? MAX_TOLERANCE_MS : Math.min(MAX_TOLERANCE_MS, ttlMs / TOLERANCE_DIVISOR);
         }
 
-        private static RedisCommandException invalid(RedisCommand verb) {
-            return new RedisCommandException("ERR invalid expire time in '" + verb.lower() + "' command");
+        private static RedisCommandException invalidExpiryError(RedisCommand command) {
+            return new RedisCommandException("ERR invalid expire time in '" + command.lowerCaseName() + "' command");
         }
     }
 
-    static Reply tell(Unit unit, byte[] key, OptimisticTxn draft) {
-        if (!draft.exists(key)) {
-            return Reply.number(-2);
+    static Reply getExpiry(ExpiryUnit unit, byte[] key, OptimisticTxn txn) {
+        if (!txn.exists(key)) {
+            return Reply.ofInteger(-2);
         }
-        long ttlMs = draft.ttlMs(key);
-        return Reply.number(ttlMs == 0 ? -1 : (ttlMs + (unit.isDate ? draft.dateMs() : 0) + unit.ms / 2) / unit.ms);
+        long ttlMs = txn.ttlMs(key);
+        return Reply.ofInteger(
+                ttlMs == 0 ? -1 : (ttlMs + (unit.isAbsolute ? txn.wallClockMs() : 0) + unit.unitMs / 2) / unit.unitMs);
     }
 
-    static Reply expire(Unit unit, byte[][] words, OptimisticTxn draft) {
-        byte[] key = words[1];
-        Set<String> options = options(words);
-        long ttlMs = unit.leftMs(unit.setter, words[2], draft);
-        long toleranceMs = draft.hasSetTtl(key) ? 0 : unit.toleranceMs(ttlMs);
-        boolean met = draft.holds(Condition.exists(key))
-                && (!options.contains("NX") || draft.holds(Condition.hasNoTtl(key)))
-                && (!options.contains("XX") || draft.holds(Condition.hasTtl(key)))
-                && (!options.contains("GT") || draft.holds(Condition.ttlBelow(key, Math.max(0, ttlMs - toleranceMs))))
-                && (!options.contains("LT") || draft.holds(Condition.ttlAbove(key, ttlMs + toleranceMs)));
+    static Reply expire(ExpiryUnit unit, byte[][] args, OptimisticTxn txn) {
+        byte[] key = args[1];
+        Set<String> options = parseOptions(args);
+        long ttlMs = unit.parseTtlMs(unit.setCommand, args[2], txn);
+        long toleranceMs = txn.hasSetTtl(key) ? 0 : unit.toleranceMs(ttlMs);
+        boolean met = txn.checkCondition(Condition.exists(key))
+                && (!options.contains("NX") || txn.checkCondition(Condition.hasNoTtl(key)))
+                && (!options.contains("XX") || txn.checkCondition(Condition.hasTtl(key)))
+                && (!options.contains("GT")
+                        || txn.checkCondition(Condition.ttlBelow(key, Math.max(0, ttlMs - toleranceMs))))
+                && (!options.contains("LT") || txn.checkCondition(Condition.ttlAbove(key, ttlMs + toleranceMs)));
         if (met) {
-            end(key, ttlMs, draft);
+            expireOrDelete(key, ttlMs, txn);
         }
-        return Reply.flag(met);
+        return Reply.ofBoolean(met);
     }
 
-    private static Set<String> options(byte[][] words) {
+    private static Set<String> parseOptions(byte[][] args) {
         Set<String> options = new HashSet<>();
-        for (int i = 3; i < words.length; i++) {
-            if (!OPTIONS.contains(RedisCommand.upper(words[i]))) {
+        for (int i = 3; i < args.length; i++) {
+            if (!OPTIONS.contains(RedisCommand.toUpperCase(args[i]))) {
                 throw new RedisCommandException(
-                        "ERR Unsupported option " + new String(words[i], 0, Math.min(words[i].length, 128), UTF_8));
+                        "ERR Unsupported option " + new String(args[i], 0, Math.min(args[i].length, 128), UTF_8));
             }
-            options.add(RedisCommand.upper(words[i]));
+            options.add(RedisCommand.toUpperCase(args[i]));
         }
         if (options.contains("NX") && options.size() > 1) {
             throw new RedisCommandException("ERR NX and XX, GT or LT options at the same time are not compatible");
@@ -133,36 +136,38 @@ final class ExpiryCommands {
         return options;
     }
 
-    private static void end(byte[] key, long leftMs, OptimisticTxn draft) {
-        if (leftMs == 0) {
-            draft.delete(key);
+    private static void expireOrDelete(byte[] key, long ttlMs, OptimisticTxn txn) {
+        if (ttlMs == 0) {
+            txn.delete(key);
         } else {
-            draft.expire(key, leftMs);
+            txn.expire(key, ttlMs);
         }
     }
 
-    static Reply persist(byte[][] words, OptimisticTxn draft) {
-        boolean ends = draft.holds(Condition.hasTtl(words[1]));
-        if (ends) {
-            draft.expire(words[1], 0);
+    static Reply persist(byte[][] args, OptimisticTxn txn) {
+        boolean hasTtl = txn.checkCondition(Condition.hasTtl(args[1]));
+        if (hasTtl) {
+            txn.expire(args[1], 0);
         }
-        return Reply.flag(ends);
+        return Reply.ofBoolean(hasTtl);
     }
 
-    static Reply getAndExpire(byte[][] words, OptimisticTxn draft) {
-        String option = words.length > 2 ? RedisCommand.upper(words[2]) : "";
-        boolean persists = words.length == 3 && option.equals("PERSIST");
-        boolean expires = words.length == 4
-                && Arrays.stream(Unit.values()).anyMatch(unit -> unit.name().equals(option));
-        if (words.length > 2 && !persists && !expires) {
-            throw new RedisCommandException(RedisCommandException.SYNTAX);
+    static Reply getAndExpire(byte[][] args, OptimisticTxn txn) {
+        String option = args.length > 2 ? RedisCommand.toUpperCase(args[2]) : "";
+        boolean persists = args.length == 3 && option.equals("PERSIST");
+        boolean expires = args.length == 4
+                && Arrays.stream(ExpiryUnit.values())
+                        .anyMatch(unit -> unit.name().equals(option));
+        if (args.length > 2 && !persists && !expires) {
+            throw new RedisCommandException(RedisCommandException.SYNTAX_ERROR);
         }
-        byte[] value = draft.value(words[1]);
+        byte[] value = txn.value(args[1]);
         if (value != null && expires) {
-            end(words[1], Unit.valueOf(option).positiveMs(RedisCommand.GETEX, words[3], draft), draft);
+            expireOrDelete(
+                    args[1], ExpiryUnit.valueOf(option).parsePositiveTtlMs(RedisCommand.GETEX, args[3], txn), txn);
         } else if (value != null && persists) {
-            persist(words, draft);
+            persist(args, txn);
         }
-        return Reply.bulk(value);
+        return Reply.ofBulkString(value);
     }
 }

@@ -19,277 +19,279 @@ import kvctl.protocol.Txn.Condition;
  */
 final class KeyCommands {
     /** The maximum number of bits in a Redis value, which bounds bit offsets. */
-    private static final long BITS_MAX = 1L << 32;
+    private static final long MAX_BITS = 1L << 32;
 
-    private static final String NO_NUMBER = "ERR value is not an integer or out of range";
+    private static final String NOT_AN_INTEGER_ERROR = "ERR value is not an integer or out of range";
 
-    private static final Map<RedisCommand, BiFunction<byte[][], OptimisticTxn, Reply>> ALL =
+    private static final Map<RedisCommand, BiFunction<byte[][], OptimisticTxn, Reply>> HANDLERS =
             new EnumMap<>(RedisCommand.class);
 
     static {
-        define((words, draft) -> Reply.bulk(draft.value(words[1])), RedisCommand.GET);
-        define((words, draft) -> Reply.number(StringOps.bytes(draft.value(words[1])).length), RedisCommand.STRLEN);
-        define((words, draft) -> Reply.simple(draft.exists(words[1]) ? "string" : "none"), RedisCommand.TYPE);
-        define((words, draft) -> Reply.number(bit(words, draft)), RedisCommand.GETBIT);
-        define(KeyCommands::range, RedisCommand.GETRANGE, RedisCommand.SUBSTR);
-        define(Lcs::run, RedisCommand.LCS);
-        define(KeyCommands::getAll, RedisCommand.MGET);
-        define(KeyCommands::count, RedisCommand.EXISTS, RedisCommand.TOUCH);
-        define(SetCommands::set, RedisCommand.SET);
-        define(
-                (words, draft) -> SetCommands.setFor(ExpiryCommands.Unit.EX, RedisCommand.SETEX, words, draft),
+        register((args, txn) -> Reply.ofBulkString(txn.value(args[1])), RedisCommand.GET);
+        register((args, txn) -> Reply.ofInteger(StringOps.nullToEmpty(txn.value(args[1])).length), RedisCommand.STRLEN);
+        register((args, txn) -> Reply.ofSimpleString(txn.exists(args[1]) ? "string" : "none"), RedisCommand.TYPE);
+        register((args, txn) -> Reply.ofInteger(getBit(args, txn)), RedisCommand.GETBIT);
+        register(KeyCommands::getRange, RedisCommand.GETRANGE, RedisCommand.SUBSTR);
+        register(Lcs::run, RedisCommand.LCS);
+        register(KeyCommands::getAll, RedisCommand.MGET);
+        register(KeyCommands::countExisting, RedisCommand.EXISTS, RedisCommand.TOUCH);
+        register(SetCommands::set, RedisCommand.SET);
+        register(
+                (args, txn) -> SetCommands.setWithTtl(ExpiryCommands.ExpiryUnit.EX, RedisCommand.SETEX, args, txn),
                 RedisCommand.SETEX);
-        define(
-                (words, draft) -> SetCommands.setFor(ExpiryCommands.Unit.PX, RedisCommand.PSETEX, words, draft),
+        register(
+                (args, txn) -> SetCommands.setWithTtl(ExpiryCommands.ExpiryUnit.PX, RedisCommand.PSETEX, args, txn),
                 RedisCommand.PSETEX);
-        define(SetCommands::setAll, RedisCommand.MSET);
-        define(SetCommands::setAllIfAbsent, RedisCommand.SETNX, RedisCommand.MSETNX);
-        define(SetCommands::swap, RedisCommand.GETSET);
-        define(KeyCommands::append, RedisCommand.APPEND);
-        define(KeyCommands::overwrite, RedisCommand.SETRANGE);
-        define(KeyCommands::setBit, RedisCommand.SETBIT);
-        define((words, draft) -> add(words[1], 1, draft), RedisCommand.INCR);
-        define((words, draft) -> add(words[1], -1, draft), RedisCommand.DECR);
-        define((words, draft) -> add(words[1], whole(words[2]), draft), RedisCommand.INCRBY);
-        define(KeyCommands::subtract, RedisCommand.DECRBY);
-        define(KeyCommands::addDecimal, RedisCommand.INCRBYFLOAT);
-        define(KeyCommands::deleteAll, RedisCommand.DEL, RedisCommand.UNLINK);
-        define(KeyCommands::takeOut, RedisCommand.GETDEL);
-        define(KeyCommands::deleteIf, RedisCommand.DELEX);
-        define((words, draft) -> delete(draft, Condition.value(words[1], words[2])), RedisCommand.DELIFEQ);
-        define((words, draft) -> rename(words, true, draft), RedisCommand.RENAME);
-        define((words, draft) -> rename(words, false, draft), RedisCommand.RENAMENX);
-        define(KeyCommands::copy, RedisCommand.COPY);
-        for (ExpiryCommands.Unit unit : ExpiryCommands.Unit.values()) {
-            define((words, draft) -> ExpiryCommands.expire(unit, words, draft), unit.setter);
-            define((words, draft) -> ExpiryCommands.tell(unit, words[1], draft), unit.getter);
+        register(SetCommands::setAll, RedisCommand.MSET);
+        register(SetCommands::setAllIfAbsent, RedisCommand.SETNX, RedisCommand.MSETNX);
+        register(SetCommands::getAndSet, RedisCommand.GETSET);
+        register(KeyCommands::append, RedisCommand.APPEND);
+        register(KeyCommands::setRange, RedisCommand.SETRANGE);
+        register(KeyCommands::setBit, RedisCommand.SETBIT);
+        register((args, txn) -> incrementBy(args[1], 1, txn), RedisCommand.INCR);
+        register((args, txn) -> incrementBy(args[1], -1, txn), RedisCommand.DECR);
+        register((args, txn) -> incrementBy(args[1], parseInteger(args[2]), txn), RedisCommand.INCRBY);
+        register(KeyCommands::decrementBy, RedisCommand.DECRBY);
+        register(KeyCommands::incrementByFloat, RedisCommand.INCRBYFLOAT);
+        register(KeyCommands::deleteAll, RedisCommand.DEL, RedisCommand.UNLINK);
+        register(KeyCommands::getAndDelete, RedisCommand.GETDEL);
+        register(KeyCommands::conditionalDelete, RedisCommand.DELEX);
+        register((args, txn) -> deleteIfAllHold(txn, Condition.value(args[1], args[2])), RedisCommand.DELIFEQ);
+        register((args, txn) -> rename(args, true, txn), RedisCommand.RENAME);
+        register((args, txn) -> rename(args, false, txn), RedisCommand.RENAMENX);
+        register(KeyCommands::copy, RedisCommand.COPY);
+        for (ExpiryCommands.ExpiryUnit unit : ExpiryCommands.ExpiryUnit.values()) {
+            register((args, txn) -> ExpiryCommands.expire(unit, args, txn), unit.setCommand);
+            register((args, txn) -> ExpiryCommands.getExpiry(unit, args[1], txn), unit.getCommand);
         }
-        define(ExpiryCommands::persist, RedisCommand.PERSIST);
-        define(ExpiryCommands::getAndExpire, RedisCommand.GETEX);
+        register(ExpiryCommands::persist, RedisCommand.PERSIST);
+        register(ExpiryCommands::getAndExpire, RedisCommand.GETEX);
     }
 
     private KeyCommands() {}
 
-    private static void define(BiFunction<byte[][], OptimisticTxn, Reply> command, RedisCommand... verbs) {
-        for (RedisCommand verb : verbs) {
-            ALL.put(verb, command);
+    private static void register(BiFunction<byte[][], OptimisticTxn, Reply> handler, RedisCommand... commands) {
+        for (RedisCommand command : commands) {
+            HANDLERS.put(command, handler);
         }
     }
 
-    static boolean has(RedisCommand verb) {
-        return ALL.containsKey(verb);
+    static boolean supports(RedisCommand command) {
+        return HANDLERS.containsKey(command);
     }
 
-    static Reply run(RedisCommand verb, byte[][] words, OptimisticTxn draft) {
-        return ALL.get(verb).apply(words, draft);
+    static Reply run(RedisCommand command, byte[][] args, OptimisticTxn txn) {
+        return HANDLERS.get(command).apply(args, txn);
     }
 
-    static long whole(byte[] word) {
-        Long number = Txn.integer(word);
+    static long parseInteger(byte[] arg) {
+        Long number = Txn.integer(arg);
         if (number == null) {
-            throw new RedisCommandException(NO_NUMBER);
+            throw new RedisCommandException(NOT_AN_INTEGER_ERROR);
         }
         return number;
     }
 
-    private static List<byte[]> keys(byte[][] words) {
-        return Arrays.asList(words).subList(1, words.length);
+    private static List<byte[]> keyArguments(byte[][] args) {
+        return Arrays.asList(args).subList(1, args.length);
     }
 
-    private static Reply getAll(byte[][] words, OptimisticTxn draft) {
-        draft.fetch(keys(words));
+    private static Reply getAll(byte[][] args, OptimisticTxn txn) {
+        txn.requireFetched(keyArguments(args));
         List<Reply> values = new ArrayList<>();
-        keys(words).forEach(key -> values.add(Reply.bulk(draft.value(key))));
-        return new Reply.All(values);
+        keyArguments(args).forEach(key -> values.add(Reply.ofBulkString(txn.value(key))));
+        return new Reply.ArrayReply(values);
     }
 
-    private static Reply count(byte[][] words, OptimisticTxn draft) {
-        if (words.length > 2) {
-            draft.fetch(keys(words));
+    private static Reply countExisting(byte[][] args, OptimisticTxn txn) {
+        if (args.length > 2) {
+            txn.requireFetched(keyArguments(args));
         }
-        return Reply.number(keys(words).stream().filter(draft::exists).count());
+        return Reply.ofInteger(keyArguments(args).stream().filter(txn::exists).count());
     }
 
-    private static Reply range(byte[][] words, OptimisticTxn draft) {
-        long first = whole(words[2]);
-        long last = whole(words[3]);
-        return Reply.bulk(StringOps.range(draft.value(words[1]), first, last));
+    private static Reply getRange(byte[][] args, OptimisticTxn txn) {
+        long first = parseInteger(args[2]);
+        long last = parseInteger(args[3]);
+        return Reply.ofBulkString(StringOps.getRange(txn.value(args[1]), first, last));
     }
 
-    private static Reply append(byte[][] words, OptimisticTxn draft) {
-        byte[] old = StringOps.bytes(draft.value(words[1]));
-        return overwrite(words[1], old.length, words[2], draft);
+    private static Reply append(byte[][] args, OptimisticTxn txn) {
+        byte[] old = StringOps.nullToEmpty(txn.value(args[1]));
+        return overwriteAt(args[1], old.length, args[2], txn);
     }
 
-    private static Reply overwrite(byte[][] words, OptimisticTxn draft) {
-        long at = whole(words[2]);
-        if (at < 0) {
+    private static Reply setRange(byte[][] args, OptimisticTxn txn) {
+        long offset = parseInteger(args[2]);
+        if (offset < 0) {
             throw new RedisCommandException("ERR offset is out of range");
         }
-        return words[3].length == 0
-                ? Reply.number(StringOps.bytes(draft.value(words[1])).length)
-                : overwrite(words[1], at, words[3], draft);
+        return args[3].length == 0
+                ? Reply.ofInteger(StringOps.nullToEmpty(txn.value(args[1])).length)
+                : overwriteAt(args[1], offset, args[3], txn);
     }
 
-    private static Reply overwrite(byte[] key, long at, byte[] part, OptimisticTxn draft) {
-        fit(at, part.length);
-        byte[] value = StringOps.overwritten(draft.value(key), (int) at, part);
-        draft.put(key, value, Txn.KEEP_TTL);
-        return Reply.number(value.length);
+    private static Reply overwriteAt(byte[] key, long offset, byte[] part, OptimisticTxn txn) {
+        checkValueSize(offset, part.length);
+        byte[] value = StringOps.withRange(txn.value(key), (int) offset, part);
+        txn.put(key, value, Txn.KEEP_TTL);
+        return Reply.ofInteger(value.length);
     }
 
-    private static void fit(long at, int bytes) {
-        if (at > Limits.MAX_VALUE_BYTES - bytes) {
+    private static void checkValueSize(long offset, int bytes) {
+        if (offset > Limits.MAX_VALUE_BYTES - bytes) {
             throw new RedisCommandException("ERR string exceeds maximum allowed size (4 MiB)");
         }
     }
 
-    private static int bit(byte[][] words, OptimisticTxn draft) {
-        long at = bitPlace(words[2]);
-        return StringOps.bit(draft.value(words[1]), at);
+    private static int getBit(byte[][] args, OptimisticTxn txn) {
+        long offset = parseBitOffset(args[2]);
+        return StringOps.getBit(txn.value(args[1]), offset);
     }
 
-    private static Reply setBit(byte[][] words, OptimisticTxn draft) {
-        long at = bitPlace(words[2]);
-        fit(at / 8, 1);
-        Long bit = Txn.integer(words[3]);
+    private static Reply setBit(byte[][] args, OptimisticTxn txn) {
+        long offset = parseBitOffset(args[2]);
+        checkValueSize(offset / 8, 1);
+        Long bit = Txn.integer(args[3]);
         if (bit == null || bit != 0 && bit != 1) {
             throw new RedisCommandException("ERR bit is not an integer or out of range");
         }
-        byte[] old = draft.value(words[1]);
-        draft.put(words[1], StringOps.withBit(old, (int) at, bit == 1), Txn.KEEP_TTL);
-        return Reply.number(StringOps.bit(old, at));
+        byte[] old = txn.value(args[1]);
+        txn.put(args[1], StringOps.withBit(old, (int) offset, bit == 1), Txn.KEEP_TTL);
+        return Reply.ofInteger(StringOps.getBit(old, offset));
     }
 
-    private static long bitPlace(byte[] word) {
-        Long at = Txn.integer(word);
-        if (at == null || at < 0 || at >= BITS_MAX) {
+    private static long parseBitOffset(byte[] arg) {
+        Long offset = Txn.integer(arg);
+        if (offset == null || offset < 0 || offset >= MAX_BITS) {
             throw new RedisCommandException("ERR bit offset is not an integer or out of range");
         }
-        return at;
+        return offset;
     }
 
-    private static Reply subtract(byte[][] words, OptimisticTxn draft) {
-        long by = whole(words[2]);
-        if (by == Long.MIN_VALUE) {
+    private static Reply decrementBy(byte[][] args, OptimisticTxn txn) {
+        long delta = parseInteger(args[2]);
+        if (delta == Long.MIN_VALUE) {
             throw new RedisCommandException("ERR decrement would overflow");
         }
-        return add(words[1], -by, draft);
+        return incrementBy(args[1], -delta, txn);
     }
 
-    private static Reply add(byte[] key, long by, OptimisticTxn draft) {
-        Reply later = draft.addUnread(key, by);
-        if (later != null) {
-            return later;
+    private static Reply incrementBy(byte[] key, long delta, OptimisticTxn txn) {
+        Reply deferredReply = txn.tryIncrementOnShard(key, delta);
+        if (deferredReply != null) {
+            return deferredReply;
         }
-        byte[] old = draft.value(key);
+        byte[] old = txn.value(key);
         try {
-            long sum = Math.addExact(old == null ? 0 : whole(old), by);
-            draft.put(key, Long.toString(sum).getBytes(ISO_8859_1), Txn.KEEP_TTL);
-            return Reply.number(sum);
+            long sum = Math.addExact(old == null ? 0 : parseInteger(old), delta);
+            txn.put(key, Long.toString(sum).getBytes(ISO_8859_1), Txn.KEEP_TTL);
+            return Reply.ofInteger(sum);
         } catch (ArithmeticException e) {
             return Reply.error("ERR increment or decrement would overflow");
         }
     }
 
-    private static Reply addDecimal(byte[][] words, OptimisticTxn draft) {
-        if (new String(words[2], ISO_8859_1).matches("(?i)[+-]?inf(inity)?")) {
+    private static Reply incrementByFloat(byte[][] args, OptimisticTxn txn) {
+        if (new String(args[2], ISO_8859_1).matches("(?i)[+-]?inf(inity)?")) {
             throw new RedisCommandException("ERR increment would produce NaN or Infinity");
         }
-        BigDecimal by = decimal(words[2]);
-        byte[] old = draft.value(words[1]);
-        byte[] sum = StringOps.text(old == null ? by : decimal(old).add(by)).getBytes(ISO_8859_1);
-        draft.put(words[1], sum, Txn.KEEP_TTL);
-        return Reply.bulk(sum);
+        BigDecimal delta = parseDecimal(args[2]);
+        byte[] old = txn.value(args[1]);
+        byte[] sum = StringOps.formatDecimal(
+                        old == null ? delta : parseDecimal(old).add(delta))
+                .getBytes(ISO_8859_1);
+        txn.put(args[1], sum, Txn.KEEP_TTL);
+        return Reply.ofBulkString(sum);
     }
 
-    private static BigDecimal decimal(byte[] word) {
-        BigDecimal number = StringOps.decimal(new String(word, ISO_8859_1));
+    private static BigDecimal parseDecimal(byte[] arg) {
+        BigDecimal number = StringOps.parseDecimal(new String(arg, ISO_8859_1));
         if (number == null) {
             throw new RedisCommandException("ERR value is not a valid float");
         }
         return number;
     }
 
-    private static Reply deleteAll(byte[][] words, OptimisticTxn draft) {
+    private static Reply deleteAll(byte[][] args, OptimisticTxn txn) {
         int deleted = 0;
-        for (byte[] key : keys(words)) {
-            if (draft.holds(Condition.exists(key))) {
-                draft.delete(key);
+        for (byte[] key : keyArguments(args)) {
+            if (txn.checkCondition(Condition.exists(key))) {
+                txn.delete(key);
                 deleted++;
             }
         }
-        return Reply.number(deleted);
+        return Reply.ofInteger(deleted);
     }
 
-    private static Reply takeOut(byte[][] words, OptimisticTxn draft) {
-        byte[] old = draft.value(words[1]);
+    private static Reply getAndDelete(byte[][] args, OptimisticTxn txn) {
+        byte[] old = txn.value(args[1]);
         if (old != null) {
-            draft.delete(words[1]);
+            txn.delete(args[1]);
         }
-        return Reply.bulk(old);
+        return Reply.ofBulkString(old);
     }
 
-    private static Reply deleteIf(byte[][] words, OptimisticTxn draft) {
-        byte[] key = words[1];
-        if (words.length == 2) {
-            return delete(draft, Condition.exists(key));
+    private static Reply conditionalDelete(byte[][] args, OptimisticTxn txn) {
+        byte[] key = args[1];
+        if (args.length == 2) {
+            return deleteIfAllHold(txn, Condition.exists(key));
         }
-        if (words.length != 4) {
-            return Reply.wrongNumber(RedisCommand.DELEX);
+        if (args.length != 4) {
+            return Reply.wrongArgCountError(RedisCommand.DELEX);
         }
-        return switch (RedisCommand.upper(words[2])) {
-            case "IFEQ" -> delete(draft, Condition.value(key, words[3]));
-            case "IFNE" -> delete(draft, Condition.exists(key), Condition.valueIsNot(key, words[3]));
+        return switch (RedisCommand.toUpperCase(args[2])) {
+            case "IFEQ" -> deleteIfAllHold(txn, Condition.value(key, args[3]));
+            case "IFNE" -> deleteIfAllHold(txn, Condition.exists(key), Condition.valueIsNot(key, args[3]));
             default -> Reply.error("ERR Invalid condition. Use IFEQ or IFNE");
         };
     }
 
-    private static Reply delete(OptimisticTxn draft, Condition... tests) {
-        boolean met = Arrays.stream(tests).allMatch(draft::holds);
+    private static Reply deleteIfAllHold(OptimisticTxn txn, Condition... conditions) {
+        boolean met = Arrays.stream(conditions).allMatch(txn::checkCondition);
         if (met) {
-            draft.delete(tests[0].key());
+            txn.delete(conditions[0].key());
         }
-        return Reply.flag(met);
+        return Reply.ofBoolean(met);
     }
 
-    private static Reply rename(byte[][] words, boolean replace, OptimisticTxn draft) {
-        if (!draft.exists(words[1])) {
+    private static Reply rename(byte[][] args, boolean replace, OptimisticTxn txn) {
+        if (!txn.exists(args[1])) {
             throw new RedisCommandException("ERR no such key");
         }
-        boolean moved = !Arrays.equals(words[1], words[2]) && copy(words[1], words[2], replace, draft);
+        boolean moved = !Arrays.equals(args[1], args[2]) && copyValue(args[1], args[2], replace, txn);
         if (moved) {
-            draft.delete(words[1]);
+            txn.delete(args[1]);
         }
-        return replace ? Reply.OK : Reply.flag(moved);
+        return replace ? Reply.OK : Reply.ofBoolean(moved);
     }
 
-    private static Reply copy(byte[][] words, OptimisticTxn draft) {
+    private static Reply copy(byte[][] args, OptimisticTxn txn) {
         boolean replace = false;
-        int at = 3;
-        while (at < words.length) {
-            String option = RedisCommand.upper(words[at++]);
+        int index = 3;
+        while (index < args.length) {
+            String option = RedisCommand.toUpperCase(args[index++]);
             if (option.equals("REPLACE")) {
                 replace = true;
-            } else if (!option.equals("DB") || at == words.length) {
-                throw new RedisCommandException(RedisCommandException.SYNTAX);
-            } else if (whole(words[at++]) != 0) {
+            } else if (!option.equals("DB") || index == args.length) {
+                throw new RedisCommandException(RedisCommandException.SYNTAX_ERROR);
+            } else if (parseInteger(args[index++]) != 0) {
                 throw new RedisCommandException("ERR DB index is out of range");
             }
         }
-        if (Arrays.equals(words[1], words[2])) {
+        if (Arrays.equals(args[1], args[2])) {
             throw new RedisCommandException("ERR source and destination objects are the same");
         }
-        return Reply.flag(draft.exists(words[1]) && copy(words[1], words[2], replace, draft));
+        return Reply.ofBoolean(txn.exists(args[1]) && copyValue(args[1], args[2], replace, txn));
     }
 
-    private static boolean copy(byte[] from, byte[] to, boolean replace, OptimisticTxn draft) {
-        byte[] value = draft.value(from);
-        long ttlMs = draft.ttlMs(from);
-        boolean free = replace || draft.holds(Condition.absent(to));
-        if (free) {
-            draft.put(to, value, ttlMs);
+    private static boolean copyValue(byte[] from, byte[] to, boolean replace, OptimisticTxn txn) {
+        byte[] value = txn.value(from);
+        long ttlMs = txn.ttlMs(from);
+        boolean canWrite = replace || txn.checkCondition(Condition.absent(to));
+        if (canWrite) {
+            txn.put(to, value, ttlMs);
         }
-        return free;
+        return canWrite;
     }
 }

@@ -13,16 +13,16 @@ import kvctl.node.net.Gateway;
  * (HAZARDS A4). Used only on the event loop.
  */
 public final class KeyLockQueue {
-    private static final String TOO_LATE = "TRYAGAIN too many clients are changing this key at once";
+    private static final String CONTENTION_ERROR = "TRYAGAIN too many clients are changing this key at once";
 
-    private final Map<Key, ArrayDeque<Turn>> waiting = new HashMap<>();
+    private final Map<Key, ArrayDeque<Waiter>> waiting = new HashMap<>();
 
-    private final Gateway node;
+    private final Gateway gateway;
 
-    private record Turn(long sinceMs, Supplier<CompletableFuture<Reply>> change, CompletableFuture<Reply> reply) {}
+    private record Waiter(long startMs, Supplier<CompletableFuture<Reply>> change, CompletableFuture<Reply> reply) {}
 
-    public KeyLockQueue(Gateway node) {
-        this.node = node;
+    public KeyLockQueue(Gateway gateway) {
+        this.gateway = gateway;
     }
 
     /**
@@ -30,40 +30,40 @@ public final class KeyLockQueue {
      *
      * @param startMs when the command's time limit started
      */
-    CompletableFuture<Reply> take(byte[] key, long sinceMs, Supplier<CompletableFuture<Reply>> change) {
-        Turn turn = new Turn(sinceMs, change, new CompletableFuture<>());
-        Key name = new Key(key);
-        ArrayDeque<Turn> others = waiting.putIfAbsent(name, new ArrayDeque<>());
-        if (others == null) {
-            begin(name, turn);
+    CompletableFuture<Reply> runExclusively(byte[] key, long startMs, Supplier<CompletableFuture<Reply>> change) {
+        Waiter waiter = new Waiter(startMs, change, new CompletableFuture<>());
+        Key lockKey = new Key(key);
+        ArrayDeque<Waiter> queue = waiting.putIfAbsent(lockKey, new ArrayDeque<>());
+        if (queue == null) {
+            start(lockKey, waiter);
         } else {
-            others.add(turn);
+            queue.add(waiter);
         }
-        return turn.reply;
+        return waiter.reply;
     }
 
-    private void begin(Key name, Turn turn) {
-        turn.change.get().whenComplete((reply, failure) -> {
-            next(name);
+    private void start(Key lockKey, Waiter waiter) {
+        waiter.change.get().whenComplete((reply, failure) -> {
+            startNextWaiter(lockKey);
             if (failure == null) {
-                turn.reply.complete(reply);
+                waiter.reply.complete(reply);
             } else {
-                turn.reply.completeExceptionally(failure);
+                waiter.reply.completeExceptionally(failure);
             }
         });
     }
 
-    private void next(Key name) {
-        ArrayDeque<Turn> others = waiting.get(name);
-        Turn turn = others.poll();
-        while (turn != null && node.isLate(turn.sinceMs)) {
-            turn.reply.complete(Reply.error(TOO_LATE));
-            turn = others.poll();
+    private void startNextWaiter(Key lockKey) {
+        ArrayDeque<Waiter> queue = waiting.get(lockKey);
+        Waiter waiter = queue.poll();
+        while (waiter != null && gateway.isPastDeadline(waiter.startMs)) {
+            waiter.reply.complete(Reply.error(CONTENTION_ERROR));
+            waiter = queue.poll();
         }
-        if (turn == null) {
-            waiting.remove(name);
+        if (waiter == null) {
+            waiting.remove(lockKey);
         } else {
-            begin(name, turn);
+            start(lockKey, waiter);
         }
     }
 }

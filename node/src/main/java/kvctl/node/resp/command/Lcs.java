@@ -8,7 +8,7 @@ final class Lcs {
     /**
      * Limit on the product of the two value lengths, because the event loop fills a table of that size (HAZARDS A1).
      */
-    private static final int CELLS_MAX = 1 << 20;
+    private static final int MAX_TABLE_CELLS = 1 << 20;
 
     private final byte[] first;
     private final byte[] second;
@@ -17,112 +17,116 @@ final class Lcs {
     private final char[] lengths;
 
     /** A contiguous run of bytes that is common to both values, with its start offset in each. */
-    private record Run(int inFirst, int inSecond, int length) {
-        Reply reply(boolean withLength) {
+    private record Match(int firstOffset, int secondOffset, int length) {
+        Reply toReply(boolean withLength) {
             return withLength
-                    ? new Reply.All(List.of(range(inFirst), range(inSecond), Reply.number(length)))
-                    : new Reply.All(List.of(range(inFirst), range(inSecond)));
+                    ? new Reply.ArrayReply(
+                            List.of(rangeReply(firstOffset), rangeReply(secondOffset), Reply.ofInteger(length)))
+                    : new Reply.ArrayReply(List.of(rangeReply(firstOffset), rangeReply(secondOffset)));
         }
 
-        private Reply range(int from) {
-            return new Reply.All(List.of(Reply.number(from), Reply.number(from + length - 1L)));
+        private Reply rangeReply(int from) {
+            return new Reply.ArrayReply(List.of(Reply.ofInteger(from), Reply.ofInteger(from + length - 1L)));
         }
     }
 
-    private Lcs(byte[] first, byte[] second, OptimisticTxn draft) {
+    private Lcs(byte[] first, byte[] second, OptimisticTxn txn) {
         long cells = (long) first.length * second.length;
-        if (cells > CELLS_MAX) {
-            throw new RedisCommandException("ERR LCS takes values whose lengths multiply to " + CELLS_MAX + " at most");
+        if (cells > MAX_TABLE_CELLS) {
+            throw new RedisCommandException(
+                    "ERR LCS takes values whose lengths multiply to " + MAX_TABLE_CELLS + " at most");
         }
-        draft.spend(Long.BYTES * (int) cells); // Computing a table cell costs more than copying a byte.
+        txn.chargeWork(Long.BYTES * (int) cells); // Computing a table cell costs more than copying a byte.
         this.first = first;
         this.second = second;
         this.lengths = new char[(int) cells];
         for (int cell = 0; cell < lengths.length; cell++) {
             int i = cell / second.length;
             int j = cell % second.length;
-            int longest = first[i] == second[j] ? upTo(i - 1, j - 1) + 1 : Math.max(upTo(i - 1, j), upTo(i, j - 1));
+            int longest = first[i] == second[j]
+                    ? lengthAt(i - 1, j - 1) + 1
+                    : Math.max(lengthAt(i - 1, j), lengthAt(i, j - 1));
             lengths[cell] = (char) longest;
         }
     }
 
-    static Reply run(byte[][] words, OptimisticTxn draft) {
+    static Reply run(byte[][] args, OptimisticTxn txn) {
         List<String> options = new ArrayList<>();
-        long least = 0;
+        long minMatchLength = 0;
         int at = 3;
-        while (at < words.length) {
-            String option = RedisCommand.upper(words[at++]);
-            if (option.equals("MINMATCHLEN") && at < words.length) {
-                least = KeyCommands.whole(words[at++]);
+        while (at < args.length) {
+            String option = RedisCommand.toUpperCase(args[at++]);
+            if (option.equals("MINMATCHLEN") && at < args.length) {
+                minMatchLength = KeyCommands.parseInteger(args[at++]);
             } else if (List.of("LEN", "IDX", "WITHMATCHLEN").contains(option)) {
                 options.add(option);
             } else {
-                throw new RedisCommandException(RedisCommandException.SYNTAX);
+                throw new RedisCommandException(RedisCommandException.SYNTAX_ERROR);
             }
         }
         if (options.contains("LEN") && options.contains("IDX")) {
             throw new RedisCommandException("ERR If you want both the length and indexes, please just use IDX.");
         }
-        Lcs both = new Lcs(StringOps.bytes(draft.value(words[1])), StringOps.bytes(draft.value(words[2])), draft);
+        Lcs lcs = new Lcs(StringOps.nullToEmpty(txn.value(args[1])), StringOps.nullToEmpty(txn.value(args[2])), txn);
         if (options.contains("IDX")) {
-            return both.places(least, options.contains("WITHMATCHLEN"));
+            return lcs.matchPositionsReply(minMatchLength, options.contains("WITHMATCHLEN"));
         }
-        return options.contains("LEN") ? Reply.number(both.length()) : Reply.bulk(both.sequence());
+        return options.contains("LEN") ? Reply.ofInteger(lcs.length()) : Reply.ofBulkString(lcs.buildSubsequence());
     }
 
-    private int upTo(int i, int j) {
+    private int lengthAt(int i, int j) {
         return i < 0 || j < 0 ? 0 : lengths[i * second.length + j];
     }
 
     private int length() {
-        return upTo(first.length - 1, second.length - 1);
+        return lengthAt(first.length - 1, second.length - 1);
     }
 
     /** Returns the contiguous matches that make up the subsequence, from last to first. */
-    private List<Run> runs() {
-        List<Run> runs = new ArrayList<>();
+    private List<Match> findMatches() {
+        List<Match> matches = new ArrayList<>();
         int i = first.length - 1;
         int j = second.length - 1;
         while (i >= 0 && j >= 0) {
-            int same = 0;
-            while (same <= Math.min(i, j) && first[i - same] == second[j - same]) {
-                same++;
+            int matchLength = 0;
+            while (matchLength <= Math.min(i, j) && first[i - matchLength] == second[j - matchLength]) {
+                matchLength++;
             }
-            if (same > 0) {
-                i -= same;
-                j -= same;
-                runs.add(new Run(i + 1, j + 1, same));
-            } else if (upTo(i - 1, j) > upTo(i, j - 1)) {
+            if (matchLength > 0) {
+                i -= matchLength;
+                j -= matchLength;
+                matches.add(new Match(i + 1, j + 1, matchLength));
+            } else if (lengthAt(i - 1, j) > lengthAt(i, j - 1)) {
                 i--;
             } else {
                 j--;
             }
         }
-        return runs;
+        return matches;
     }
 
-    private byte[] sequence() {
+    private byte[] buildSubsequence() {
         byte[] sequence = new byte[length()];
         int at = sequence.length;
-        for (Run run : runs()) {
-            at -= run.length();
-            System.arraycopy(first, run.inFirst(), sequence, at, run.length());
+        for (Match match : findMatches()) {
+            at -= match.length();
+            System.arraycopy(first, match.firstOffset(), sequence, at, match.length());
         }
         return sequence;
     }
 
-    private Reply places(long least, boolean withLengths) {
-        Reply matches = new Reply.All(runs().stream()
-                .filter(run -> run.length() >= least)
-                .map(run -> run.reply(withLengths))
+    private Reply matchPositionsReply(long minMatchLength, boolean withLengths) {
+        Reply matches = new Reply.ArrayReply(findMatches().stream()
+                .filter(match -> match.length() >= minMatchLength)
+                .map(match -> match.toReply(withLengths))
                 .toList());
         int length = length();
         return out -> {
-            out.map(2);
-            out.text("matches");
-            matches.to(out);
-            out.text("len");
-            out.number(length);
+            out.writeMapHeader(2);
+            out.writeText("matches");
+            matches.writeTo(out);
+            out.writeText("len");
+            out.writeInteger(length);
         };
     }
 }

@@ -21,37 +21,37 @@ import kvctl.protocol.Txn.Write;
  * transaction, and it delegates one increment to the shard. Most commands therefore need one log entry and no read.
  */
 public final class OptimisticTxn {
-    static final String TOO_MANY =
+    static final String TOO_MANY_KEYS_ERROR =
             "ERR a transaction can have " + Limits.MAX_TXN_STEPS + " keys at most: nothing was written";
 
     /**
      * Limit on the total size of the values that the commands of one attempt create or return, because the event loop
      * copies them (HAZARDS A1).
      */
-    private static final long WORK_MAX_BYTES = 16L * Limits.MAX_VALUE_BYTES;
+    private static final long MAX_WORK_BYTES = 16L * Limits.MAX_VALUE_BYTES;
 
-    private final Map<Key, Found> fetched;
-    private final int shards;
-    private final long dateMs;
+    private final Map<Key, FetchedKey> fetched;
+    private final int shardCount;
+    private final long wallClockMs;
 
-    private final Set<Key> read = new LinkedHashSet<>();
-    private final Set<Key> lacking = new LinkedHashSet<>();
-    private final Map<Key, Change> changes = new LinkedHashMap<>();
-    private final List<Condition> guesses = new ArrayList<>();
+    private final Set<Key> readKeys = new LinkedHashSet<>();
+    private final Set<Key> missingKeys = new LinkedHashSet<>();
+    private final Map<Key, BufferedWrite> changes = new LinkedHashMap<>();
+    private final List<Condition> assumptions = new ArrayList<>();
     private final List<Write> messages = new ArrayList<>();
     private byte[] firstKey;
     private long workBytes;
-    private Reply refusal;
+    private Reply rejection;
 
-    private final boolean mayGuess;
+    private final boolean maySpeculate;
 
     /**
      * The index of the first assumption that the shard found to be false, or negative if there is none. All earlier
      * assumptions held.
      */
-    private int wrongGuess = -1;
+    private int failedAssumption = -1;
 
-    private Sum sum;
+    private IncrementReply incrementReply;
 
     /**
      * The state of a key as read from its shard.
@@ -59,10 +59,10 @@ public final class OptimisticTxn {
      * @param value the value, or null if the key does not exist
      * @param ttlMs the remaining TTL, or 0 if the key does not expire
      */
-    record Found(byte[] value, long version, long ttlMs) {}
+    record FetchedKey(byte[] value, long version, long ttlMs) {}
 
     /** The combined effect of the attempt's commands on one key, which is written on commit. */
-    private static final class Change {
+    private static final class BufferedWrite {
         boolean hasValue;
 
         /** The new value. If it is null while {@link #hasValue} is true, the key is deleted. */
@@ -71,19 +71,19 @@ public final class OptimisticTxn {
         long ttlMs = Txn.KEEP_TTL;
 
         /** The increment that the shard applies to the value, or null if there is none. */
-        Long added;
+        Long increment;
     }
 
     /**
      * The reply to an increment that is delegated to the shard. Its value is filled in once the transaction has
      * committed.
      */
-    private static final class Sum implements Reply {
+    private static final class IncrementReply implements Reply {
         long number;
 
         @Override
-        public void to(RespWriter out) {
-            out.number(number);
+        public void writeTo(RespWriter out) {
+            out.writeInteger(number);
         }
     }
 
@@ -91,10 +91,10 @@ public final class OptimisticTxn {
      * Aborts an attempt because a key has not been fetched or the transaction was rejected. The {@link OptimisticTxn}
      * records the cause, so catching this exception loses no information.
      */
-    public static final class Stop extends RuntimeException {
+    public static final class AttemptAbortedException extends RuntimeException {
         private static final long serialVersionUID = 1;
 
-        private Stop() {
+        private AttemptAbortedException() {
             super(null, null, false, false);
         }
     }
@@ -104,16 +104,16 @@ public final class OptimisticTxn {
      *
      * @param wallClockMs the current Unix time, used to convert absolute expiry times to TTLs
      */
-    OptimisticTxn(Map<Key, Found> fetched, int shards, long dateMs, boolean mayGuess) {
+    OptimisticTxn(Map<Key, FetchedKey> fetched, int shardCount, long wallClockMs, boolean maySpeculate) {
         this.fetched = fetched;
-        this.shards = shards;
-        this.dateMs = dateMs;
-        this.mayGuess = mayGuess;
+        this.shardCount = shardCount;
+        this.wallClockMs = wallClockMs;
+        this.maySpeculate = maySpeculate;
     }
 
     /** Returns true if the command can run in an optimistic transaction. */
-    public static boolean runs(RedisCommand verb) {
-        return KeyCommands.has(verb);
+    public static boolean supports(RedisCommand command) {
+        return KeyCommands.supports(command);
     }
 
     /**
@@ -122,11 +122,11 @@ public final class OptimisticTxn {
      *
      * @throws AttemptAbortedException if a key must be fetched first, or the transaction is rejected
      */
-    public Reply answer(RedisCommand verb, byte[][] words) {
+    public Reply execute(RedisCommand command, byte[][] args) {
         try {
-            verb.keys(words).forEach(this::name);
-            Reply reply = KeyCommands.run(verb, words, this);
-            spend(reply.bytes());
+            command.extractKeys(args).forEach(this::validateKey);
+            Reply reply = KeyCommands.run(command, args, this);
+            chargeWork(reply.retainedBytes());
             return reply;
         } catch (RedisCommandException e) {
             return Reply.error(e.getMessage());
@@ -139,17 +139,17 @@ public final class OptimisticTxn {
      *
      * @throws AttemptAbortedException unless all keys have already been fetched
      */
-    void fetch(List<byte[]> keys) {
-        boolean lacks = false;
+    void requireFetched(List<byte[]> keys) {
+        boolean anyMissing = false;
         for (byte[] key : keys) {
-            Key name = name(key);
-            if (!fetched.containsKey(name)) {
-                lacking.add(name);
-                lacks = true;
+            Key mapKey = validateKey(key);
+            if (!fetched.containsKey(mapKey)) {
+                missingKeys.add(mapKey);
+                anyMissing = true;
             }
         }
-        if (lacks) {
-            throw new Stop();
+        if (anyMissing) {
+            throw new AttemptAbortedException();
         }
     }
 
@@ -158,23 +158,23 @@ public final class OptimisticTxn {
      * keys.
      */
     public void publish(byte[] channel, byte[] message) {
-        name(channel);
-        spend(message.length);
+        validateKey(channel);
+        chargeWork(message.length);
         messages.add(Write.publish(channel, message));
-        limit(messages.size());
+        checkKeyCount(messages.size());
     }
 
     /**
      * Rejects the whole transaction with this error, so that nothing is written. The caller must throw the returned
      * exception.
      */
-    public Stop refuse(String message) {
-        refusal = refusal == null ? Reply.error(message) : refusal;
-        return new Stop();
+    public AttemptAbortedException reject(String message) {
+        rejection = rejection == null ? Reply.error(message) : rejection;
+        return new AttemptAbortedException();
     }
 
-    public boolean isRefused() {
-        return refusal != null;
+    public boolean isRejected() {
+        return rejection != null;
     }
 
     /**
@@ -184,79 +184,82 @@ public final class OptimisticTxn {
      * @throws AttemptAbortedException if a key must be fetched first, or the transaction is rejected
      */
     public boolean hasVersions(Map<Key, Long> versions) {
-        if (!mayGuess) {
-            fetch(versions.keySet().stream().map(Key::bytes).toList());
+        if (!maySpeculate) {
+            requireFetched(versions.keySet().stream().map(Key::bytes).toList());
         }
         return versions.entrySet().stream()
-                .allMatch(each -> holds(Condition.version(each.getKey().bytes(), each.getValue())));
+                .allMatch(each -> checkCondition(Condition.version(each.getKey().bytes(), each.getValue())));
     }
 
-    long dateMs() {
-        return dateMs;
+    long wallClockMs() {
+        return wallClockMs;
     }
 
     /** Returns the key's value including this attempt's changes, or null if the key does not exist. */
     byte[] value(byte[] key) {
-        Change change = changes.get(name(key));
-        return change != null && change.hasValue ? change.value : found(key).value();
+        BufferedWrite change = changes.get(validateKey(key));
+        return change != null && change.hasValue
+                ? change.value
+                : readFetched(key).value();
     }
 
     /** Returns the key's remaining TTL, or 0 if the key has no TTL or does not exist. */
     long ttlMs(byte[] key) {
-        Change change = changes.get(name(key));
+        BufferedWrite change = changes.get(validateKey(key));
         return change != null && change.ttlMs != Txn.KEEP_TTL
                 ? change.ttlMs
-                : found(key).ttlMs();
+                : readFetched(key).ttlMs();
     }
 
     /** Returns true if a command in this attempt has set or removed the key's TTL. */
     boolean hasSetTtl(byte[] key) {
-        Change change = changes.get(name(key));
+        BufferedWrite change = changes.get(validateKey(key));
         return change != null && change.ttlMs != Txn.KEEP_TTL;
     }
 
     boolean exists(byte[] key) {
-        Change change = changes.get(name(key));
-        return change == null ? found(key).value() != null : !change.hasValue || change.value != null;
+        BufferedWrite change = changes.get(validateKey(key));
+        return change == null ? readFetched(key).value() != null : !change.hasValue || change.value != null;
     }
 
     /**
      * Evaluates the condition of a conditional write. Where possible, it assumes that the condition holds and lets the
      * shard check it on commit.
      */
-    boolean holds(Condition test) {
-        byte[] key = test.key();
-        int most = wrongGuess < 0 ? Limits.MAX_TXN_STEPS : wrongGuess + 1;
-        if (mayLeaveToShard(key) && guesses.size() < most) {
-            guesses.add(test);
-            return guesses.size() - 1 != wrongGuess;
+    boolean checkCondition(Condition condition) {
+        byte[] key = condition.key();
+        int maxAssumptions = failedAssumption < 0 ? Limits.MAX_TXN_STEPS : failedAssumption + 1;
+        if (canDeferToShard(key) && assumptions.size() < maxAssumptions) {
+            assumptions.add(condition);
+            return assumptions.size() - 1 != failedAssumption;
         }
-        Change change = changes.get(name(key));
-        boolean onlyAdded = change != null && change.added != null && change.ttlMs == Txn.KEEP_TTL;
-        if (onlyAdded
-                && test.test() == Txn.Test.TTL_ABOVE
-                && test.number() == Condition.hasNoTtl(key).number()) {
+        BufferedWrite change = changes.get(validateKey(key));
+        boolean onlyIncremented = change != null && change.increment != null && change.ttlMs == Txn.KEEP_TTL;
+        if (onlyIncremented
+                && condition.test() == Txn.Test.TTL_ABOVE
+                && condition.number() == Condition.hasNoTtl(key).number()) {
             // INCR followed by EXPIRE NX is a rate limiter, whose counter usually has a TTL already.
-            guesses.add(Condition.hasTtl(key));
+            assumptions.add(Condition.hasTtl(key));
             return false;
         }
-        return switch (test.test()) {
-            case VERSION_IS -> test.number() == 0 ? !exists(key) : found(key).version() == test.number();
+        return switch (condition.test()) {
+            case VERSION_IS ->
+                condition.number() == 0 ? !exists(key) : readFetched(key).version() == condition.number();
             case VERSION_IS_NOT -> exists(key); // Commands use this test only with version 0.
-            case VALUE_IS -> Arrays.equals(value(key), test.value());
-            case VALUE_IS_NOT -> !Arrays.equals(value(key), test.value());
-            case TTL_BELOW -> exists(key) && leftMs(key) < test.number();
-            case TTL_ABOVE -> exists(key) && leftMs(key) > test.number();
+            case VALUE_IS -> Arrays.equals(value(key), condition.value());
+            case VALUE_IS_NOT -> !Arrays.equals(value(key), condition.value());
+            case TTL_BELOW -> exists(key) && ttlMsOrMax(key) < condition.number();
+            case TTL_ABOVE -> exists(key) && ttlMsOrMax(key) > condition.number();
         };
     }
 
-    private long leftMs(byte[] key) {
+    private long ttlMsOrMax(byte[] key) {
         return ttlMs(key) == 0 ? Long.MAX_VALUE : ttlMs(key);
     }
 
-    private boolean mayLeaveToShard(byte[] key) {
-        Key name = name(key);
-        return mayGuess && !fetched.containsKey(name) && !changes.containsKey(name);
+    private boolean canDeferToShard(byte[] key) {
+        Key mapKey = validateKey(key);
+        return maySpeculate && !fetched.containsKey(mapKey) && !changes.containsKey(mapKey);
     }
 
     /**
@@ -265,12 +268,12 @@ public final class OptimisticTxn {
      * @param ttlMs the new TTL, 0 for no expiry, or {@link Txn#KEEP_TTL}
      */
     void put(byte[] key, byte[] value, long ttlMs) {
-        if (ttlMs == Txn.KEEP_TTL && !mayLeaveToShard(key)) {
+        if (ttlMs == Txn.KEEP_TTL && !canDeferToShard(key)) {
             // Read the TTL: a key that is known to have none can be written with a CAS, which older nodes also support.
             ttlMs(key);
         }
-        spend(value.length);
-        Change change = setValue(key, value);
+        chargeWork(value.length);
+        BufferedWrite change = setValue(key, value);
         change.ttlMs = ttlMs == Txn.KEEP_TTL ? change.ttlMs : ttlMs;
     }
 
@@ -278,10 +281,10 @@ public final class OptimisticTxn {
         setValue(key, null).ttlMs = 0;
     }
 
-    private Change setValue(byte[] key, byte[] value) {
-        Change change = change(key);
-        if (change.added != null) {
-            found(key); // Force a read: this write would replace the increment, whose result is still needed.
+    private BufferedWrite setValue(byte[] key, byte[] value) {
+        BufferedWrite change = bufferedWriteFor(key);
+        if (change.increment != null) {
+            readFetched(key); // Force a read: this write would replace the increment, whose result is still needed.
         }
         change.hasValue = true;
         change.value = value;
@@ -294,49 +297,49 @@ public final class OptimisticTxn {
      * @param ttlMs the new TTL, or 0 to remove the TTL
      */
     void expire(byte[] key, long ttlMs) {
-        change(key).ttlMs = ttlMs;
+        bufferedWriteFor(key).ttlMs = ttlMs;
     }
 
     /**
      * Delegates an increment to the shard without reading the key. The shard's response carries only one sum, so this
      * works once per transaction. Returns null if the caller must read the value and add to it instead.
      */
-    Reply addUnread(byte[] key, long by) {
-        if (sum != null || !mayLeaveToShard(key)) {
+    Reply tryIncrementOnShard(byte[] key, long delta) {
+        if (incrementReply != null || !canDeferToShard(key)) {
             return null;
         }
-        change(key).added = by;
-        sum = new Sum();
-        return sum;
+        bufferedWriteFor(key).increment = delta;
+        incrementReply = new IncrementReply();
+        return incrementReply;
     }
 
-    private Change change(byte[] key) {
-        Change change = changes.computeIfAbsent(name(key), none -> new Change());
-        limit(changes.size());
+    private BufferedWrite bufferedWriteFor(byte[] key) {
+        BufferedWrite change = changes.computeIfAbsent(validateKey(key), none -> new BufferedWrite());
+        checkKeyCount(changes.size());
         return change;
     }
 
-    private Found found(byte[] key) {
-        Key name = name(key);
-        Found found = fetched.get(name);
-        if (found == null) {
-            lacking.add(name);
-            throw new Stop();
+    private FetchedKey readFetched(byte[] key) {
+        Key mapKey = validateKey(key);
+        FetchedKey entry = fetched.get(mapKey);
+        if (entry == null) {
+            missingKeys.add(mapKey);
+            throw new AttemptAbortedException();
         }
-        read.add(name);
-        return found;
+        readKeys.add(mapKey);
+        return entry;
     }
 
-    private Key name(byte[] key) {
+    private Key validateKey(byte[] key) {
         if (key != firstKey) {
             String problem = Limits.validateKey(key);
             if (problem != null) {
-                throw refuse("ERR " + problem);
+                throw reject("ERR " + problem);
             }
             firstKey = firstKey == null ? key : firstKey;
-            String apart = Txn.apart(List.of(firstKey, key), shards);
-            if (apart != null) {
-                throw refuse("CROSSSLOT " + apart);
+            String crossShardError = Txn.apart(List.of(firstKey, key), shardCount);
+            if (crossShardError != null) {
+                throw reject("CROSSSLOT " + crossShardError);
             }
         }
         return new Key(key);
@@ -345,85 +348,85 @@ public final class OptimisticTxn {
     /**
      * Charges work against the attempt's limit, measured as the number of bytes that could be copied in the same time.
      */
-    void spend(int bytes) {
+    void chargeWork(int bytes) {
         workBytes += bytes;
-        if (workBytes > WORK_MAX_BYTES) {
-            throw refuse(
+        if (workBytes > MAX_WORK_BYTES) {
+            throw reject(
                     "ERR the commands of one transaction can handle 64 MiB of values at most: nothing was written");
         }
     }
 
-    private void limit(int keys) {
+    private void checkKeyCount(int keys) {
         if (keys > Limits.MAX_TXN_STEPS) {
-            throw refuse(TOO_MANY);
+            throw reject(TOO_MANY_KEYS_ERROR);
         }
     }
 
     /** Returns the error with which the transaction was rejected, or null if it was not rejected. */
-    Reply refusal() {
-        return refusal;
+    Reply rejection() {
+        return rejection;
     }
 
-    Set<Key> lacking() {
-        return lacking;
+    Set<Key> missingKeys() {
+        return missingKeys;
     }
 
     /**
      * Returns true if the replies are valid without a commit, because nothing is written and everything they report was
      * observed at a single point in time.
      */
-    boolean isSettled() {
-        boolean oneMoment = wrongGuess >= 0 || guesses.isEmpty() && read.size() <= 1;
-        return oneMoment && changes.isEmpty() && messages.isEmpty();
+    boolean canSkipCommit() {
+        boolean isConsistent = failedAssumption >= 0 || assumptions.isEmpty() && readKeys.size() <= 1;
+        return isConsistent && changes.isEmpty() && messages.isEmpty();
     }
 
     /**
      * Returns a new attempt for the same commands that treats the assumption at {@code index} as false and all earlier
      * ones as true.
      */
-    OptimisticTxn corrected(int place) {
-        OptimisticTxn next = new OptimisticTxn(fetched, shards, dateMs, true);
-        next.wrongGuess = place;
+    OptimisticTxn withFailedAssumption(int index) {
+        OptimisticTxn next = new OptimisticTxn(fetched, shardCount, wallClockMs, true);
+        next.failedAssumption = index;
         return next;
     }
 
-    boolean isCorrected() {
-        return wrongGuess >= 0;
+    boolean hasFailedAssumption() {
+        return failedAssumption >= 0;
     }
 
     /**
      * Builds the transaction to commit. Its conditions are the assumptions, followed by the versions of the keys that
      * were read.
      */
-    Txn txn() {
-        List<Condition> conditions = new ArrayList<>(guesses);
-        read.forEach(name ->
-                conditions.add(Condition.version(name.bytes(), fetched.get(name).version())));
+    Txn buildTxn() {
+        List<Condition> conditions = new ArrayList<>(assumptions);
+        readKeys.forEach(mapKey -> conditions.add(
+                Condition.version(mapKey.bytes(), fetched.get(mapKey).version())));
         List<Write> writes = new ArrayList<>();
-        changes.forEach((name, change) -> write(name, change, writes));
+        changes.forEach((mapKey, change) -> appendWrites(mapKey, change, writes));
         writes.addAll(messages);
         return new Txn(conditions, writes);
     }
 
-    private void write(Key name, Change change, List<Write> writes) {
-        byte[] key = name.bytes();
+    private void appendWrites(Key mapKey, BufferedWrite change, List<Write> writes) {
+        byte[] key = mapKey.bytes();
         if (change.hasValue) {
-            boolean endless = read.contains(name) && fetched.get(name).ttlMs() == 0;
-            long ttlMs = change.ttlMs == Txn.KEEP_TTL && endless ? 0 : change.ttlMs;
+            boolean hasNoTtl = readKeys.contains(mapKey) && fetched.get(mapKey).ttlMs() == 0;
+            long ttlMs = change.ttlMs == Txn.KEEP_TTL && hasNoTtl ? 0 : change.ttlMs;
             writes.add(change.value == null ? Write.delete(key) : Write.put(key, change.value, ttlMs));
             return;
         }
-        if (change.added != null) {
-            writes.add(Write.incr(key, change.added));
+        if (change.increment != null) {
+            writes.add(Write.incr(key, change.increment));
         }
         if (change.ttlMs != Txn.KEEP_TTL) {
             writes.add(Write.expire(key, change.ttlMs));
         }
     }
 
-    void committed(long lastSum) {
-        if (sum != null) {
-            sum.number = lastSum;
+    void onCommitted(long lastSum) {
+        if (incrementReply != null) {
+            incrementReply.number = lastSum;
         }
     }
 }

@@ -31,28 +31,28 @@ public final class OptimisticTxnRunner {
      * The number of keys that one command requests concurrently. Other users of the node's embedded client are served
      * between batches (HAZARDS A1).
      */
-    public static final int AT_A_TIME = 64;
+    public static final int KEY_BATCH_SIZE = 64;
 
     /** Limit on the total size of the values that one command may read. It equals the maximum size of a command. */
-    public static final int VALUES_MAX_BYTES = 2 * Limits.MAX_VALUE_BYTES;
+    public static final int MAX_READ_BYTES = 2 * Limits.MAX_VALUE_BYTES;
 
-    private static final int TRIES = 100;
+    private static final int MAX_CONFLICT_RETRIES = 100;
 
     /** The number of bytes by which a transaction may exceed the size of its command without reserving memory. */
-    private static final int SMALL_BYTES = 16 << 10;
+    private static final int MAX_UNRESERVED_GROWTH_BYTES = 16 << 10;
 
-    private final Gateway node;
-    private final KeyLockQueue turns;
+    private final Gateway gateway;
+    private final KeyLockQueue keyLocks;
     private final KvClient client;
-    private final long sinceMs;
-    private final long givenBytes;
-    private final Map<Key, OptimisticTxn.Found> fetched = new HashMap<>();
+    private final long startMs;
+    private final long requestBytes;
+    private final Map<Key, OptimisticTxn.FetchedKey> fetched = new HashMap<>();
 
     private Function<OptimisticTxn, Reply> work;
-    private boolean mayGuess = true;
-    private boolean hasTurn;
-    private int tries;
-    private int keptBytes;
+    private boolean maySpeculate = true;
+    private boolean holdsKeyLock;
+    private int conflicts;
+    private int fetchedBytes;
 
     /**
      * Creates a runner for one command or {@code MULTI} block.
@@ -61,22 +61,23 @@ public final class OptimisticTxnRunner {
      * @param startMs when the command's time limit started
      * @param requestBytes the size of the command's arguments, for which memory is already reserved
      */
-    public OptimisticTxnRunner(Gateway node, KeyLockQueue turns, KvClient client, long sinceMs, long givenBytes) {
-        this.node = node;
-        this.turns = turns;
+    public OptimisticTxnRunner(
+            Gateway gateway, KeyLockQueue keyLocks, KvClient client, long startMs, long requestBytes) {
+        this.gateway = gateway;
+        this.keyLocks = keyLocks;
         this.client = client;
-        this.sinceMs = sinceMs;
-        this.givenBytes = givenBytes;
+        this.startMs = startMs;
+        this.requestBytes = requestBytes;
     }
 
     /** Computes the reply to a single-key read command from the result of reading that key. */
-    public static Reply read(RedisCommand verb, byte[][] words, Result result) {
-        Map<Key, OptimisticTxn.Found> one = Map.of(new Key(words[1]), found(result));
-        return new OptimisticTxn(one, 1, System.currentTimeMillis(), false).answer(verb, words);
+    public static Reply replyToRead(RedisCommand command, byte[][] args, Result result) {
+        Map<Key, OptimisticTxn.FetchedKey> singleKey = Map.of(new Key(args[1]), toFetchedKey(result));
+        return new OptimisticTxn(singleKey, 1, System.currentTimeMillis(), false).execute(command, args);
     }
 
-    private static OptimisticTxn.Found found(Result result) {
-        return new OptimisticTxn.Found(result.value(), result.version(), result.ttlMs());
+    private static OptimisticTxn.FetchedKey toFetchedKey(Result result) {
+        return new OptimisticTxn.FetchedKey(result.value(), result.version(), result.ttlMs());
     }
 
     /**
@@ -85,100 +86,101 @@ public final class OptimisticTxnRunner {
      */
     public CompletableFuture<Reply> run(Function<OptimisticTxn, Reply> commands) {
         work = commands;
-        return attempt().whenComplete((reply, failure) -> forget());
+        return runAttempt().whenComplete((reply, failure) -> releaseFetched());
     }
 
-    private CompletableFuture<Reply> attempt() {
-        return attempt(
-                new OptimisticTxn(fetched, node.map().shardGroups().length, System.currentTimeMillis(), mayGuess));
+    private CompletableFuture<Reply> runAttempt() {
+        return runAttempt(new OptimisticTxn(
+                fetched, gateway.shardMap().shardGroups().length, System.currentTimeMillis(), maySpeculate));
     }
 
-    private CompletableFuture<Reply> attempt(OptimisticTxn draft) {
+    private CompletableFuture<Reply> runAttempt(OptimisticTxn attempt) {
         Reply reply;
         try {
-            reply = work.apply(draft);
-        } catch (OptimisticTxn.Stop stop) {
+            reply = work.apply(attempt);
+        } catch (OptimisticTxn.AttemptAbortedException aborted) {
             reply = null;
         }
-        if (draft.isRefused()) {
-            return completedFuture(draft.refusal());
+        if (attempt.isRejected()) {
+            return completedFuture(attempt.rejection());
         }
-        if (!draft.lacking().isEmpty()) {
-            return fetch(draft.lacking());
+        if (!attempt.missingKeys().isEmpty()) {
+            return lockAndFetch(attempt.missingKeys());
         }
-        if (draft.isSettled()) {
+        if (attempt.canSkipCommit()) {
             return completedFuture(reply);
         }
-        return draft.isCorrected() ? attempt() : commit(draft, reply);
+        return attempt.hasFailedAssumption() ? runAttempt() : commit(attempt, reply);
     }
 
-    private CompletableFuture<Reply> fetch(Set<Key> names) {
-        if (fetched.size() + names.size() > Limits.MAX_TXN_STEPS) {
-            return completedFuture(Reply.error(OptimisticTxn.TOO_MANY));
+    private CompletableFuture<Reply> lockAndFetch(Set<Key> keys) {
+        if (fetched.size() + keys.size() > Limits.MAX_TXN_STEPS) {
+            return completedFuture(Reply.error(OptimisticTxn.TOO_MANY_KEYS_ERROR));
         }
-        List<Key> all = List.copyOf(names);
-        if (hasTurn) {
-            return fetch(all, 0);
+        List<Key> all = List.copyOf(keys);
+        if (holdsKeyLock) {
+            return fetchBatch(all, 0);
         }
-        hasTurn = true;
-        return turns.take(all.get(0).bytes(), sinceMs, () -> fetch(all, 0));
+        holdsKeyLock = true;
+        return keyLocks.runExclusively(all.get(0).bytes(), startMs, () -> fetchBatch(all, 0));
     }
 
-    private CompletableFuture<Reply> fetch(List<Key> names, int from) {
-        int to = Math.min(names.size(), from + AT_A_TIME);
+    private CompletableFuture<Reply> fetchBatch(List<Key> keys, int from) {
+        int to = Math.min(keys.size(), from + KEY_BATCH_SIZE);
         KvClient latest = client.with(Reads.LINEARIZABLE);
-        return CompletableFuture.allOf(names.subList(from, to).stream()
-                        .map(name -> latest.getAsync(name.bytes()).thenAccept(result -> keep(name, result)))
+        return CompletableFuture.allOf(keys.subList(from, to).stream()
+                        .map(key -> latest.getAsync(key.bytes()).thenAccept(result -> storeFetched(key, result)))
                         .toArray(CompletableFuture<?>[]::new))
                 .thenCompose(done -> {
-                    if (keptBytes > VALUES_MAX_BYTES) {
-                        return completedFuture(Reply.TOO_MUCH);
+                    if (fetchedBytes > MAX_READ_BYTES) {
+                        return completedFuture(Reply.REPLY_TOO_LARGE);
                     }
-                    if (fetched.size() > 1 && !node.mayHold(keptBytes)) {
+                    if (fetched.size() > 1 && !gateway.canHoldResponse(fetchedBytes)) {
                         // Fail instead of waiting, because other half-finished commands may need the same memory.
-                        return completedFuture(Reply.FULL);
+                        return completedFuture(Reply.RESPONSE_BUDGET_EXCEEDED);
                     }
-                    return to < names.size() ? fetch(names, to) : attempt();
+                    return to < keys.size() ? fetchBatch(keys, to) : runAttempt();
                 });
     }
 
     /** Stores a fetched value and charges it to the memory budget for unread responses (HAZARDS A1). */
-    private void keep(Key name, Result result) {
-        if (keptBytes <= VALUES_MAX_BYTES) {
-            fetched.put(name, found(result));
-            keptBytes += result.valueBytes();
-            node.kept(result.valueBytes());
+    private void storeFetched(Key key, Result result) {
+        if (fetchedBytes <= MAX_READ_BYTES) {
+            fetched.put(key, toFetchedKey(result));
+            fetchedBytes += result.valueBytes();
+            gateway.adjustHeldResponseBytes(result.valueBytes());
         }
     }
 
-    private void forget() {
+    private void releaseFetched() {
         fetched.clear();
-        node.kept(-keptBytes);
-        keptBytes = 0;
+        gateway.adjustHeldResponseBytes(-fetchedBytes);
+        fetchedBytes = 0;
     }
 
-    private CompletableFuture<Reply> commit(OptimisticTxn draft, Reply reply) {
-        Txn txn = draft.txn();
+    private CompletableFuture<Reply> commit(OptimisticTxn attempt, Reply reply) {
+        Txn txn = attempt.buildTxn();
         // A short command can produce a 4 MiB value, which must reserve memory as if the client had sent it (HAZARDS
         // A1).
-        long grown = txn.bytes() - givenBytes;
-        long room = grown > SMALL_BYTES ? grown : 0;
+        long growthBytes = txn.bytes() - requestBytes;
+        long reservedBytes = growthBytes > MAX_UNRESERVED_GROWTH_BYTES ? growthBytes : 0;
         if (txn.problem() != null) {
-            return mayGuess ? withoutGuesses() : completedFuture(Reply.error("ERR " + txn.problem()));
+            return maySpeculate ? retryWithoutSpeculation() : completedFuture(Reply.error("ERR " + txn.problem()));
         }
-        if (!node.tryRoom(room)) {
-            return completedFuture(Reply.error(Reply.NO_ROOM));
+        if (!gateway.tryReserveMemory(reservedBytes)) {
+            return completedFuture(Reply.error(Reply.REQUEST_BUDGET_ERROR));
         }
         return send(txn)
                 .handle((result, thrown) -> {
-                    node.giveBack(room);
+                    gateway.releaseMemory(reservedBytes);
                     if (thrown != null) {
-                        return failed(KvClient.failure(thrown));
+                        return handleCommitFailure(KvClient.failure(thrown));
                     }
                     if (!result.done()) {
-                        return unmet(draft, result.response() instanceof Response.Unmet unmet ? unmet.condition() : 0);
+                        return handleFailedCondition(
+                                attempt, result.response() instanceof Response.Unmet unmet ? unmet.condition() : 0);
                     }
-                    draft.committed(result.sum());
+                    attempt.onCommitted(result.sum());
                     return completedFuture(reply);
                 })
                 .thenCompose(next -> next);
@@ -212,33 +214,33 @@ public final class OptimisticTxnRunner {
      * propagates other failures. An attempt that reads its keys can identify the failing increment, and may reduce to a
      * plain CAS on a cluster that does not accept transactions.
      */
-    private CompletableFuture<Reply> failed(KvException failure) {
-        String why = failure.getMessage();
-        boolean ofSum = failure.code() == KvException.Code.BAD_REQUEST
-                && (why.contains(Txn.NO_INTEGER) || why.contains(Txn.OVERFLOW));
-        boolean refused = ofSum || failure.code() == KvException.Code.CONFLICT;
-        if (!mayGuess || !refused || failure.outcome() != KvException.Outcome.NOT_APPLIED) {
+    private CompletableFuture<Reply> handleCommitFailure(KvException failure) {
+        String reason = failure.getMessage();
+        boolean isIncrementError = failure.code() == KvException.Code.BAD_REQUEST
+                && (reason.contains(Txn.NO_INTEGER) || reason.contains(Txn.OVERFLOW));
+        boolean rejected = isIncrementError || failure.code() == KvException.Code.CONFLICT;
+        if (!maySpeculate || !rejected || failure.outcome() != KvException.Outcome.NOT_APPLIED) {
             return CompletableFuture.failedFuture(failure);
         }
-        return withoutGuesses();
+        return retryWithoutSpeculation();
     }
 
-    private CompletableFuture<Reply> withoutGuesses() {
-        mayGuess = false;
-        return attempt();
+    private CompletableFuture<Reply> retryWithoutSpeculation() {
+        maySpeculate = false;
+        return runAttempt();
     }
 
-    private CompletableFuture<Reply> unmet(OptimisticTxn draft, int condition) {
-        mayGuess = false;
+    private CompletableFuture<Reply> handleFailedCondition(OptimisticTxn attempt, int condition) {
+        maySpeculate = false;
         if (fetched.isEmpty()) {
-            return attempt(draft.corrected(condition));
+            return runAttempt(attempt.withFailedAssumption(condition));
         }
-        if (++tries == TRIES) {
-            return completedFuture(
-                    Reply.error("TRYAGAIN other clients changed the key " + TRIES + " times in between"));
+        if (++conflicts == MAX_CONFLICT_RETRIES) {
+            return completedFuture(Reply.error(
+                    "TRYAGAIN other clients changed the key " + MAX_CONFLICT_RETRIES + " times in between"));
         }
-        Set<Key> again = new LinkedHashSet<>(fetched.keySet());
-        forget();
-        return fetch(again);
+        Set<Key> keysToRefetch = new LinkedHashSet<>(fetched.keySet());
+        releaseFetched();
+        return lockAndFetch(keysToRefetch);
     }
 }

@@ -66,17 +66,17 @@ public enum RedisCommand {
     DBSIZE(1, 0, 0, Kind.READ, "server", "Returns the number of keys."),
     FLUSHALL(-1, 0, 0, Kind.WRITE, "server", "Deletes all keys, each on its own."),
     FLUSHDB(-1, 0, 0, Kind.WRITE, "server", "The same as FLUSHALL: there is only one database."),
-    MULTI(1, 0, 0, Kind.TALK, "transactions", "Begins a transaction on keys of one shard."),
+    MULTI(1, 0, 0, Kind.KEYLESS, "transactions", "Begins a transaction on keys of one shard."),
     EXEC(
             1,
             0,
             0,
-            Kind.TALK,
+            Kind.KEYLESS,
             "transactions",
             "Runs the commands since MULTI at once, unless a watched key has changed."),
-    DISCARD(1, 0, 0, Kind.TALK, "transactions", "Drops the commands since MULTI."),
+    DISCARD(1, 0, 0, Kind.KEYLESS, "transactions", "Drops the commands since MULTI."),
     WATCH(-2, -1, 1, Kind.READ, "transactions", "Makes the next EXEC depend on these keys staying as they are."),
-    UNWATCH(1, 0, 0, Kind.TALK, "transactions", "Forgets the watched keys."),
+    UNWATCH(1, 0, 0, Kind.KEYLESS, "transactions", "Forgets the watched keys."),
     PUBLISH(
             3,
             0,
@@ -88,22 +88,22 @@ public enum RedisCommand {
     PSUBSCRIBE(-2, 0, 0, Kind.WRITE, "pubsub", "Listens to the channels that match patterns."),
     UNSUBSCRIBE(-1, 0, 0, Kind.WRITE, "pubsub", "Stops listening to these channels, or to all."),
     PUNSUBSCRIBE(-1, 0, 0, Kind.WRITE, "pubsub", "Stops listening to these patterns, or to all."),
-    PING(-1, 0, 0, Kind.TALK, "connection", "PONG."),
-    ECHO(2, 0, 0, Kind.TALK, "connection", "Returns the same text."),
-    HELLO(-1, 0, 0, Kind.FIRST, "connection", "Chooses the version of the protocol; AUTH, SETNAME."),
-    AUTH(-2, 0, 0, Kind.FIRST, "connection", "Sends a token: AUTH TOKEN, or AUTH anybody TOKEN."),
-    SELECT(2, 0, 0, Kind.TALK, "connection", "Accepts only database 0, the only one."),
-    CLIENT(-2, 0, 0, Kind.TALK, "connection", "SETNAME, GETNAME, SETINFO, ID, INFO."),
-    RESET(1, 0, 0, Kind.FIRST, "connection", "Returns the connection to its first state."),
-    QUIT(-1, 0, 0, Kind.FIRST, "connection", "Ends the connection."),
-    READONLY(1, 0, 0, Kind.TALK, "cluster", "Allows reads from any replica; the values may be old."),
-    READWRITE(1, 0, 0, Kind.TALK, "cluster", "Ends READONLY."),
-    ASKING(1, 0, 0, Kind.TALK, "cluster", "Is accepted, but never needed."),
-    CLUSTER(-2, 0, 0, Kind.TALK, "cluster", "SLOTS, SHARDS, NODES, KEYSLOT, INFO, MYID."),
-    TIME(1, 0, 0, Kind.TALK, "server", "Returns the node's Unix time: seconds and microseconds."),
-    INFO(-1, 0, 0, Kind.TALK, "server", "Returns information about the node."),
-    COMMAND(-1, 0, 0, Kind.TALK, "server", "Lists the commands; COUNT, DOCS, INFO, LIST."),
-    CONFIG(-2, 0, 0, Kind.TALK, "server", "GET returns a few settings that tools ask for.");
+    PING(-1, 0, 0, Kind.KEYLESS, "connection", "PONG."),
+    ECHO(2, 0, 0, Kind.KEYLESS, "connection", "Returns the same text."),
+    HELLO(-1, 0, 0, Kind.NO_AUTH, "connection", "Chooses the version of the protocol; AUTH, SETNAME."),
+    AUTH(-2, 0, 0, Kind.NO_AUTH, "connection", "Sends a token: AUTH TOKEN, or AUTH anybody TOKEN."),
+    SELECT(2, 0, 0, Kind.KEYLESS, "connection", "Accepts only database 0, the only one."),
+    CLIENT(-2, 0, 0, Kind.KEYLESS, "connection", "SETNAME, GETNAME, SETINFO, ID, INFO."),
+    RESET(1, 0, 0, Kind.NO_AUTH, "connection", "Returns the connection to its first state."),
+    QUIT(-1, 0, 0, Kind.NO_AUTH, "connection", "Ends the connection."),
+    READONLY(1, 0, 0, Kind.KEYLESS, "cluster", "Allows reads from any replica; the values may be old."),
+    READWRITE(1, 0, 0, Kind.KEYLESS, "cluster", "Ends READONLY."),
+    ASKING(1, 0, 0, Kind.KEYLESS, "cluster", "Is accepted, but never needed."),
+    CLUSTER(-2, 0, 0, Kind.KEYLESS, "cluster", "SLOTS, SHARDS, NODES, KEYSLOT, INFO, MYID."),
+    TIME(1, 0, 0, Kind.KEYLESS, "server", "Returns the node's Unix time: seconds and microseconds."),
+    INFO(-1, 0, 0, Kind.KEYLESS, "server", "Returns information about the node."),
+    COMMAND(-1, 0, 0, Kind.KEYLESS, "server", "Lists the commands; COUNT, DOCS, INFO, LIST."),
+    CONFIG(-2, 0, 0, Kind.KEYLESS, "server", "GET returns a few settings that tools ask for.");
 
     /**
      * Classifies a command by its access to keys. This determines how it is ordered after earlier commands of its
@@ -115,16 +115,16 @@ public enum RedisCommand {
         /** A command that modifies keys, or a pub/sub command. */
         WRITE,
         /** A command that does not access keys. */
-        TALK,
+        KEYLESS,
         /** A command that does not access keys and is allowed before authentication. */
-        FIRST
+        NO_AUTH
     }
 
     private static final Map<String, RedisCommand> BY_NAME = new HashMap<>();
 
     static {
-        for (RedisCommand verb : values()) {
-            BY_NAME.put(verb.name(), verb);
+        for (RedisCommand command : values()) {
+            BY_NAME.put(command.name(), command);
         }
     }
 
@@ -153,32 +153,32 @@ public enum RedisCommand {
     }
 
     /** Returns the command with this name, ignoring case, or null if there is none. */
-    public static RedisCommand of(byte[] word) {
-        return word.length > 16 ? null : BY_NAME.get(upper(word));
+    public static RedisCommand fromName(byte[] arg) {
+        return arg.length > 16 ? null : BY_NAME.get(toUpperCase(arg));
     }
 
-    public static String upper(byte[] word) {
-        return new String(word, ISO_8859_1).toUpperCase(Locale.ROOT);
+    public static String toUpperCase(byte[] arg) {
+        return new String(arg, ISO_8859_1).toUpperCase(Locale.ROOT);
     }
 
-    public String lower() {
+    public String lowerCaseName() {
         return name().toLowerCase(Locale.ROOT);
     }
 
-    public boolean fits(int words) {
-        boolean isPaired = keyStep != 2 || words % 2 == 1;
-        return arity < 0 ? words >= -arity && isPaired : words == arity;
+    public boolean acceptsArgCount(int argCount) {
+        boolean isPaired = keyStep != 2 || argCount % 2 == 1;
+        return arity < 0 ? argCount >= -arity && isPaired : argCount == arity;
     }
 
     /** Returns the arguments that are keys. */
-    public List<byte[]> keys(byte[][] words) {
+    public List<byte[]> extractKeys(byte[][] args) {
         if (firstKey == 0) {
             return List.of();
         }
         if (keyStep == 1 && lastKey == 1) {
-            return List.of(words[1]);
+            return List.of(args[1]);
         }
-        List<byte[]> all = Arrays.asList(words).subList(1, lastKey < 0 ? words.length : lastKey + 1);
+        List<byte[]> all = Arrays.asList(args).subList(1, lastKey < 0 ? args.length : lastKey + 1);
         if (keyStep == 1) {
             return all;
         }

@@ -5,7 +5,7 @@ package kvctl.node.resp.command;
  * transaction still run.
  */
 final class RedisCommandException extends RuntimeException {
-    static final String SYNTAX = "ERR syntax error";
+    static final String SYNTAX_ERROR = "ERR syntax error";
 
     private static final long serialVersionUID = 1;
 

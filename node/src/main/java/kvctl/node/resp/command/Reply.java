@@ -10,103 +10,104 @@ import kvctl.client.KvException;
  * commands.
  */
 public interface Reply {
-    Reply OK = simple("OK");
-    Reply NIL = new Nil();
+    Reply OK = ofSimpleString("OK");
+    Reply NIL = new NilReply();
 
     /** The error for a command whose reply does not fit in the memory budget. */
-    Reply FULL = error("TRYAGAIN too many answers are waiting to be read");
+    Reply RESPONSE_BUDGET_EXCEEDED = error("TRYAGAIN too many answers are waiting to be read");
 
-    Reply TOO_MUCH = error("ERR the values in one answer can have 8 MiB at most: ask for fewer keys at a time");
-    String NO_ROOM = "TRYAGAIN too many large requests are being processed";
+    Reply REPLY_TOO_LARGE = error("ERR the values in one answer can have 8 MiB at most: ask for fewer keys at a time");
+    String REQUEST_BUDGET_ERROR = "TRYAGAIN too many large requests are being processed";
 
-    void to(RespWriter out);
+    void writeTo(RespWriter out);
 
     /**
      * Returns the approximate number of bytes that this reply retains until it is written, or 0 if that is negligible.
      */
-    default int bytes() {
+    default int retainedBytes() {
         return 0;
     }
 
-    static Reply number(long number) {
-        return new Whole(number);
+    static Reply ofInteger(long number) {
+        return new IntegerReply(number);
     }
 
     /** Returns the integer reply 1 for true or 0 for false. */
-    static Reply flag(boolean isTrue) {
-        return number(isTrue ? 1 : 0);
+    static Reply ofBoolean(boolean isTrue) {
+        return ofInteger(isTrue ? 1 : 0);
     }
 
-    static Reply simple(String text) {
-        return new Simple(text);
+    static Reply ofSimpleString(String text) {
+        return new SimpleStringReply(text);
     }
 
-    static Reply text(String text) {
-        return bulk(text.getBytes(UTF_8));
+    static Reply ofText(String text) {
+        return ofBulkString(text.getBytes(UTF_8));
     }
 
     /** Returns a bulk string reply, or the nil reply if {@code value} is null. */
-    static Reply bulk(byte[] value) {
-        return value == null ? NIL : new Bulk(value);
+    static Reply ofBulkString(byte[] value) {
+        return value == null ? NIL : new BulkStringReply(value);
     }
 
     /** The RESP nil reply, which stands for a missing value. */
-    record Nil() implements Reply {
+    record NilReply() implements Reply {
         @Override
-        public void to(RespWriter out) {
-            out.nil();
+        public void writeTo(RespWriter out) {
+            out.writeNil();
         }
     }
 
     /** A RESP integer reply. */
-    record Whole(long number) implements Reply {
+    record IntegerReply(long number) implements Reply {
         @Override
-        public void to(RespWriter out) {
-            out.number(number);
+        public void writeTo(RespWriter out) {
+            out.writeInteger(number);
         }
     }
 
     /** A RESP simple string reply, used for a status such as OK. */
-    record Simple(String text) implements Reply {
+    record SimpleStringReply(String text) implements Reply {
         @Override
-        public void to(RespWriter out) {
-            out.simple(text);
+        public void writeTo(RespWriter out) {
+            out.writeSimpleString(text);
         }
     }
 
     /** A RESP bulk string reply, which holds arbitrary bytes. */
-    record Bulk(byte[] value) implements Reply {
+    record BulkStringReply(byte[] value) implements Reply {
         @Override
-        public void to(RespWriter out) {
-            out.bulk(value);
+        public void writeTo(RespWriter out) {
+            out.writeBulkString(value);
         }
 
         @Override
-        public int bytes() {
+        public int retainedBytes() {
             return value.length;
         }
     }
 
     /** A RESP array of replies. */
-    record All(List<? extends Reply> items) implements Reply {
+    record ArrayReply(List<? extends Reply> items) implements Reply {
         @Override
-        public void to(RespWriter out) {
-            out.array(items.size());
-            items.forEach(item -> item.to(out));
+        public void writeTo(RespWriter out) {
+            out.writeArrayHeader(items.size());
+            items.forEach(item -> item.writeTo(out));
         }
 
         @Override
-        public int bytes() {
+        public int retainedBytes() {
             return (int) Math.min(
-                    Integer.MAX_VALUE, items.stream().mapToLong(Reply::bytes).sum());
+                    Integer.MAX_VALUE,
+                    items.stream().mapToLong(Reply::retainedBytes).sum());
         }
     }
 
     /** A RESP error reply: the command failed, or its outcome is unknown. */
-    record Failure(String message) implements Reply {
+    record ErrorReply(String message) implements Reply {
         @Override
-        public void to(RespWriter out) {
-            out.error(message);
+        public void writeTo(RespWriter out) {
+            out.writeError(message);
         }
     }
 
@@ -116,11 +117,11 @@ public interface Reply {
      * @param message the error text, starting with an upper-case error code that clients know, such as ERR
      */
     static Reply error(String message) {
-        return new Failure(message);
+        return new ErrorReply(message);
     }
 
-    static Reply wrongNumber(RedisCommand verb) {
-        return error("ERR wrong number of arguments for '" + verb.lower() + "' command");
+    static Reply wrongArgCountError(RedisCommand command) {
+        return error("ERR wrong number of arguments for '" + command.lowerCaseName() + "' command");
     }
 
     /**
@@ -128,13 +129,13 @@ public interface Reply {
      * be retried ({@code TRYAGAIN}, {@code CLUSTERDOWN}) from an unknown outcome ({@code UNKNOWN}), which no client
      * retries automatically.
      */
-    static Reply of(KvException failure) {
-        String kind = switch (failure.code()) {
+    static Reply fromException(KvException failure) {
+        String errorCode = switch (failure.code()) {
             case BAD_REQUEST, INTERNAL, FORBIDDEN -> "ERR ";
             case UNKNOWN -> "UNKNOWN ";
             case BUSY, CONFLICT, TOO_OLD -> "TRYAGAIN ";
             case NO_LEADER, NO_QUORUM, TIMED_OUT, UNREACHABLE, WRONG_CLUSTER, CLOSED -> "CLUSTERDOWN ";
         };
-        return error(kind + failure.getMessage());
+        return error(errorCode + failure.getMessage());
     }
 }

@@ -12,96 +12,97 @@ final class SetCommands {
      * each may be repeated.
      */
     private static final class Options {
-        String testName;
-        Condition test;
-        String endName;
-        byte[] end;
-        boolean tellsOld;
+        String conditionName;
+        Condition condition;
+        String expiryOption;
+        byte[] expiryArg;
+        boolean returnsOldValue;
 
-        Options(byte[][] words) {
-            int at = 3;
-            while (at < words.length) {
-                String name = RedisCommand.upper(words[at++]);
+        Options(byte[][] args) {
+            int index = 3;
+            while (index < args.length) {
+                String name = RedisCommand.toUpperCase(args[index++]);
                 switch (name) {
-                    case "GET" -> tellsOld = true;
-                    case "NX" -> test(name, Condition.absent(words[1]));
-                    case "XX" -> test(name, Condition.exists(words[1]));
-                    case "IFEQ" -> test(name, Condition.value(words[1], word(words, at++)));
-                    case "IFNE" -> test(name, Condition.valueIsNot(words[1], word(words, at++)));
-                    case "KEEPTTL" -> endName = only(endName, name);
+                    case "GET" -> returnsOldValue = true;
+                    case "NX" -> setCondition(name, Condition.absent(args[1]));
+                    case "XX" -> setCondition(name, Condition.exists(args[1]));
+                    case "IFEQ" -> setCondition(name, Condition.value(args[1], requireArg(args, index++)));
+                    case "IFNE" -> setCondition(name, Condition.valueIsNot(args[1], requireArg(args, index++)));
+                    case "KEEPTTL" -> expiryOption = requireNoConflict(expiryOption, name);
                     case "EX", "PX", "EXAT", "PXAT" -> {
-                        endName = only(endName, name);
-                        end = word(words, at++);
+                        expiryOption = requireNoConflict(expiryOption, name);
+                        expiryArg = requireArg(args, index++);
                     }
-                    default -> throw new RedisCommandException(RedisCommandException.SYNTAX);
+                    default -> throw new RedisCommandException(RedisCommandException.SYNTAX_ERROR);
                 }
             }
         }
 
-        private void test(String name, Condition newTest) {
-            testName = only(testName, name);
-            test = newTest;
+        private void setCondition(String name, Condition newCondition) {
+            conditionName = requireNoConflict(conditionName, name);
+            condition = newCondition;
         }
 
-        private static String only(String before, String name) {
-            if (before != null && !before.equals(name)) {
-                throw new RedisCommandException(RedisCommandException.SYNTAX);
+        private static String requireNoConflict(String previous, String name) {
+            if (previous != null && !previous.equals(name)) {
+                throw new RedisCommandException(RedisCommandException.SYNTAX_ERROR);
             }
             return name;
         }
 
-        private static byte[] word(byte[][] words, int at) {
-            if (at == words.length) {
-                throw new RedisCommandException(RedisCommandException.SYNTAX);
+        private static byte[] requireArg(byte[][] args, int index) {
+            if (index == args.length) {
+                throw new RedisCommandException(RedisCommandException.SYNTAX_ERROR);
             }
-            return words[at];
+            return args[index];
         }
     }
 
-    static Reply set(byte[][] words, OptimisticTxn draft) {
-        byte[] key = words[1];
-        Options options = new Options(words);
-        long ttlMs = options.endName == null ? 0 : Txn.KEEP_TTL;
-        if (options.end != null) {
-            ttlMs = ExpiryCommands.Unit.valueOf(options.endName).positiveMs(RedisCommand.SET, options.end, draft);
+    static Reply set(byte[][] args, OptimisticTxn txn) {
+        byte[] key = args[1];
+        Options options = new Options(args);
+        long ttlMs = options.expiryOption == null ? 0 : Txn.KEEP_TTL;
+        if (options.expiryArg != null) {
+            ttlMs = ExpiryCommands.ExpiryUnit.valueOf(options.expiryOption)
+                    .parsePositiveTtlMs(RedisCommand.SET, options.expiryArg, txn);
         }
-        Reply old = options.tellsOld ? Reply.bulk(draft.value(key)) : null;
-        if (options.test != null && !draft.holds(options.test)) {
+        Reply old = options.returnsOldValue ? Reply.ofBulkString(txn.value(key)) : null;
+        if (options.condition != null && !txn.checkCondition(options.condition)) {
             return old == null ? Reply.NIL : old;
         }
-        if (options.end != null && ttlMs == 0) {
-            draft.delete(key);
+        if (options.expiryArg != null && ttlMs == 0) {
+            txn.delete(key);
         } else {
-            draft.put(key, words[2], ttlMs);
+            txn.put(key, args[2], ttlMs);
         }
         return old == null ? Reply.OK : old;
     }
 
-    static Reply setFor(ExpiryCommands.Unit unit, RedisCommand verb, byte[][] words, OptimisticTxn draft) {
-        draft.put(words[1], words[3], unit.positiveMs(verb, words[2], draft));
+    static Reply setWithTtl(ExpiryCommands.ExpiryUnit unit, RedisCommand command, byte[][] args, OptimisticTxn txn) {
+        txn.put(args[1], args[3], unit.parsePositiveTtlMs(command, args[2], txn));
         return Reply.OK;
     }
 
-    static Reply swap(byte[][] words, OptimisticTxn draft) {
-        byte[] old = draft.value(words[1]);
-        draft.put(words[1], words[2], 0);
-        return Reply.bulk(old);
+    static Reply getAndSet(byte[][] args, OptimisticTxn txn) {
+        byte[] old = txn.value(args[1]);
+        txn.put(args[1], args[2], 0);
+        return Reply.ofBulkString(old);
     }
 
-    static Reply setAll(byte[][] words, OptimisticTxn draft) {
-        for (int i = 1; i < words.length; i += 2) {
-            draft.put(words[i], words[i + 1], 0);
+    static Reply setAll(byte[][] args, OptimisticTxn txn) {
+        for (int i = 1; i < args.length; i += 2) {
+            txn.put(args[i], args[i + 1], 0);
         }
         return Reply.OK;
     }
 
-    static Reply setAllIfAbsent(byte[][] words, OptimisticTxn draft) {
-        for (int i = 1; i < words.length; i += 2) {
-            if (!draft.holds(Condition.absent(words[i]))) {
-                return Reply.flag(false);
+    static Reply setAllIfAbsent(byte[][] args, OptimisticTxn txn) {
+        for (int i = 1; i < args.length; i += 2) {
+            if (!txn.checkCondition(Condition.absent(args[i]))) {
+                return Reply.ofBoolean(false);
             }
         }
-        setAll(words, draft);
-        return Reply.flag(true);
+        setAll(args, txn);
+        return Reply.ofBoolean(true);
     }
 }

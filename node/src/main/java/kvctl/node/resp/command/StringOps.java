@@ -10,19 +10,19 @@ import java.util.Arrays;
  */
 final class StringOps {
     /** The number of decimal places in a formatted number, as in Redis. */
-    private static final int DECIMALS = 17;
+    private static final int MAX_DECIMAL_PLACES = 17;
 
     /**
      * Limit on the length and scale of a decimal number, because a short text with an exponent can denote a number with
      * a million digits.
      */
-    private static final int DIGITS_MAX = 400;
+    private static final int MAX_DIGITS = 400;
 
     private static final byte[] EMPTY = {};
 
     private StringOps() {}
 
-    static byte[] bytes(byte[] value) {
+    static byte[] nullToEmpty(byte[] value) {
         return value == null ? EMPTY : value;
     }
 
@@ -30,8 +30,8 @@ final class StringOps {
      * Returns the bytes from offset {@code first} to {@code last}, inclusive. Negative offsets count from the end, and
      * an offset before the start is clamped to the first byte.
      */
-    static byte[] range(byte[] value, long first, long last) {
-        int length = bytes(value).length;
+    static byte[] getRange(byte[] value, long first, long last) {
+        int length = nullToEmpty(value).length;
         long from = Math.max(0, first < 0 ? length + first : first);
         long to = Math.min(length - 1L, Math.max(0, last < 0 ? length + last : last));
         return from > to || first < 0 && last < first ? EMPTY : Arrays.copyOfRange(value, (int) from, (int) to + 1);
@@ -42,10 +42,10 @@ final class StringOps {
      *
      * @param offset may be past the end of the value, in which case the gap is filled with zeros
      */
-    static byte[] overwritten(byte[] value, int at, byte[] part) {
-        byte[] after = Arrays.copyOf(bytes(value), Math.max(bytes(value).length, at + part.length));
-        System.arraycopy(part, 0, after, at, part.length);
-        return after;
+    static byte[] withRange(byte[] value, int offset, byte[] part) {
+        byte[] result = Arrays.copyOf(nullToEmpty(value), Math.max(nullToEmpty(value).length, offset + part.length));
+        System.arraycopy(part, 0, result, offset, part.length);
+        return result;
     }
 
     /**
@@ -53,34 +53,36 @@ final class StringOps {
      *
      * @param offset the bit offset, counted from the most significant bit of the first byte
      */
-    static int bit(byte[] value, long at) {
-        long index = at >> 3;
-        return index < bytes(value).length ? value[(int) index] >> (7 - (at & 7)) & 1 : 0;
+    static int getBit(byte[] value, long offset) {
+        long index = offset >> 3;
+        return index < nullToEmpty(value).length ? value[(int) index] >> (7 - (offset & 7)) & 1 : 0;
     }
 
-    static byte[] withBit(byte[] value, int at, boolean isOne) {
-        int index = at >> 3;
-        int mask = 1 << (7 - (at & 7));
-        byte[] after = Arrays.copyOf(bytes(value), Math.max(bytes(value).length, index + 1));
-        after[index] = (byte) (isOne ? after[index] | mask : after[index] & ~mask);
-        return after;
+    static byte[] withBit(byte[] value, int offset, boolean isOne) {
+        int index = offset >> 3;
+        int mask = 1 << (7 - (offset & 7));
+        byte[] result = Arrays.copyOf(nullToEmpty(value), Math.max(nullToEmpty(value).length, index + 1));
+        result[index] = (byte) (isOne ? result[index] | mask : result[index] & ~mask);
+        return result;
     }
 
     /** Parses a decimal number. Returns null if the text is not a number or has too many digits. */
-    static BigDecimal decimal(String text) {
-        if (text.length() > DIGITS_MAX) {
+    static BigDecimal parseDecimal(String text) {
+        if (text.length() > MAX_DIGITS) {
             return null;
         }
         try {
             BigDecimal number = new BigDecimal(text);
-            return Math.abs((long) number.scale()) > DIGITS_MAX ? null : number;
+            return Math.abs((long) number.scale()) > MAX_DIGITS ? null : number;
         } catch (NumberFormatException e) {
             return null;
         }
     }
 
-    static String text(BigDecimal number) {
-        BigDecimal rounded = number.scale() > DECIMALS ? number.setScale(DECIMALS, RoundingMode.HALF_EVEN) : number;
+    static String formatDecimal(BigDecimal number) {
+        BigDecimal rounded = number.scale() > MAX_DECIMAL_PLACES
+                ? number.setScale(MAX_DECIMAL_PLACES, RoundingMode.HALF_EVEN)
+                : number;
         return rounded.stripTrailingZeros().toPlainString();
     }
 }

@@ -28,8 +28,8 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import kvctl.node.fault.FaultRegistry;
 import kvctl.node.fault.FaultRequestHandler;
-import kvctl.node.fault.Faults;
 import kvctl.protocol.Fault;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -41,204 +41,220 @@ import org.junit.jupiter.api.Timeout;
 /** Tests a proxied connection from node 1 to node 2, using real sockets and the fault registries of both nodes. */
 @Timeout(60)
 final class LinkProxyTest {
-    private static final int SILENCE_MS = 100;
+    private static final int NO_DATA_TIMEOUT_MS = 100;
 
     private final EventLoopGroup threads = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
     private final EventLoop loop = threads.next();
-    private final List<Faults> faults = List.of(Faults.ofStreams(1, 2), Faults.ofStreams(2, 2));
-    private final LinkShaper forth = new LinkShaper(1, 2, id -> faults.get(id - 1));
-    private final LinkShaper back = new LinkShaper(2, 1, id -> faults.get(id - 1));
-    private final List<Closeable> open = new ArrayList<>();
-    private ServerSocket program;
+    private final List<FaultRegistry> faults =
+            List.of(FaultRegistry.forByteStreams(1, 2), FaultRegistry.forByteStreams(2, 2));
+    private final LinkShaper outbound = new LinkShaper(1, 2, id -> faults.get(id - 1));
+    private final LinkShaper inbound = new LinkShaper(2, 1, id -> faults.get(id - 1));
+    private final List<Closeable> resources = new ArrayList<>();
+    private ServerSocket targetServer;
     private InetSocketAddress address;
     private LinkProxy proxy;
 
-    private record Connection(Socket one, Socket two) {}
+    private record Connection(Socket client, Socket server) {}
 
     @BeforeEach
-    void start() throws IOException {
-        program = new ServerSocket(0, 0, InetAddress.getLoopbackAddress());
-        open.add(program);
+    void setUp() throws IOException {
+        targetServer = new ServerSocket(0, 0, InetAddress.getLoopbackAddress());
+        resources.add(targetServer);
         try (ServerSocket free = new ServerSocket(0, 0, InetAddress.getLoopbackAddress())) {
             address = (InetSocketAddress) free.getLocalSocketAddress();
         }
-        proxy = new LinkProxy(loop, address, forth, back, Throwable::printStackTrace);
-        faults.forEach(each -> each.start(loop, new Faults.Links() {
+        proxy = new LinkProxy(loop, address, outbound, inbound, Throwable::printStackTrace);
+        faults.forEach(each -> each.start(loop, new FaultRegistry.NetworkListener() {
             @Override
-            public void obey() {
-                forth.refresh();
-                back.refresh();
-                proxy.obey();
+            public void onFaultsChanged() {
+                outbound.reloadFaults();
+                inbound.reloadFaults();
+                proxy.onFaultsChanged();
             }
 
             @Override
-            public void probe(int to, long number) {}
+            public void sendProbe(int to, long number) {}
         }));
-        lead((InetSocketAddress) program.getLocalSocketAddress());
+        setProxyTarget((InetSocketAddress) targetServer.getLocalSocketAddress());
     }
 
     @AfterEach
-    void stop() throws IOException {
-        for (Closeable each : open) {
+    void tearDown() throws IOException {
+        for (Closeable each : resources) {
             each.close();
         }
         threads.shutdownGracefully(0, 0, TimeUnit.MILLISECONDS).syncUninterruptibly();
     }
 
     @Test
-    void aProgramThatHasFinishedWritingStillGetsItsReply() throws IOException {
-        Connection both = connect();
-        write(both.one, "ping");
-        both.one.shutdownOutput();
-        assertThat(both.two.getInputStream().readAllBytes()).asString(UTF_8).isEqualTo("ping");
-        write(both.two, "pong");
-        both.two.close();
-        assertThat(both.one.getInputStream().readAllBytes()).asString(UTF_8).isEqualTo("pong");
+    void halfClosedConnectionStillReceivesReply() throws IOException {
+        Connection connection = connect();
+        write(connection.client, "ping");
+        connection.client.shutdownOutput();
+        assertThat(connection.server.getInputStream().readAllBytes())
+                .asString(UTF_8)
+                .isEqualTo("ping");
+        write(connection.server, "pong");
+        connection.server.close();
+        assertThat(connection.client.getInputStream().readAllBytes())
+                .asString(UTF_8)
+                .isEqualTo("pong");
     }
 
     @Test
-    void aCutIsSilenceInOneDirectionAndAStreamWithAGapIsResetWhenHealed() throws IOException {
+    void cutDropsOneDirectionAndHealResetsStreamsThatLostBytes() throws IOException {
         Connection used = connect();
         Connection idle = connect();
         inject(new Fault.Cut(1, 2), 2); // Injecting the fault on one of the two nodes is enough.
-        write(used.one, "lost");
-        assertSilent(used.two);
-        write(used.two, "back");
-        assertReads(used.one, "back");
-        await().until(() ->
-                loop.submit(() -> faults.get(1).list().get(0).rules().get(0).hits())
-                                .get()
-                        > 0);
+        write(used.client, "lost");
+        assertReceivesNothing(used.server);
+        write(used.server, "back");
+        assertReads(used.client, "back");
+        await().until(() -> loop.submit(() -> faults.get(1)
+                                .listStatuses()
+                                .get(0)
+                                .rules()
+                                .get(0)
+                                .hits())
+                        .get()
+                > 0);
         heal();
-        assertReset(used.one);
-        assertReset(used.two);
-        write(idle.one, "whole");
-        assertReads(idle.two, "whole");
+        assertReset(used.client);
+        assertReset(used.server);
+        write(idle.client, "whole");
+        assertReads(idle.server, "whole");
     }
 
     @Test
-    void neitherANewConnectionNorAnEndPassesACut() throws IOException {
+    void cutLinkBlocksNewConnectionsAndEndOfStream() throws IOException {
         Connection old = connect();
         inject(new Fault.Cut(2, 1), 1, 2);
-        old.two.close();
-        assertSilent(old.one);
-        Socket caller = call();
-        assertSilent(caller);
-        program.setSoTimeout(SILENCE_MS);
-        assertThatThrownBy(program::accept).isInstanceOf(SocketTimeoutException.class);
+        old.server.close();
+        assertReceivesNothing(old.client);
+        Socket newClient = openClientSocket();
+        assertReceivesNothing(newClient);
+        targetServer.setSoTimeout(NO_DATA_TIMEOUT_MS);
+        assertThatThrownBy(targetServer::accept).isInstanceOf(SocketTimeoutException.class);
         heal();
-        assertReset(caller);
-        assertThat(old.one.getInputStream().read()).isEqualTo(-1);
+        assertReset(newClient);
+        assertThat(old.client.getInputStream().read()).isEqualTo(-1);
     }
 
     @Test
-    void aNodeThatIsDownRefusesConnections() throws IOException {
-        lead(null);
-        await().untilAsserted(() -> assertThatThrownBy(this::call).isInstanceOf(ConnectException.class));
-        lead((InetSocketAddress) program.getLocalSocketAddress());
-        Connection both = connect();
-        write(both.one, "again");
-        assertReads(both.two, "again");
+    void connectionsAreRefusedWhileTargetIsDown() throws IOException {
+        setProxyTarget(null);
+        await().untilAsserted(() -> assertThatThrownBy(this::openClientSocket).isInstanceOf(ConnectException.class));
+        setProxyTarget((InetSocketAddress) targetServer.getLocalSocketAddress());
+        Connection connection = connect();
+        write(connection.client, "again");
+        assertReads(connection.server, "again");
     }
 
     @Test
-    void aDelayThatBothEndsKnowCountsOnceAndTheEndComesBehindTheBytes() throws IOException {
-        Connection both = connect();
+    void delayInjectedOnBothNodesAppliesOnceAndEofFollowsData() throws IOException {
+        Connection connection = connect();
         inject(new Fault.Delay(1, 2, 200, 0), 1, 2);
-        assertThat(loop.submit(forth::enter).syncUninterruptibly().getNow()).isEqualTo(200_000_000L);
+        assertThat(loop.submit(outbound::admitAndGetDelayNs)
+                        .syncUninterruptibly()
+                        .getNow())
+                .isEqualTo(200_000_000L);
         long startNs = System.nanoTime();
-        write(both.one, "late");
-        both.one.close();
-        assertThat(both.two.getInputStream().readAllBytes()).asString(UTF_8).isEqualTo("late");
+        write(connection.client, "late");
+        connection.client.close();
+        assertThat(connection.server.getInputStream().readAllBytes())
+                .asString(UTF_8)
+                .isEqualTo("late");
         assertThat(msSince(startNs)).isGreaterThanOrEqualTo(200);
     }
 
     @Test
-    void aClogBlocksTheSenderAndLosesNothing() throws IOException {
+    void cloggedLinkBlocksSenderWithoutLosingData() throws IOException {
         byte[] bytes = new byte[32 << 20];
         new Random(1).nextBytes(bytes);
         ByteBuffer unsent = ByteBuffer.wrap(bytes);
-        try (SocketChannel one = SocketChannel.open(address);
-                Socket two = program.accept();
+        try (SocketChannel client = SocketChannel.open(address);
+                Socket server = targetServer.accept();
                 Selector selector = Selector.open()) {
             inject(new Fault.Clog(1, 2), 1, 2);
-            one.configureBlocking(false).register(selector, SelectionKey.OP_WRITE);
-            while (unsent.hasRemaining() && selector.select(key -> {}, 3 * SILENCE_MS) > 0) {
-                one.write(unsent);
+            client.configureBlocking(false).register(selector, SelectionKey.OP_WRITE);
+            while (unsent.hasRemaining() && selector.select(key -> {}, 3 * NO_DATA_TIMEOUT_MS) > 0) {
+                client.write(unsent);
             }
             int sent = unsent.position();
             assertThat(sent).as("what the proxy and the system hold").isLessThan(bytes.length / 2);
-            assertSilent(two);
+            assertReceivesNothing(server);
             heal();
-            assertThat(Arrays.equals(two.getInputStream().readNBytes(sent), Arrays.copyOf(bytes, sent)))
+            assertThat(Arrays.equals(server.getInputStream().readNBytes(sent), Arrays.copyOf(bytes, sent)))
                     .isTrue();
         }
     }
 
     @Test
-    void connectionsShareAThrottleAndTakeTurns() throws IOException {
+    void connectionsShareThrottledBandwidthFairly() throws IOException {
         Connection bulk = connect();
         Connection other = connect();
         inject(new Fault.Throttle(1, 2, 20_000), 1, 2);
         long startNs = System.nanoTime();
-        write(bulk.one, "x".repeat(100_000));
-        write(other.one, "y".repeat(4_000));
-        assertReads(other.two, "y".repeat(4_000));
-        assertReads(bulk.two, "x".repeat(4_000));
+        write(bulk.client, "x".repeat(100_000));
+        write(other.client, "y".repeat(4_000));
+        assertReads(other.server, "y".repeat(4_000));
+        assertReads(bulk.server, "x".repeat(4_000));
         assertThat(msSince(startNs)).as("8,000 bytes at 20,000 a second").isGreaterThanOrEqualTo(390);
-        assertThat(bulk.two.getInputStream().available()).isLessThan(90_000);
+        assertThat(bulk.server.getInputStream().available()).isLessThan(90_000);
         heal();
-        assertReads(bulk.two, "x".repeat(96_000));
+        assertReads(bulk.server, "x".repeat(96_000));
     }
 
     @Test
-    void faultsOfMessagesAreRefusedForStreamsAndAThrottleForMessages() {
-        assertThat(ask(faults.get(0), fault(new Fault.Drop(1, 2, 10))))
+    void rejectsMessageFaultsOnStreamsAndThrottleOnMessageLinks() {
+        assertThat(sendFaultRequest(faults.get(0), createInjectRequest(new Fault.Drop(1, 2, 10))))
                 .isInstanceOfSatisfying(
                         Response.Refused.class,
-                        refused -> assertThat(refused.message()).startsWith("'drop' needs messages"));
-        assertThat(ask(new Faults(1, 2, true), fault(new Fault.Throttle(1, 2, 10))))
+                        rejection -> assertThat(rejection.message()).startsWith("'drop' needs messages"));
+        assertThat(sendFaultRequest(new FaultRegistry(1, 2, true), createInjectRequest(new Fault.Throttle(1, 2, 10))))
                 .isInstanceOfSatisfying(
                         Response.Refused.class,
-                        refused -> assertThat(refused.message()).startsWith("'throttle' needs a program with a port"));
+                        rejection ->
+                                assertThat(rejection.message()).startsWith("'throttle' needs a program with a port"));
     }
 
-    private void lead(InetSocketAddress target) {
-        loop.submit(() -> proxy.lead(target)).syncUninterruptibly();
+    private void setProxyTarget(InetSocketAddress target) {
+        loop.submit(() -> proxy.setTarget(target)).syncUninterruptibly();
         // Wait for one more task, because Netty binds the port in a separate event loop task.
         loop.submit(() -> {}).syncUninterruptibly();
     }
 
-    private static Request.InjectFault fault(Fault rule) {
+    private static Request.InjectFault createInjectRequest(Fault rule) {
         return new Request.InjectFault("f1", "", List.of(rule), 0, 1);
     }
 
     private void inject(Fault rule, int... nodeIds) {
         for (int id : nodeIds) {
-            assertThat(ask(faults.get(id - 1), fault(rule))).isInstanceOf(Response.FaultsReply.class);
+            assertThat(sendFaultRequest(faults.get(id - 1), createInjectRequest(rule)))
+                    .isInstanceOf(Response.FaultsReply.class);
         }
     }
 
     private void heal() {
-        faults.forEach(each -> ask(each, new Request.HealFaults("")));
+        faults.forEach(each -> sendFaultRequest(each, new Request.HealFaults("")));
     }
 
-    private Response ask(Faults node, Request.OfFaults request) {
+    private Response sendFaultRequest(FaultRegistry node, Request.OfFaults request) {
         CompletableFuture<Response> response = new CompletableFuture<>();
-        loop.execute(() -> new FaultRequestHandler("n1", node).answer(request, response::complete));
+        loop.execute(() -> new FaultRequestHandler("n1", node).handle(request, response::complete));
         return response.join();
     }
 
-    private Socket call() throws IOException {
+    private Socket openClientSocket() throws IOException {
         Socket socket = new Socket(address.getAddress(), address.getPort());
-        open.add(socket);
+        resources.add(socket);
         return socket;
     }
 
     private Connection connect() throws IOException {
-        Connection both = new Connection(call(), program.accept());
-        open.add(both.two);
-        return both;
+        Connection connection = new Connection(openClientSocket(), targetServer.accept());
+        resources.add(connection.server);
+        return connection;
     }
 
     private static void write(Socket socket, String text) throws IOException {
@@ -251,8 +267,8 @@ final class LinkProxyTest {
                 .isEqualTo(text);
     }
 
-    private static void assertSilent(Socket socket) throws IOException {
-        socket.setSoTimeout(SILENCE_MS);
+    private static void assertReceivesNothing(Socket socket) throws IOException {
+        socket.setSoTimeout(NO_DATA_TIMEOUT_MS);
         assertThatThrownBy(() -> socket.getInputStream().read()).isInstanceOf(SocketTimeoutException.class);
         socket.setSoTimeout(0);
     }

@@ -11,31 +11,32 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the human-readable summaries of log commands. */
 final class CommandTextTest {
-    private static String text(Op op, byte[] key, byte[] value) {
-        return CommandText.of(WriteCommand.encode(Request.Write.of(op, new Request.Tag(1, 2, 3, 1), key, 7, value), 5));
+    private static String summarize(Op op, byte[] key, byte[] value) {
+        return CommandText.summarize(
+                WriteCommand.encode(Request.Write.of(op, new Request.Tag(1, 2, 3, 1), key, 7, value), 5));
     }
 
-    private static String text(Op op, String key, String value) {
-        return text(op, Bytes.of(key), Bytes.of(value));
+    private static String summarize(Op op, String key, String value) {
+        return summarize(op, Bytes.of(key), Bytes.of(value));
     }
 
     @Test
-    void eachCommandIsToldInAFewWords() {
-        assertThat(text(Op.PUT, "city", "Delhi")).isEqualTo("city=Delhi");
-        assertThat(text(Op.APPEND, "log", "x")).isEqualTo("log+=x");
-        assertThat(text(Op.DELETE, "city", "")).isEqualTo("delete city");
-        assertThat(text(Op.CAS, "city", "Agra")).isEqualTo("city=Agra if v7");
-        assertThat(CommandText.of(new MoveCommand(MoveCommand.Op.FREEZE, 3, 2, 0, null).encode()))
+    void eachCommandHasShortSummary() {
+        assertThat(summarize(Op.PUT, "city", "Delhi")).isEqualTo("city=Delhi");
+        assertThat(summarize(Op.APPEND, "log", "x")).isEqualTo("log+=x");
+        assertThat(summarize(Op.DELETE, "city", "")).isEqualTo("delete city");
+        assertThat(summarize(Op.CAS, "city", "Agra")).isEqualTo("city=Agra if v7");
+        assertThat(CommandText.summarize(new MigrationCommand(MigrationCommand.Op.FREEZE, 3, 2, 0, null).encode()))
                 .isEqualTo("freeze shard 3");
     }
 
     @Test
-    void aLongValueIsCutBetweenTwoCharacters() {
-        assertThat(text(Op.PUT, "a", "x" + "दिल्ली".repeat(1000))).isEqualTo("a=xदिल्लीद…");
+    void longValueIsTruncatedAtCharacterBoundary() {
+        assertThat(summarize(Op.PUT, "a", "x" + "दिल्ली".repeat(1000))).isEqualTo("a=xदिल्लीद…");
     }
 
     @Test
-    void anyBytesGiveAShortTextThatATerminalDoesNotObey() {
+    void summaryOfRandomBytesIsShortAndHasNoControlCharacters() {
         Random random = new Random(1);
         for (int i = 0; i < 2000; i++) {
             byte[] key = new byte[1 + random.nextInt(Limits.MAX_KEY_BYTES)];
@@ -43,7 +44,7 @@ final class CommandTextTest {
             random.nextBytes(key);
             random.nextBytes(value);
             Op op = Op.ofLog(1 + random.nextInt(4));
-            assertThat(text(op, key, value)).hasSizeLessThan(220).doesNotContainPattern("\\p{Cc}");
+            assertThat(summarize(op, key, value)).hasSizeLessThan(220).doesNotContainPattern("\\p{Cc}");
         }
     }
 }

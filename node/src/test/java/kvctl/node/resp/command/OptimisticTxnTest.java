@@ -19,22 +19,22 @@ import org.junit.jupiter.params.provider.CsvSource;
 final class OptimisticTxnTest {
     private static final Key KEY = new Key(new byte[] {'k'});
 
-    private static OptimisticTxn draft(Map<Key, OptimisticTxn.Found> fetched, boolean mayGuess) {
-        return new OptimisticTxn(fetched, 1, 1_000_000, mayGuess);
+    private static OptimisticTxn newAttempt(Map<Key, OptimisticTxn.FetchedKey> fetched, boolean maySpeculate) {
+        return new OptimisticTxn(fetched, 1, 1_000_000, maySpeculate);
     }
 
-    private static Reply answer(OptimisticTxn draft, String commands) {
+    private static Reply executeAll(OptimisticTxn attempt, String commands) {
         Reply last = null;
         for (String command : commands.split("; ", -1)) {
-            byte[][] words = Arrays.stream(command.split(" "))
-                    .map(word -> word.getBytes(UTF_8))
+            byte[][] args = Arrays.stream(command.split(" "))
+                    .map(arg -> arg.getBytes(UTF_8))
                     .toArray(byte[][]::new);
-            last = draft.answer(RedisCommand.of(words[0]), words);
+            last = attempt.execute(RedisCommand.fromName(args[0]), args);
         }
         return last;
     }
 
-    private static String steps(Txn txn) {
+    private static String formatSteps(Txn txn) {
         return Stream.concat(
                         txn.conditions().stream().map(each -> each.test() + ":" + each.number()),
                         txn.writes().stream().map(each -> each.action() + ":" + each.number()))
@@ -56,10 +56,10 @@ final class OptimisticTxnTest {
         "incr k; expire k 60 nx, TTL_BELOW:9223372036854775807 INCR:1",
         "set k 1; incr k; pexpire k 9; get k; set j 2, PUT:9 PUT:0"
     })
-    void theseCommandsNeedNoRead(String commands, String steps) {
-        OptimisticTxn draft = draft(Map.of(), true);
-        answer(draft, commands);
-        assertThat(steps(draft.txn())).isEqualTo(steps);
+    void speculativeCommandsCommitWithoutReading(String commands, String steps) {
+        OptimisticTxn attempt = newAttempt(Map.of(), true);
+        executeAll(attempt, commands);
+        assertThat(formatSteps(attempt.buildTxn())).isEqualTo(steps);
     }
 
     /**
@@ -80,31 +80,33 @@ final class OptimisticTxnTest {
         "59997, pexpire k 60000 gt, 1",
         "100, pexpireat k 1060000; pexpireat k 1060001 gt, 1"
     })
-    void equalDatesAreNeitherGreaterNorLess(long storedTtlMs, String commands, int reply) {
-        OptimisticTxn draft = draft(Map.of(KEY, new OptimisticTxn.Found(new byte[] {'1'}, 7, storedTtlMs)), false);
-        assertThat(answer(draft, commands)).isEqualTo(Reply.number(reply));
+    void equalExpiryTimesSatisfyNeitherGtNorLt(long storedTtlMs, String commands, int reply) {
+        OptimisticTxn attempt =
+                newAttempt(Map.of(KEY, new OptimisticTxn.FetchedKey(new byte[] {'1'}, 7, storedTtlMs)), false);
+        assertThat(executeAll(attempt, commands)).isEqualTo(Reply.ofInteger(reply));
     }
 
     @Test
-    void aWrongGuessIsAnsweredWithoutARead() {
-        OptimisticTxn corrected = draft(Map.of(), true).corrected(1);
-        assertThat(answer(corrected, "msetnx k 1 j 2 i 3")).isEqualTo(Reply.number(0));
-        assertThat(corrected.isSettled()).isTrue();
+    void failedAssumptionYieldsReplyWithoutReading() {
+        OptimisticTxn corrected = newAttempt(Map.of(), true).withFailedAssumption(1);
+        assertThat(executeAll(corrected, "msetnx k 1 j 2 i 3")).isEqualTo(Reply.ofInteger(0));
+        assertThat(corrected.canSkipCommit()).isTrue();
     }
 
     @Test
-    void aSumThatIsOverwrittenIsRead() {
-        OptimisticTxn draft = draft(Map.of(), true);
-        assertThatThrownBy(() -> answer(draft, "incr k; del k")).isInstanceOf(OptimisticTxn.Stop.class);
-        assertThat(draft.lacking()).containsExactly(KEY);
+    void incrementFollowedByOverwriteRequiresRead() {
+        OptimisticTxn attempt = newAttempt(Map.of(), true);
+        assertThatThrownBy(() -> executeAll(attempt, "incr k; del k"))
+                .isInstanceOf(OptimisticTxn.AttemptAbortedException.class);
+        assertThat(attempt.missingKeys()).containsExactly(KEY);
     }
 
     /** A cluster that has a node of an older release accepts a CAS but rejects transactions. */
     @ParameterizedTest
     @CsvSource({"incr k", "set k v xx keepttl", "setbit k 1 1", "getset k v"})
-    void withoutGuessesTheseCommandsAreACas(String command) {
-        OptimisticTxn draft = draft(Map.of(KEY, new OptimisticTxn.Found(new byte[] {'1'}, 7, 0)), false);
-        answer(draft, command);
-        assertThat(steps(draft.txn())).isEqualTo("VERSION_IS:7 PUT:0");
+    void singleKeyWritesBecomeCasWithoutSpeculation(String command) {
+        OptimisticTxn attempt = newAttempt(Map.of(KEY, new OptimisticTxn.FetchedKey(new byte[] {'1'}, 7, 0)), false);
+        executeAll(attempt, command);
+        assertThat(formatSteps(attempt.buildTxn())).isEqualTo("VERSION_IS:7 PUT:0");
     }
 }

@@ -10,11 +10,11 @@ final class StringOpsTest {
     private static final byte[] HELLO = "Hello World".getBytes(ISO_8859_1);
 
     private static String range(long first, long last) {
-        return new String(StringOps.range(HELLO, first, last), ISO_8859_1);
+        return new String(StringOps.getRange(HELLO, first, last), ISO_8859_1);
     }
 
     @Test
-    void placesCountFromBothEnds() {
+    void rangeAcceptsPositiveAndNegativeOffsets() {
         assertThat(range(0, 3)).isEqualTo("Hell");
         assertThat(range(0, -1)).isEqualTo("Hello World");
         assertThat(range(-4, -1)).isEqualTo("orld");
@@ -25,39 +25,39 @@ final class StringOpsTest {
         assertThat(range(0, -5000)).isEqualTo("H");
         assertThat(range(Long.MIN_VALUE, Long.MAX_VALUE)).isEqualTo("Hello World");
         assertThat(range(11, 20)).isEmpty();
-        assertThat(StringOps.range(null, 0, -1)).isEmpty();
+        assertThat(StringOps.getRange(null, 0, -1)).isEmpty();
     }
 
     @Test
-    void whatIsWrittenBehindTheEndHasZerosBefore() {
-        assertThat(StringOps.overwritten(HELLO, 6, "Redis".getBytes(ISO_8859_1)))
+    void writePastEndPadsWithZeros() {
+        assertThat(StringOps.withRange(HELLO, 6, "Redis".getBytes(ISO_8859_1)))
                 .isEqualTo("Hello Redis".getBytes(ISO_8859_1));
-        assertThat(StringOps.overwritten(null, 2, new byte[] {'x'})).containsExactly(0, 0, 'x');
+        assertThat(StringOps.withRange(null, 2, new byte[] {'x'})).containsExactly(0, 0, 'x');
     }
 
     @Test
-    void bitsBeginWithTheHighestOne() {
+    void bitOffsetsStartAtMostSignificantBit() {
         byte[] one = StringOps.withBit(null, 9, true);
         assertThat(one).containsExactly(0, 0x40);
-        assertThat(StringOps.bit(one, 9)).isOne();
-        assertThat(StringOps.bit(one, 8)).isZero();
-        assertThat(StringOps.bit(one, 5000)).isZero();
+        assertThat(StringOps.getBit(one, 9)).isOne();
+        assertThat(StringOps.getBit(one, 8)).isZero();
+        assertThat(StringOps.getBit(one, 5000)).isZero();
         assertThat(StringOps.withBit(one, 9, false)).containsExactly(0, 0);
     }
 
-    private static String sum(String before, String by) {
-        return StringOps.text(StringOps.decimal(before).add(StringOps.decimal(by)));
+    private static String addDecimals(String before, String by) {
+        return StringOps.formatDecimal(StringOps.parseDecimal(before).add(StringOps.parseDecimal(by)));
     }
 
     @Test
-    void numbersWithDecimalsAreWrittenInFull() {
-        assertThat(sum("1", "-1.1")).isEqualTo("-0.1");
-        assertThat(sum("5.0e3", "2.0e2")).isEqualTo("5200");
-        assertThat(sum("1.5", "1.5")).isEqualTo("3");
-        assertThat(sum("0.02439024390243902", "-0.024390243902439025")).isEqualTo("0");
-        assertThat(StringOps.decimal(" 1")).isNull();
-        assertThat(StringOps.decimal("nan")).isNull();
-        assertThat(StringOps.decimal("1e1000000000")).isNull();
-        assertThat(StringOps.decimal("1".repeat(5000))).isNull();
+    void decimalsAreFormattedWithoutExponent() {
+        assertThat(addDecimals("1", "-1.1")).isEqualTo("-0.1");
+        assertThat(addDecimals("5.0e3", "2.0e2")).isEqualTo("5200");
+        assertThat(addDecimals("1.5", "1.5")).isEqualTo("3");
+        assertThat(addDecimals("0.02439024390243902", "-0.024390243902439025")).isEqualTo("0");
+        assertThat(StringOps.parseDecimal(" 1")).isNull();
+        assertThat(StringOps.parseDecimal("nan")).isNull();
+        assertThat(StringOps.parseDecimal("1e1000000000")).isNull();
+        assertThat(StringOps.parseDecimal("1".repeat(5000))).isNull();
     }
 }

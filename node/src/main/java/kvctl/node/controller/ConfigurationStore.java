@@ -1,0 +1,73 @@
+package kvctl.node.controller;
+
+import kvctl.protocol.BytesReader;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Configuration;
+import kvctl.protocol.ConfigurationCodec;
+import kvctl.protocol.ProtocolException;
+import kvctl.storage.GroupTables;
+
+/**
+ * Stores the history of configurations, indexed by number and by the id of the request that created each one.
+ * Configurations are read from disk on demand, so a long history uses no memory.
+ */
+final class ConfigurationStore {
+    private final GroupTables.Table byNumber;
+    private final GroupTables.Table byRequest;
+
+    ConfigurationStore(GroupTables tables) {
+        byNumber = tables.table("configurations");
+        byRequest = tables.table("requests");
+    }
+
+    /**
+     * A stored configuration.
+     *
+     * @param explanation the explanation of its shard moves that was returned when it was created
+     */
+    record StoredConfiguration(Configuration configuration, String explanation) {}
+
+    void put(StoredConfiguration stored) {
+        byte[] key = ControllerRows.key(stored.configuration.number());
+        BytesWriter row = ControllerRows.newRow();
+        ConfigurationCodec.write(row, stored.configuration);
+        row.string(stored.explanation);
+        byNumber.put(key, ControllerRows.finishRow(key, row));
+    }
+
+    void putRequest(ControllerCommand.RequestId id, long number) {
+        byte[] key = ControllerRows.key(id.ms(), id.random());
+        BytesWriter row = ControllerRows.newRow();
+        row.varint(number);
+        byRequest.put(key, ControllerRows.finishRow(key, row));
+    }
+
+    /** Returns the configuration with the given number, which must have been stored. */
+    StoredConfiguration get(long number) {
+        byte[] key = ControllerRows.key(number);
+        String description = "configuration " + number;
+        try {
+            BytesReader row = ControllerRows.openRow(key, byNumber.get(key), description);
+            StoredConfiguration stored = new StoredConfiguration(ConfigurationCodec.read(row), row.string());
+            row.end();
+            return stored;
+        } catch (ProtocolException e) {
+            throw new IllegalStateException(description + " has another form: " + e.getMessage(), e);
+        }
+    }
+
+    /** Returns the number of the configuration that the request created, or 0 if it created none. */
+    long findNumberByRequest(ControllerCommand.RequestId id) {
+        byte[] key = ControllerRows.key(id.ms(), id.random());
+        byte[] row = byRequest.get(key);
+        if (row == null) {
+            return 0;
+        }
+        String description = "the row of a request";
+        try {
+            return ControllerRows.openRow(key, row, description).varint();
+        } catch (ProtocolException e) {
+            throw new IllegalStateException(description + " has another form: " + e.getMessage(), e);
+        }
+    }
+}

@@ -1,0 +1,152 @@
+package kvctl.node.core;
+
+import kvctl.node.kv.KvMachine;
+import kvctl.protocol.Ack;
+import kvctl.protocol.Freshness;
+import kvctl.protocol.Freshness.Level;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.Response.Code;
+import kvctl.protocol.Response.Refused;
+import kvctl.raft.MultiRaft;
+import kvctl.raft.ReadFreshness;
+
+/**
+ * Implements the non-default consistency levels: stale, lease and follower reads, and writes that the leader
+ * acknowledges without waiting for a quorum. A request can select a level; otherwise the topology's default applies.
+ * Only the node's event loop thread uses this class.
+ */
+final class ConsistencyHandler {
+    private final MultiRaft raft;
+    private final ReplicaManager replicaManager;
+    private final LeaderTracker leaders;
+    private final Freshness defaultFreshness;
+    private final Ack defaultAck;
+
+    ConsistencyHandler(MultiRaft raft, ReplicaManager replicaManager, LeaderTracker leaders) {
+        this.raft = raft;
+        this.replicaManager = replicaManager;
+        this.leaders = leaders;
+        this.defaultFreshness = switch (replicaManager.service().read()) {
+            case LINEARIZABLE -> Freshness.LINEARIZABLE;
+            case LEASE -> Freshness.LEASE;
+            case STALE -> Freshness.STALE;
+        };
+        this.defaultAck = replicaManager.service().ack();
+    }
+
+    private Freshness effectiveFreshness(PendingRequest pending) {
+        return pending.freshness() == null ? defaultFreshness : pending.freshness();
+    }
+
+    /**
+     * Returns whether the request is an ordinary linearizable read, which the leader serves after confirming its
+     * leadership with a majority.
+     */
+    boolean isLinearizableLeaderRead(PendingRequest pending) {
+        Freshness freshness = effectiveFreshness(pending);
+        return freshness.level() == Level.LINEARIZABLE && !freshness.here();
+    }
+
+    /**
+     * Returns whether the request is a key operation that the local replica serves itself, even if it is not the
+     * leader.
+     */
+    private boolean isLocalRead(PendingRequest pending) {
+        boolean isKeyOperation = pending.request().op() != null;
+        return isKeyOperation
+                && (effectiveFreshness(pending).here()
+                        || effectiveFreshness(pending).level() == Level.STALE);
+    }
+
+    /**
+     * Returns whether the write is acknowledged as soon as it is on the leader's disk. That requires
+     * {@link Ack#LEADER}, and the write must be certain to take effect.
+     */
+    boolean isLeaderOnlyAck(PendingRequest pending, Request.Write write, KvMachine machine, int shardId) {
+        return (pending.ack() == null ? defaultAck : pending.ack()) == Ack.LEADER
+                && machine.willTakeEffect(write, shardId);
+    }
+
+    /**
+     * Starts a stale, lease or follower read, that is, any read that is not a
+     * {@linkplain #isLinearizableLeaderRead linearizable leader read}.
+     */
+    void startRead(RequestCallback callback, long nowMs) {
+        int groupId = callback.groupId();
+        Freshness freshness = effectiveFreshness(callback.pending());
+        if (freshness.level() == Level.STALE) {
+            RequestCallback stale = callback.withRelaxedLevel(Level.STALE);
+            ReadFreshness staleness = raft.readFreshness(groupId, nowMs);
+            if (staleness.isFullyRestored()
+                    && (freshness.maxAgeMs() == 0 || staleness.ageMs() <= freshness.maxAgeMs())) {
+                stale.onSuccess(0, null);
+            } else {
+                raft.readOnAnyReplica(groupId, stale);
+            }
+        } else if (freshness.level() == Level.LEASE
+                && raft.readUnderLease(groupId, callback.withRelaxedLevel(Level.LEASE), nowMs)) {
+            return;
+        } else if (freshness.here()) {
+            raft.readOnAnyReplica(groupId, callback);
+        } else {
+            raft.read(groupId, callback);
+        }
+    }
+
+    /**
+     * Wraps the response of a stale or lease read so that it states its weaker consistency level (HAZARDS C10). Rejects
+     * a stale read if the replica has not reached the requested minimum version. All other responses are returned
+     * unchanged.
+     */
+    Response applyReadGuarantee(RequestCallback callback, int shardId, Response response, long nowMs) {
+        if (callback.relaxedLevel() == null || response instanceof Refused) {
+            return response;
+        }
+        KvMachine machine = replicaManager.machines().get(callback.groupId());
+        long version = machine.shardVersion(shardId);
+        long minVersion = effectiveFreshness(callback.pending()).minVersion();
+        if (callback.relaxedLevel() == Level.STALE && version < minVersion) {
+            String message = "%s has shard %d only at version %d, but version %d was requested."
+                    .formatted(replicaManager.self().name(), shardId, version, minVersion);
+            return new Refused(Code.TOO_OLD, message, leaders.remoteLeaderId(callback.groupId()));
+        }
+        ReadFreshness staleness = raft.readFreshness(callback.groupId(), nowMs);
+        return new Response.Relaxed(
+                callback.relaxedLevel(),
+                response,
+                machine.lastAppliedTerm(),
+                staleness.sinceLeaderContactMs(),
+                version);
+    }
+
+    /** Builds the rejection for a read that failed because this replica is not, or is no longer, the leader. */
+    Refused notLeaderRejection(RequestCallback callback, long nowMs) {
+        return isLocalRead(callback.pending())
+                ? tooOldRejection(callback, nowMs)
+                : leaders.notLeaderRejection(callback.groupId());
+    }
+
+    /**
+     * Builds the rejection for a local read that failed because no leader told this replica how far it must catch up.
+     */
+    Refused tooOldRejection(RequestCallback callback, long nowMs) {
+        ReadFreshness staleness = raft.readFreshness(callback.groupId(), nowMs);
+        String detail;
+        if (effectiveFreshness(callback.pending()).level() != Level.STALE || staleness == null) {
+            detail = "";
+        } else if (!staleness.isFullyRestored()) {
+            detail = ", and may lack data from before its restart";
+        } else if (staleness.ageMs() == Long.MAX_VALUE) {
+            detail = ", and can't tell how old its data is";
+        } else {
+            detail = ", and its data may be %d ms old, but at most %d ms are allowed"
+                    .formatted(
+                            staleness.ageMs(),
+                            effectiveFreshness(callback.pending()).maxAgeMs());
+        }
+        String message = "%s got no answer from a leader of %s%s."
+                .formatted(replicaManager.self().name(), leaders.groupName(callback.groupId()), detail);
+        return new Refused(Code.TOO_OLD, message, leaders.remoteLeaderId(callback.groupId()));
+    }
+}

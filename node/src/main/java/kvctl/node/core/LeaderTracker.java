@@ -1,0 +1,125 @@
+package kvctl.node.core;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Supplier;
+import kvctl.node.control.DiskWatermarks;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.raft.MultiRaft;
+import kvctl.raft.RaftStatus;
+
+/**
+ * Tracks the leader of each group as far as this node knows it, and selects followers for leadership transfers. Only
+ * the node's event loop thread uses this class, except that any thread may call {@link #map} and {@link #hasLed}.
+ */
+final class LeaderTracker {
+    /**
+     * The maximum number of entries by which the target of a leadership transfer may lag. The limit exists because
+     * proposals are blocked until the target has caught up.
+     */
+    private static final long MAX_TRANSFER_LAG_ENTRIES = 10_000;
+
+    private final Topology.Node self;
+    private final MultiRaft raft;
+    private final DiskWatermarks watermarks;
+    private final Supplier<ShardMap> latestMap;
+    private volatile Set<Integer> everLedGroups = Set.of();
+    private volatile ShardMap map;
+
+    /**
+     * Creates a leader tracker for this node.
+     *
+     * @param latestMap supplies the latest shard map that this node knows, without leader hints
+     */
+    LeaderTracker(Topology.Node self, MultiRaft raft, DiskWatermarks watermarks, Supplier<ShardMap> latestMap) {
+        this.self = self;
+        this.raft = raft;
+        this.watermarks = watermarks;
+        this.latestMap = latestMap;
+        this.map = latestMap.get();
+    }
+
+    /** Returns the shard map with the leaders as of the last {@link #refreshMap}. */
+    ShardMap map() {
+        return map;
+    }
+
+    /** Returns whether this node leads the group or has led it since the node started. */
+    boolean hasLed(int groupId) {
+        return everLedGroups.contains(groupId);
+    }
+
+    /** Rebuilds the shard map that clients receive from the latest map and the currently known leaders. */
+    void refreshMap() {
+        Map<Integer, Integer> leaders = new TreeMap<>();
+        raft.groupIds().forEach(groupId -> leaders.put(groupId, raft.leaderId(groupId)));
+        List<Integer> leading = raft.groupIds().stream().filter(this::isLeader).toList();
+        if (!everLedGroups.containsAll(leading)) {
+            Set<Integer> all = new TreeSet<>(everLedGroups);
+            all.addAll(leading);
+            everLedGroups = Set.copyOf(all);
+        }
+        map = latestMap.get().withLeaders(leaders);
+    }
+
+    String groupName(int groupId) {
+        ShardMap.Group group = latestMap.get().group(groupId);
+        return group == null ? "group " + groupId : group.name();
+    }
+
+    String nodeName(int nodeId) {
+        return nodeId == 0 ? "unknown" : map.nodeName(nodeId);
+    }
+
+    /** Returns whether this node is the group's leader. */
+    boolean isLeader(int groupId) {
+        return raft.leaderId(groupId) == self.id();
+    }
+
+    /** Returns the id of the group's leader, or 0 if the leader is unknown or is this node. */
+    int remoteLeaderId(int groupId) {
+        int leaderId = raft.leaderId(groupId);
+        return leaderId == self.id() ? 0 : leaderId;
+    }
+
+    /** Builds the {@code NOT_LEADER} rejection that redirects a client to another node. */
+    Response.Refused notLeaderRejection(int groupId) {
+        int hint = remoteLeaderId(groupId);
+        String detail = hint == 0 ? "no leader is known." : nodeName(hint) + " does.";
+        String message = "%s does not lead %s; %s".formatted(self.name(), groupName(groupId), detail);
+        return new Response.Refused(Response.Code.NOT_LEADER, message, hint);
+    }
+
+    /**
+     * Selects the target of a leadership transfer: a responsive follower whose log is nearly up to date. Returns null
+     * if there is none, or if this replica is not the leader.
+     *
+     * @param requiredLevel the worst free-space level that the target may have
+     * @param preferred the id of the node to select if it qualifies, or 0 for no preference
+     */
+    RaftStatus.Peer selectTransferTarget(
+            RaftStatus status, DiskWatermarks.Level requiredLevel, int preferred, long replicaMs) {
+        RaftStatus.Peer best = null;
+        for (RaftStatus.Peer peer : status.peers()) {
+            boolean isEligible = isAlive(peer, replicaMs)
+                    && status.lastLogIndex() - peer.matchIndex() <= MAX_TRANSFER_LAG_ENTRIES
+                    && watermarks.levelOf(peer.nodeId()).compareTo(requiredLevel) <= 0;
+            if (isEligible && peer.nodeId() == preferred) {
+                return peer;
+            }
+            best = isEligible && (best == null || peer.matchIndex() > best.matchIndex()) ? peer : best;
+        }
+        return best;
+    }
+
+    /** Returns whether the follower has responded within the maximum election timeout. */
+    boolean isAlive(RaftStatus.Peer peer, long replicaMs) {
+        return peer.nodeId() != self.id()
+                && replicaMs - peer.lastContactMs() < self.settings().electionMaxMs();
+    }
+}

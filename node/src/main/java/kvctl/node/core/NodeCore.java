@@ -1,0 +1,456 @@
+package kvctl.node.core;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.function.Supplier;
+import java.util.random.RandomGenerator.SplittableGenerator;
+import kvctl.node.control.ControlMessage;
+import kvctl.node.control.ControlSender;
+import kvctl.node.control.DiskWatermarks;
+import kvctl.node.control.ShardMapCache;
+import kvctl.node.controller.Controller;
+import kvctl.node.controller.DesiredMembership;
+import kvctl.node.kv.KvMachine;
+import kvctl.node.migration.MembershipReconciler;
+import kvctl.node.migration.MigrationLimits;
+import kvctl.node.migration.ShardMigrator;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.NodeSight;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.raft.Message;
+import kvctl.raft.MultiRaft;
+import kvctl.raft.Outbox;
+import kvctl.raft.RaftStatus;
+import kvctl.storage.Storage;
+
+/**
+ * The deterministic core of a node: its replicas, request handling, the shard map and shard migrations. It has no
+ * threads, clocks, random source or sockets of its own, so it runs identically in a real process and in the simulator.
+ *
+ * <p>The caller drives the same loop as for {@link MultiRaft}: pass in all pending input, then call {@link #prepare},
+ * {@link #save} and {@link #finish}. Not thread-safe, except for {@link #map} and {@link #hasLed}.
+ */
+public final class NodeCore {
+    private final int nodeId;
+    private final Storage storage;
+    private final MultiRaft raft;
+    private final ReplicaManager replicaManager;
+    private final ShardMapCache mapCache;
+    private final DiskWatermarks watermarks;
+    private final PeerTransport transport;
+    private final ShardMigrator migrator;
+    private final MembershipReconciler membership;
+    private final LeaderTracker leaders;
+    private final ShardViewRegistry views;
+    private final NodeStatusReporter reporter;
+    private final RequestRouter router;
+    private Outbox messageObserver = (groupId, to, message) -> {};
+    private boolean wasControllerLeader;
+
+    private long broadcastRevision = -1;
+
+    /** The transport to the other nodes, which carries Raft messages and control messages. */
+    public interface PeerTransport extends Outbox, ControlSender {
+        /**
+         * The number of bytes that may be queued for a peer before further log entries and snapshot chunks for that
+         * peer are dropped.
+         */
+        long MAX_LOG_QUEUE_BYTES = 8 << 20;
+
+        /**
+         * Returns whether a peer rejects this node because it remembers the node with a different disk, or did so
+         * before it readmitted the node.
+         */
+        default boolean isRejectedByPeer() {
+            return false;
+        }
+
+        /**
+         * Returns whether this node and the given node have accepted each other with their original disks. Each of them
+         * remembers the other's disk.
+         */
+        default boolean hasHandshakedWith(int nodeId) {
+            return true;
+        }
+
+        /**
+         * Notifies the transport that the set of nodes or their disk incarnations have changed.
+         *
+         * @param isUnadmitted true if this node has not been admitted to the cluster with its current disk, and holds
+         *     no cluster data
+         */
+        default void updatePeers(
+                List<ShardMap.Node> nodes, SortedMap<Integer, Long> incarnations, boolean isUnadmitted) {}
+    }
+
+    /**
+     * The dependencies through which the core accesses the outside world.
+     *
+     * @param random the random source for election timeouts
+     * @param processInfo supplies the process details for status responses
+     */
+    public record Dependencies(
+            Storage storage,
+            PeerTransport transport,
+            SplittableGenerator random,
+            Supplier<ProcessDetails> processInfo) {}
+
+    /**
+     * Details of the node's process, for status responses. A byte count is 0 if it cannot be determined.
+     *
+     * @param otherBytes the size of the data directory, excluding logs and tables
+     * @param faults the ids of the active injected faults
+     * @param version the kvctl release that the process runs
+     */
+    public record ProcessDetails(
+            long pid, long uptimeMs, long otherBytes, long rssBytes, List<String> faults, String version) {
+        /** Describes a process that has no active faults and an empty release version. */
+        public ProcessDetails(long pid, long uptimeMs, long otherBytes, long rssBytes) {
+            this(pid, uptimeMs, otherBytes, rssBytes, List.of(), "");
+        }
+    }
+
+    /**
+     * Creates the core and starts the node's replicas from storage.
+     *
+     * @param nodeId the id of one of the topology's nodes
+     * @param nowMs the current time on the replica clock
+     */
+    public NodeCore(Topology topology, int nodeId, Dependencies dependencies, long nowMs) {
+        this(topology, nodeId, MigrationLimits.DEFAULT, dependencies, nowMs);
+    }
+
+    /** Creates the core with custom limits for shard migrations, for use in simulations. */
+    public NodeCore(
+            Topology topology, int nodeId, MigrationLimits migrationLimits, Dependencies dependencies, long nowMs) {
+        this.nodeId = nodeId;
+        this.storage = dependencies.storage();
+        if (storage.metadata().get(ShardMapCache.METADATA_KEY) == null
+                && storage.groupIds().stream().anyMatch(groupId -> storage.replicaId(groupId) != 0)) {
+            // Without the stored map, the node would delete these replicas and start them again empty (HAZARDS D11).
+            throw storage.lostFileException(ShardMapCache.METADATA_KEY);
+        }
+        this.transport = dependencies.transport();
+        Topology.Node self = topology.node(nodeId);
+        this.watermarks = topology.isInMemory()
+                ? new DiskWatermarks(nodeId, self.settings().memoryBytes() / 8, true, dependencies.transport())
+                : new DiskWatermarks(nodeId, dependencies.transport());
+        this.raft = new MultiRaft(nodeId, storage, this::send);
+        this.replicaManager = new ReplicaManager(topology, self, raft, storage, watermarks, dependencies.random());
+        this.mapCache =
+                new ShardMapCache(nodeId, topology.shardMap(), storage.metadata(), dependencies.transport(), nowMs);
+        this.migrator = new ShardMigrator(
+                nodeId, migrationLimits, raft, replicaManager, mapCache::map, dependencies.transport());
+        this.membership = new MembershipReconciler(
+                raft, nodeId, replicaManager, mapCache::map, mapCache::desiredMembership, dependencies.transport());
+        this.leaders = new LeaderTracker(self, raft, watermarks, mapCache::map);
+        this.reporter = new NodeStatusReporter(dependencies, raft, replicaManager, migrator, leaders);
+        this.views = new ShardViewRegistry(dependencies.random());
+        this.router = new RequestRouter(raft, replicaManager, leaders, reporter, views, mapCache::map);
+        router.setNowMs(nowMs);
+        replicaManager.tryBootstrap(mapCache.map(), transport::hasHandshakedWith);
+        reconcileWithMap(nowMs);
+        syncMapFromController(nowMs);
+    }
+
+    /**
+     * Sends a Raft message unless the recipient has no disk space for it. Raft treats such a drop like any other
+     * message loss (HAZARDS D12).
+     */
+    private void send(int groupId, int to, Message message) {
+        if (watermarks.shouldSend(to, message)) {
+            messageObserver.send(groupId, to, message);
+            transport.send(groupId, to, message);
+        }
+    }
+
+    /**
+     * Reports that up to {@code ms} milliseconds have passed that the replica clock did not count. Call it before
+     * passing in the iteration's input.
+     */
+    public void reportSkippedTime(long ms) {
+        raft.addSkippedTime(ms);
+    }
+
+    /** Sets the version floor of a node that was restored from a checkpoint; 0 means none. Call it before the first request. */
+    public void setVersionFloor(long floor) {
+        router.versionFloor().setFloor(floor);
+    }
+
+    // --- Input ---
+
+    /** Processes a Raft message from another node's replica. */
+    public void receive(int groupId, int from, Message message, long nowMs) {
+        if (watermarks.canAccept(message)) {
+            raft.receive(groupId, from, message, nowMs);
+        }
+    }
+
+    /** Processes a control message from another node. */
+    public void receive(int from, ControlMessage message, long nowMs) {
+        if (message instanceof ControlMessage.MapWanted mapRequest) {
+            mapCache.handleMapRequest(from, mapRequest);
+        } else if (message instanceof ControlMessage.MapNews update) {
+            updateMap(update.map(), update.roster(), nowMs);
+        } else if (message instanceof ControlMessage.RoomLeft diskReport) {
+            watermarks.recordPeerLevel(from, diskReport);
+        } else if (message instanceof ControlMessage.Placed || message instanceof ControlMessage.Lost) {
+            membership.receive(from, message, nowMs);
+        } else {
+            migrator.receive(from, message, nowMs);
+        }
+    }
+
+    /**
+     * Handles a client request. The response is sent immediately or at the end of an event-loop iteration.
+     *
+     * @param realMs the current time on the clock that the request's deadline refers to
+     */
+    public void handleRequest(PendingRequest pending, long realMs, long nowMs) {
+        router.handleRequest(pending, realMs, nowMs);
+    }
+
+    /** Returns the id of the group to which requests for the key are routed. */
+    public int groupOf(byte[] key) {
+        return router.groupOf(key);
+    }
+
+    // --- Event-loop iteration ---
+
+    /** Fires due timers and sends the messages that do not depend on unsaved state. */
+    public void prepare(long nowMs) {
+        router.setNowMs(nowMs);
+        watermarks.updateLocalLevel(storage.freeBytes(), mapCache.map(), nowMs);
+        router.versionFloor().proposeWhereNeeded();
+        raft.prepare(nowMs);
+    }
+
+    /**
+     * Returns whether a local leader has committed entries that it has not announced to its followers yet. See
+     * {@link MultiRaft#hasUnannouncedCommits}.
+     */
+    public boolean hasUnannouncedCommits() {
+        return raft.hasUnannouncedCommits();
+    }
+
+    /**
+     * Makes the local leaders announce their new commit indexes in this iteration. Call it before {@link #prepare}. See
+     * {@link MultiRaft#announceCommits}.
+     */
+    public void announceCommits(long nowMs) {
+        raft.announceCommits(nowMs);
+    }
+
+    /** Returns whether {@link #save} has anything to write. */
+    public boolean hasUnsavedState() {
+        return raft.hasUnsavedState();
+    }
+
+    /** Persists all state that the rest of this event-loop iteration depends on. */
+    public void save() {
+        raft.save();
+    }
+
+    /**
+     * Sends the messages that had to wait for {@link #save}, applies committed entries, responds to clients, and
+     * advances shard migrations and membership changes.
+     */
+    public void finish(long nowMs) {
+        router.setNowMs(nowMs);
+        raft.finish(nowMs);
+        if (!replicaManager.isAdmitted() && replicaManager.tryBootstrap(mapCache.map(), transport::hasHandshakedWith)) {
+            reconcileWithMap(nowMs);
+        }
+        syncMapFromController(nowMs);
+        broadcastMapIfLeader();
+        mapCache.tick(nowMs);
+        router.tick();
+        migrator.tick(nowMs);
+        membership.tick(nowMs);
+    }
+
+    private void syncMapFromController(long nowMs) {
+        if (replicaManager.controller() != null) {
+            updateMap(
+                    replicaManager.controller().map(),
+                    replicaManager.controller().desiredMembership(),
+                    nowMs);
+        }
+    }
+
+    private void updateMap(ShardMap newMap, DesiredMembership desiredMembership, long nowMs) {
+        if (mapCache.updateIfNewer(newMap, desiredMembership)) {
+            reconcileWithMap(nowMs);
+        }
+    }
+
+    /** Brings the local replicas and peer links in line with the current shard map and desired membership. */
+    private void reconcileWithMap(long nowMs) {
+        replicaManager.reconcile(mapCache.map(), mapCache.desiredMembership(), nowMs);
+        transport.updatePeers(
+                replicaManager.peerNodes(mapCache.map()),
+                mapCache.desiredMembership().incarnations(),
+                !replicaManager.isAdmitted());
+        leaders.refreshMap();
+    }
+
+    /**
+     * Broadcasts the shard map if this node leads the controller group and either the map has changed or the node has
+     * just become the leader.
+     */
+    private void broadcastMapIfLeader() {
+        boolean isLeader = replicaManager.controller() != null && raft.leaderId(ShardMap.CONTROLLER) == nodeId;
+        if (isLeader && (!wasControllerLeader || mapCache.map().revision() != broadcastRevision)) {
+            broadcastRevision = mapCache.map().revision();
+            mapCache.broadcastMap();
+        }
+        wasControllerLeader = isLeader;
+    }
+
+    /** Returns the time at which the next event-loop iteration must run if no input arrives. It may be in the past. */
+    public long nextDeadlineMs() {
+        long migrationMs = Math.min(migrator.nextDeadlineMs(), membership.nextDeadlineMs());
+        return Math.min(nextTimerMs(), Math.min(migrationMs, router.nextDeadlineMs()));
+    }
+
+    /**
+     * Returns the earliest deadline of the timers that may fire slightly late. Unlike {@link #nextDeadlineMs}, it
+     * ignores migrations, membership changes and key expiry.
+     */
+    public long nextTimerMs() {
+        return Math.min(raft.nextDeadlineMs(), Math.min(mapCache.nextDeadlineMs(), router.nextTimerMs()));
+    }
+
+    /** Performs periodic housekeeping. Call it about once a second. */
+    public void runMaintenance(long nowMs) {
+        if (watermarks.shouldDropPartialSnapshots()) {
+            raft
+                    .abortIncomingSnapshots(); // A partial snapshot may occupy the very space that its remaining chunks
+                                               // need.
+        }
+        views.closeIdleViews(nowMs);
+        storage.runMaintenance(nowMs);
+        if (watermarks.levelOf(nodeId) != DiskWatermarks.Level.ENOUGH) {
+            DiskWatermarks.Level requiredLevel =
+                    DiskWatermarks.Level.values()[watermarks.levelOf(nodeId).ordinal() - 1];
+            transferLeaderships(requiredLevel, nowMs);
+        }
+    }
+
+    /** Fails all pending requests. No response is sent after this method returns (HAZARDS A9). */
+    public void stop() {
+        raft.stop();
+        router.stop();
+        views.close();
+    }
+
+    // --- Queries for status output and for the event loop ---
+
+    /** Returns the latest shard map, including the leaders that this node knows. May be called from any thread. */
+    public ShardMap map() {
+        return leaders.map();
+    }
+
+    /**
+     * Returns whether this node leads the group or has led it since the node started. May be called from any thread.
+     */
+    public boolean hasLed(int groupId) {
+        return leaders.hasLed(groupId);
+    }
+
+    /** Copies the currently known leaders into the published shard map. Call it whenever a leader has changed. */
+    public void refreshMap() {
+        leaders.refreshMap();
+    }
+
+    public int nodeId() {
+        return nodeId;
+    }
+
+    public String groupName(int groupId) {
+        return leaders.groupName(groupId);
+    }
+
+    public String nodeName(int id) {
+        return leaders.nodeName(id);
+    }
+
+    public boolean isLeader(int groupId) {
+        return leaders.isLeader(groupId);
+    }
+
+    /** Rejects a request that was never started because the node is shutting down. */
+    public void rejectOnShutdown(PendingRequest pending) {
+        router.rejectOnShutdown(pending);
+    }
+
+    /**
+     * Builds the rejection of a fault-injection request for a node that does not allow faults. A node that allows them
+     * handles such requests before they reach the core.
+     */
+    public static Response.Refused faultsDisabledRejection(String name) {
+        String message = "%s does not allow faults. Put 'faults: true' under 'node:' in the topology, and restart the "
+                + "node.";
+        return new Response.Refused(Response.Code.BAD_REQUEST, message.formatted(name), 0);
+    }
+
+    /** Returns the ids of the groups that have a replica on this node, in ascending order. */
+    public List<Integer> groups() {
+        return raft.groupIds();
+    }
+
+    /** Returns a copy of the Raft state of the group's local replica. */
+    public RaftStatus status(int groupId) {
+        return raft.status(groupId);
+    }
+
+    /** Returns diagnostics for each local replica, including a summary of its log. */
+    public List<NodeSight.Replica> replicaDiagnostics(long nowMs) {
+        return reporter.replicaDiagnostics(nowMs);
+    }
+
+    /** Sets an observer that sees each outgoing Raft message before it is sent. */
+    public void setMessageObserver(Outbox observer) {
+        messageObserver = observer;
+    }
+
+    /** Returns the state machine of the group's local replica, or null if there is none. */
+    public KvMachine machine(int groupId) {
+        return replicaManager.machines().get(groupId);
+    }
+
+    /** Returns the state machine of the local controller replica, or null if there is none. */
+    public Controller controller() {
+        return replicaManager.controller();
+    }
+
+    /** Returns the free-space level of this node's disk. */
+    public DiskWatermarks.Level diskLevel() {
+        return watermarks.levelOf(nodeId);
+    }
+
+    /**
+     * Starts a leadership transfer to the most up-to-date follower in every group that this node leads, and returns the
+     * ids of the groups in which a transfer was started.
+     */
+    public List<Integer> transferLeaderships(long nowMs) {
+        return transferLeaderships(DiskWatermarks.Level.NONE, nowMs);
+    }
+
+    private List<Integer> transferLeaderships(DiskWatermarks.Level requiredLevel, long nowMs) {
+        List<Integer> transferring = new ArrayList<>();
+        int previousTarget = 0;
+        for (int groupId : raft.groupIds()) {
+            RaftStatus.Peer target =
+                    leaders.selectTransferTarget(raft.status(groupId), requiredLevel, previousTarget, nowMs);
+            if (target != null) {
+                raft.transferLeadership(groupId, target.nodeId(), nowMs);
+                transferring.add(groupId);
+                previousTarget = replicaManager.prefersSingleLeader() ? target.nodeId() : 0;
+            }
+        }
+        return transferring;
+    }
+}

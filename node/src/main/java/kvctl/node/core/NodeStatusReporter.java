@@ -1,0 +1,229 @@
+package kvctl.node.core;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Collectors;
+import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.ShardState;
+import kvctl.node.kv.command.CommandText;
+import kvctl.node.migration.ShardMigrator;
+import kvctl.protocol.EntryText;
+import kvctl.protocol.NodeSight;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardStatus;
+import kvctl.raft.Entry;
+import kvctl.raft.MultiRaft;
+import kvctl.raft.RaftStatus;
+import kvctl.storage.DiskUsage;
+
+/**
+ * Builds the status and diagnostic reports of a node, covering its process, replicas and shards. Only the node's event
+ * loop thread uses this class.
+ */
+final class NodeStatusReporter {
+    private final NodeCore.Dependencies dependencies;
+    private final MultiRaft raft;
+    private final ReplicaManager replicaManager;
+    private final ShardMigrator migrator;
+    private final LeaderTracker leaders;
+
+    NodeStatusReporter(
+            NodeCore.Dependencies dependencies,
+            MultiRaft raft,
+            ReplicaManager replicaManager,
+            ShardMigrator migrator,
+            LeaderTracker leaders) {
+        this.dependencies = dependencies;
+        this.raft = raft;
+        this.replicaManager = replicaManager;
+        this.migrator = migrator;
+        this.leaders = leaders;
+    }
+
+    /**
+     * Returns the status of the node's process, storage and replicas.
+     *
+     * @param nowMs the current time on the replica clock
+     */
+    NodeStatus status(long nowMs) {
+        List<NodeStatus.Replica> replicas = new ArrayList<>();
+        for (int groupId : raft.groupIds()) {
+            KvMachine machine = replicaManager.machines().get(groupId);
+            replicas.add(replicaStatus(raft.status(groupId), machine == null ? 0 : machine.keyCount(), nowMs));
+        }
+        if (!replicaManager.isAdmitted()) {
+            Role role = hasLostDisk() ? Role.WIPED : Role.NEW;
+            leaders.map().groups().stream()
+                    .filter(group ->
+                            group.nodeIds().contains(replicaManager.self().id()))
+                    .map(group -> placeholderReplicaStatus(group, role))
+                    .forEach(replicas::add);
+        }
+        NodeCore.ProcessDetails process = dependencies.processInfo().get();
+        DiskUsage usage = dependencies.storage().usage();
+        return new NodeStatus(
+                replicaManager.self().id(),
+                replicaManager.self().name(),
+                process.pid(),
+                process.uptimeMs(),
+                dependencies.storage().incarnation(),
+                process.otherBytes() + (usage.durable() ? usage.bytes() : 0),
+                process.rssBytes(),
+                storeStatus(usage),
+                replicas,
+                process.faults());
+    }
+
+    /**
+     * Returns diagnostics for each local replica, including a summary of its log.
+     *
+     * @param nowMs the current time on the replica clock
+     */
+    List<NodeSight.Replica> replicaDiagnostics(long nowMs) {
+        return raft.groupIds().stream()
+                .map(id -> replicaDiagnostics(raft.status(id), nowMs))
+                .toList();
+    }
+
+    private NodeSight.Replica replicaDiagnostics(RaftStatus status, long nowMs) {
+        KvMachine machine = replicaManager.machines().get(status.groupId());
+        List<ShardState> shards = machine == null ? List.of() : machine.shardStates();
+        return ReplicaDiagnostics.of(
+                raft,
+                status,
+                nowMs,
+                shards.stream().mapToLong(ShardState::reads).sum(),
+                shards.stream().mapToLong(ShardState::writes).sum(),
+                peer -> leaders.isAlive(peer, nowMs));
+    }
+
+    /** Returns readable descriptions of the last {@code count} entries of each local Raft log. */
+    List<EntryText> describeLastEntries(int count) {
+        List<EntryText> texts = new ArrayList<>();
+        for (int groupId : raft.groupIds()) {
+            for (Entry entry : raft.lastEntries(groupId, count)) {
+                String text = switch (entry.kind()) {
+                    case NOOP -> "no-op";
+                    case MEMBERS -> "members";
+                    case COMMAND -> groupId == ShardMap.CONTROLLER ? "map" : CommandText.summarize(entry.command());
+                };
+                texts.add(new EntryText(groupId, entry.index(), entry.term(), text));
+            }
+        }
+        return texts;
+    }
+
+    /**
+     * Returns whether this node has lost its disk: its peers remember a different disk and have not readmitted the node
+     * with the current one.
+     */
+    boolean hasLostDisk() {
+        return !replicaManager.isAdmitted() && dependencies.transport().isRejectedByPeer();
+    }
+
+    /** Returns a message that explains why this node, which has not been admitted to the cluster yet, holds no data. */
+    String notAdmittedMessage() {
+        String name = replicaManager.self().name();
+        if (hasLostDisk()) {
+            return name + " has lost its disk, and the other nodes have not accepted it with a new one yet.";
+        }
+        String absent = replicaManager.peerNodes(leaders.map()).stream()
+                .filter(node -> node.nodeId() != replicaManager.self().id()
+                        && !dependencies.transport().hasHandshakedWith(node.nodeId()))
+                .map(ShardMap.Node::name)
+                .collect(Collectors.joining(", "));
+        return name + " has an empty disk and waits for " + absent
+                + ": a new cluster starts when all its nodes have been running.";
+    }
+
+    /** Returns the kvctl release that the node runs. */
+    String releaseVersion() {
+        return dependencies.processInfo().get().version();
+    }
+
+    /**
+     * Returns the name of a node that does not support this protocol version, or null if none is known. See
+     * {@link kvctl.node.control.ControlSender#findOutdatedNode}.
+     */
+    String findOutdatedNode(int version, boolean connectedOnly) {
+        return dependencies.transport().findOutdatedNode(version, connectedOnly);
+    }
+
+    /**
+     * Returns whether all other nodes are known to support this protocol version. See
+     * {@link kvctl.node.control.ControlSender#allNodesSupport}.
+     */
+    boolean allNodesSupport(int version) {
+        return dependencies.transport().allNodesSupport(version);
+    }
+
+    /** Returns the word that messages use for the node's storage medium: disk or memory. */
+    String storageMedium() {
+        return dependencies.storage().usage().storageMedium();
+    }
+
+    private NodeStatus.Store storeStatus(DiskUsage usage) {
+        return new NodeStatus.Store(
+                usage.durable(),
+                usage.bytes(),
+                usage.livePercent(),
+                usage.cleanedBytes(),
+                replicaManager.diskWatermarks().freeBytes(),
+                replicaManager.diskWatermarks().lowWatermarkBytes());
+    }
+
+    private NodeStatus.Replica replicaStatus(RaftStatus status, long keys, long nowMs) {
+        List<NodeStatus.Peer> peers = new ArrayList<>();
+        for (RaftStatus.Peer peer : status.peers()) {
+            peers.add(new NodeStatus.Peer(peer.nodeId(), peer.matchIndex(), leaders.isAlive(peer, nowMs)));
+        }
+        return new NodeStatus.Replica(
+                status.groupId(),
+                leaders.groupName(status.groupId()),
+                ReplicaDiagnostics.reportedRole(status).word(),
+                status.currentTerm(),
+                status.leaderId(),
+                status.groupCommitIndex(),
+                status.lastApplied(),
+                status.lastLogIndex(),
+                status.firstLogIndex(),
+                status.logBytes(),
+                keys,
+                peers);
+    }
+
+    /**
+     * Returns a placeholder status for a replica that is assigned to this node but cannot start until the node's disk
+     * is admitted to the cluster.
+     */
+    private static NodeStatus.Replica placeholderReplicaStatus(ShardMap.Group group, Role role) {
+        return new NodeStatus.Replica(group.groupId(), group.name(), role.word(), 0, 0, 0, 0, 0, 1, 0, 0, List.of());
+    }
+
+    /** Returns the status of the shards of all local replicas, as of each replica's last applied entry. */
+    List<ShardStatus> shardStatuses() {
+        List<ShardStatus> shards = new ArrayList<>();
+        replicaManager.machines().forEach((groupId, machine) -> {
+            for (ShardState state : machine.shardStates()) {
+                boolean receiving = state.status() == ShardState.Status.RECEIVING;
+                shards.add(new ShardStatus(
+                        state.shardId(),
+                        groupId,
+                        state.status().name().toLowerCase(Locale.ROOT),
+                        state.configNumber(),
+                        state.peerGroupId(),
+                        state.keys(),
+                        state.bytes(),
+                        state.reads(),
+                        state.writes(),
+                        state.copiedBytes(),
+                        state.totalBytes(),
+                        receiving ? migrator.waitReason(groupId, state.shardId()) : ""));
+            }
+        });
+        return shards;
+    }
+}

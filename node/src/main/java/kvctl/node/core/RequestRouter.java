@@ -1,0 +1,658 @@
+package kvctl.node.core;
+
+import java.util.Map;
+import java.util.function.LongFunction;
+import java.util.function.Supplier;
+import kvctl.node.controller.Controller;
+import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.command.RestoreCommand;
+import kvctl.node.kv.command.TxnCommand;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.Ack;
+import kvctl.protocol.Freshness;
+import kvctl.protocol.Hello;
+import kvctl.protocol.Limits;
+import kvctl.protocol.Op;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.Response.Code;
+import kvctl.protocol.Response.Refused;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Shards;
+import kvctl.protocol.Txn;
+import kvctl.raft.CompletionCallback;
+import kvctl.raft.MultiRaft;
+
+/**
+ * Routes client requests to the local replicas. It finds the group that serves a key, proposes writes, starts reads,
+ * and converts the results to responses. Only the node's event loop thread uses this class.
+ */
+final class RequestRouter {
+    private final Topology.Node self;
+    private final MultiRaft raft;
+    private final ReplicaManager replicaManager;
+    private final LeaderTracker leaders;
+    private final NodeStatusReporter reporter;
+    private final ShardViewRegistry views;
+    private final ExpiryScheduler expiryScheduler;
+    private final WatchManager watches;
+    private final ConsistencyHandler consistency;
+    private final UpgradePolicy upgrades;
+    private final VersionFloorEnforcer versionFloor;
+    private final Supplier<ShardMap> latestMap;
+    private long nowMs;
+
+    /**
+     * Creates a request router for the node's replicas.
+     *
+     * @param reporter builds the node's status responses
+     * @param views the shard snapshots that clients read page by page
+     * @param latestMap supplies the latest shard map that this node knows, without leader hints
+     */
+    RequestRouter(
+            MultiRaft raft,
+            ReplicaManager replicaManager,
+            LeaderTracker leaders,
+            NodeStatusReporter reporter,
+            ShardViewRegistry views,
+            Supplier<ShardMap> latestMap) {
+        this.self = replicaManager.self();
+        this.raft = raft;
+        this.replicaManager = replicaManager;
+        this.leaders = leaders;
+        this.reporter = reporter;
+        this.views = views;
+        this.expiryScheduler =
+                new ExpiryScheduler(raft, replicaManager, groupId -> checkDiskSpace(groupId, true) == null);
+        this.watches = new WatchManager(replicaManager);
+        this.consistency = new ConsistencyHandler(raft, replicaManager, leaders);
+        this.upgrades = new UpgradePolicy(replicaManager, reporter);
+        this.versionFloor = new VersionFloorEnforcer(raft, replicaManager);
+        this.latestMap = latestMap;
+    }
+
+    VersionFloorEnforcer versionFloor() {
+        return versionFloor;
+    }
+
+    /** Sets the current time on the replica clock. */
+    void setNowMs(long replicaMs) {
+        nowMs = replicaMs;
+        replicaManager.setNowMs(replicaMs);
+    }
+
+    /**
+     * Handles one client request. The response is sent immediately or at the end of an event-loop iteration.
+     *
+     * @param realMs the current time on the clock that the request's deadline refers to
+     * @param replicaMs the current time on the replica clock
+     */
+    void handleRequest(PendingRequest pending, long realMs, long replicaMs) {
+        if (realMs >= pending.deadlineMs()) {
+            pending.respond(
+                    newRejection(Code.EXPIRED, "The time limit of this request had passed before it was started.", 0));
+            return;
+        }
+        setNowMs(replicaMs);
+        Request request = pending.request();
+        if (request instanceof Request.Write write) {
+            handleWrite(pending, write);
+        } else if (request instanceof Request.Get get) {
+            handleGet(pending, get);
+        } else if (request instanceof Request.Transact transact) {
+            handleTransaction(pending, transact);
+        } else if (request instanceof Request.Watch watch) {
+            handleWatch(pending, watch);
+        } else if (request instanceof Request.Scan scan) {
+            handleScan(pending, scan);
+        } else if (request instanceof Request.ReadView view) {
+            handleReadView(pending, view);
+        } else if (request instanceof Request.Restore restore) {
+            handleRestore(pending, restore);
+        } else {
+            handleClusterRequest(pending, request);
+        }
+    }
+
+    private void handleClusterRequest(PendingRequest pending, Request request) {
+        if (request instanceof Request.GetMap) {
+            pending.respond(
+                    reporter.hasLostDisk()
+                            ? newRejection(Code.BUSY, reporter.notAdmittedMessage(), 0)
+                            : new Response.MapReply(leaders.map()));
+        } else if (request instanceof Request.GetStatus) {
+            pending.respond(new Response.StatusReply(reporter.status(nowMs)));
+        } else if (request instanceof Request.GetVersion) {
+            pending.respond(new Response.VersionReply(reporter.releaseVersion()));
+        } else if (request instanceof Request.TransferLeadership transfer) {
+            pending.respond(handleLeadershipTransfer(transfer));
+        } else if (request instanceof Request.Campaign campaign) {
+            pending.respond(handleCampaign(campaign.groupId()));
+        } else if (request instanceof Request.GetEntryTexts get) {
+            pending.respond(
+                    pending.isSinkFull()
+                            ? PendingRequest.SLOW_CLIENT_REJECTION
+                            : new Response.EntryTextsReply(reporter.describeLastEntries(get.count())));
+        } else if (request instanceof Request.GetShards) {
+            pending.respond(new Response.ShardsReply(reporter.shardStatuses()));
+        } else if (request instanceof Request.OfFaults) {
+            pending.respond(NodeCore.faultsDisabledRejection(self.name()));
+        } else if (request instanceof Request.OfPrograms) {
+            pending.respond(
+                    newRejection(Code.BAD_REQUEST, self.name() + " is a node of kvctl, and runs no program.", 0));
+        } else {
+            handleControllerRequest(pending, request);
+        }
+    }
+
+    /**
+     * Responds to the watches that are ready and schedules key expiry. Called at the end of each event-loop iteration.
+     */
+    void tick() {
+        watches.respondToReadyWatches(nowMs);
+        expiryScheduler.proposeDueTicks(nowMs);
+    }
+
+    /** Returns the time at which the next pending watch times out. This timer may fire slightly late. */
+    long nextTimerMs() {
+        return watches.nextDeadlineMs();
+    }
+
+    /** Returns the time at which the next key is due to expire. */
+    long nextDeadlineMs() {
+        return expiryScheduler.nextDeadlineMs();
+    }
+
+    void stop() {
+        watches.stop(this::rejectOnShutdown);
+    }
+
+    // --- Controller requests ---
+
+    private void handleControllerRequest(PendingRequest pending, Request request) {
+        Controller controller = replicaManager.controller();
+        if (controller == null) {
+            pending.respond(noReplicaRejection(ShardMap.CONTROLLER));
+        } else if (request instanceof Request.SteerMoves steer) {
+            raft.propose(
+                    ShardMap.CONTROLLER,
+                    Controller.encodeMigrationControl(steer),
+                    newCallback(pending, ShardMap.CONTROLLER));
+        } else if (request instanceof Request.Reconfigure change && !change.planOnly()) {
+            handleReconfigure(pending, change);
+        } else {
+            raft.read(ShardMap.CONTROLLER, newCallback(pending, ShardMap.CONTROLLER));
+        }
+    }
+
+    private void handleReconfigure(PendingRequest pending, Request.Reconfigure change) {
+        Refused versionRejection =
+                Controller.isMembershipChange(change.change()) ? checkNodeVersions(Hello.CHANGES_MEMBERS, true) : null;
+        if (versionRejection != null) {
+            pending.respond(versionRejection);
+            return;
+        }
+        Refused diskRejection =
+                leaders.isLeader(ShardMap.CONTROLLER) ? checkDiskSpace(ShardMap.CONTROLLER, true) : null;
+        if (diskRejection != null) {
+            pending.respond(diskRejection);
+            return;
+        }
+        propose(pending, ShardMap.CONTROLLER, () -> Controller.encodeReconfigure(change));
+    }
+
+    /**
+     * Returns a rejection if some node runs a release that cannot decode entries of this protocol version, otherwise
+     * null.
+     */
+    private Refused checkNodeVersions(int version, boolean connectedOnly) {
+        String name = reporter.findOutdatedNode(version, connectedOnly);
+        return name == null
+                ? null
+                : newRejection(
+                        Code.CONFLICT,
+                        name + " runs an older release of kvctl that does not support this; restart the node with "
+                                + "this release first.",
+                        0);
+    }
+
+    private void handleWrite(PendingRequest pending, Request.Write write) {
+        String problem = write.op() == Op.CAS && pending.ack() == Ack.LEADER
+                ? "A cas can't be acknowledged by the leader alone, because its result is known only when it is "
+                        + "applied."
+                : Limits.validateWrite(write.key(), write.value());
+        if (problem != null) {
+            pending.respond(newRejection(Code.BAD_REQUEST, problem, 0));
+            return;
+        }
+        int shardId = Shards.forKey(write.key(), shardCount());
+        int groupId = groupOf(shardId);
+        Refused versionRejection = write.tag().isNamed() ? checkNodeVersions(Hello.NAMES_WRITES, false) : null;
+        Refused rejection =
+                versionRejection == null ? checkWritable(groupId, shardId, write.op() == Op.DELETE) : versionRejection;
+        if (rejection != null) {
+            pending.respond(rejection);
+            return;
+        }
+        byte[] command;
+        try {
+            command = upgrades.wrapIfUpgradeDue(groupId, shardId, KvMachine.encodeWrite(write, shardId), false);
+        } catch (IllegalArgumentException e) {
+            pending.respond(newRejection(Code.BAD_REQUEST, e.getMessage(), 0));
+            return;
+        }
+        if (write.op() != Op.PUT) {
+            expiryScheduler.expireBeforeWrite(groupId, shardId, write.key());
+        }
+        if (consistency.isLeaderOnlyAck(
+                pending, write, replicaManager.machines().get(groupId), shardId)) {
+            raft.proposeWithLeaderAck(groupId, command, newCallback(pending, groupId));
+        } else {
+            raft.propose(groupId, command, newCallback(pending, groupId));
+        }
+    }
+
+    /**
+     * Returns the reason for rejecting a write to the shard without proposing it, or null if it may be proposed. A
+     * write on a follower passes this check, because {@link MultiRaft} rejects it.
+     */
+    private Refused checkWritable(int groupId, int shardId, boolean isSmall) {
+        KvMachine machine = replicaManager.machines().get(groupId);
+        if (machine == null) {
+            return noReplicaRejection(groupId);
+        }
+        if (!leaders.isLeader(groupId)) {
+            return null;
+        }
+        if (versionFloor.isFloorPending(groupId, shardId)) {
+            return restoringRejection(shardId);
+        }
+        // Reject without proposing, because clients keep retrying until the shard has reached its new group.
+        return machine.serves(shardId) ? checkDiskSpace(groupId, isSmall) : notServedRejection(groupId, shardId);
+    }
+
+    private void handleRestore(PendingRequest pending, Request.Restore restore) {
+        int groupId = restore.shardId() < shardCount() ? groupOf(restore.shardId()) : ShardMap.NO_GROUP;
+        boolean hasTtls = Response.Row.anyEnds(restore.rows());
+        Refused versionRejection = checkNodeVersions(Hello.SHARD_UPGRADE_VERSION, false);
+        Refused rejection =
+                versionRejection == null ? checkWritable(groupId, restore.shardId(), false) : versionRejection;
+        if (rejection != null) {
+            pending.respond(rejection);
+        } else if (hasTtls) {
+            proposeWithTimestamp(
+                    pending,
+                    groupId,
+                    restore.shardId(),
+                    stampMs -> RestoreCommand.encode(restore, shardCount(), stampMs));
+        } else {
+            propose(pending, groupId, () -> RestoreCommand.encode(restore, shardCount(), 0));
+        }
+    }
+
+    private void handleTransaction(PendingRequest pending, Request.Transact transact) {
+        Txn txn = transact.txn();
+        String problem = txn.problem();
+        problem = problem == null ? Txn.apart(txn.keys(), shardCount()) : problem;
+        if (problem != null) {
+            pending.respond(newRejection(Code.BAD_REQUEST, problem, 0));
+            return;
+        }
+        int shardId = Shards.forKey(transact.key(), shardCount());
+        int groupId = groupOf(shardId);
+        boolean onlyDeletes = txn.writes().stream().allMatch(write -> write.action() == Txn.Action.DELETE);
+        Refused versionRejection = checkNodeVersions(Hello.KEEPS_TIME, false);
+        Refused rejection = versionRejection == null ? checkWritable(groupId, shardId, onlyDeletes) : versionRejection;
+        if (rejection == null) {
+            proposeWithTimestamp(
+                    pending,
+                    groupId,
+                    shardId,
+                    stampMs -> upgrades.wrapIfUpgradeDue(
+                            groupId, shardId, new TxnCommand(shardId, transact.tag(), stampMs, txn).encode(), true));
+        } else {
+            pending.respond(rejection);
+        }
+    }
+
+    /**
+     * Proposes a command that carries the shard's current timestamp. A new leader rejects the request until it has
+     * applied all entries that earlier leaders timestamped, because only then does it know the shard's time (HAZARDS
+     * T2).
+     */
+    private void proposeWithTimestamp(PendingRequest pending, int groupId, int shardId, LongFunction<byte[]> command) {
+        if (raft.isLeaderReady(groupId)) {
+            propose(
+                    pending,
+                    groupId,
+                    () -> command.apply(
+                            replicaManager.machines().get(groupId).clocks().issueTimestamp(shardId)));
+        } else if (raft.leaderId(groupId) == self.id()) {
+            pending.respond(newRejection(
+                    Code.BUSY,
+                    "%s has only just been elected in %s.".formatted(self.name(), leaders.groupName(groupId)),
+                    0));
+        } else {
+            pending.respond(leaders.notLeaderRejection(groupId));
+        }
+    }
+
+    /**
+     * Encodes and proposes a command, or rejects the request if it is invalid.
+     *
+     * @param command encodes the command; it throws {@link IllegalArgumentException} with a user-facing message if the
+     *     request is invalid
+     */
+    private void propose(PendingRequest pending, int groupId, Supplier<byte[]> command) {
+        byte[] bytes;
+        try {
+            bytes = command.get();
+        } catch (IllegalArgumentException e) {
+            pending.respond(newRejection(Code.BAD_REQUEST, e.getMessage(), 0));
+            return;
+        }
+        raft.propose(groupId, bytes, newCallback(pending, groupId));
+    }
+
+    /**
+     * Handles a watch request. Every such request confirms leadership again, so that a watch does not wait long on a
+     * partitioned node.
+     */
+    private void handleWatch(PendingRequest pending, Request.Watch watch) {
+        int groupId = watch.shardId() < shardCount() ? groupOf(watch.shardId()) : ShardMap.NO_GROUP;
+        Refused rejection = replicaManager.machines().containsKey(groupId)
+                ? checkNodeVersions(Hello.KEEPS_TIME, false)
+                : noReplicaRejection(groupId);
+        if (watch.watched().length > Limits.MAX_KEY_BYTES) {
+            pending.respond(newRejection(Code.BAD_REQUEST, Limits.validateKey(watch.watched()), 0));
+        } else if (rejection != null) {
+            pending.respond(rejection);
+        } else if (!expiryScheduler.startShardClock(groupId, watch.shardId(), newCallback(pending, groupId))) {
+            raft.read(groupId, newCallback(pending, groupId));
+        }
+    }
+
+    /**
+     * Opens a snapshot view of a shard or reads its next page. Followers serve this request too, so that replicas can
+     * be compared.
+     */
+    private void handleReadView(PendingRequest pending, Request.ReadView view) {
+        if (view.viewId() != 0) {
+            pending.respond(
+                    pending.isSinkFull()
+                            ? PendingRequest.SLOW_CLIENT_REJECTION
+                            : views.readPage(view.viewId(), view.from(), nowMs));
+            return;
+        }
+        int groupId = view.shardId() < shardCount() ? groupOf(view.shardId()) : ShardMap.NO_GROUP;
+        boolean isLocal = replicaManager.machines().containsKey(groupId);
+        if (isLocal && pending.freshness() != null && pending.freshness().level() == Freshness.Level.STALE) {
+            // Needs no leader, because a group that has lost most of its disks cannot elect one.
+            newCallback(pending, groupId).onSuccess(0, null);
+        } else if (isLocal) {
+            raft.readOnAnyReplica(groupId, newCallback(pending, groupId));
+        } else {
+            pending.respond(noReplicaRejection(groupId));
+        }
+    }
+
+    private void startRead(PendingRequest pending, int shardId) {
+        int groupId = groupOf(shardId);
+        if (!replicaManager.machines().containsKey(groupId)) {
+            pending.respond(noReplicaRejection(groupId));
+        } else if (consistency.isLinearizableLeaderRead(pending)) {
+            raft.read(groupId, newCallback(pending, groupId));
+        } else {
+            consistency.startRead(newCallback(pending, groupId), nowMs);
+        }
+    }
+
+    private RequestCallback newCallback(PendingRequest pending, int groupId) {
+        return new RequestCallback(this, pending, groupId, null);
+    }
+
+    /**
+     * Returns the group to which requests for a shard are routed. It prefers a local group that serves the shard
+     * according to its applied state, and otherwise uses the shard map. Whether the group really serves the shard is
+     * decided later, when the write is applied or the read is served (HAZARDS G4).
+     */
+    private int groupOf(int shardId) {
+        int owner = latestMap.get().shardGroups()[shardId];
+        KvMachine ownerMachine = replicaManager.machines().get(owner);
+        if (ownerMachine != null && ownerMachine.serves(shardId)) {
+            return owner;
+        }
+        for (Map.Entry<Integer, KvMachine> each : replicaManager.machines().entrySet()) {
+            if (each.getValue().serves(shardId)) {
+                return each.getKey();
+            }
+        }
+        int target = latestMap.get().movingTo()[shardId];
+        return ownerMachine != null || !replicaManager.machines().containsKey(target) ? owner : target;
+    }
+
+    int groupOf(byte[] key) {
+        return groupOf(Shards.forKey(key, shardCount()));
+    }
+
+    private void handleGet(PendingRequest pending, Request.Get get) {
+        String problem = Limits.validateKey(get.key());
+        if (problem == null) {
+            startRead(pending, Shards.forKey(get.key(), shardCount()));
+        } else {
+            pending.respond(newRejection(Code.BAD_REQUEST, problem, 0));
+        }
+    }
+
+    private void handleScan(PendingRequest pending, Request.Scan scan) {
+        int shardCount = shardCount();
+        if (scan.shardId() < 0 || scan.shardId() >= shardCount) {
+            String message = "There is no shard %d; shards are 0 to %d.".formatted(scan.shardId(), shardCount - 1);
+            pending.respond(newRejection(Code.BAD_REQUEST, message, 0));
+        } else if (scan.limit() < 1 || scan.limit() > Limits.MAX_PAGE_ROWS && scan.limit() != Request.Scan.COUNT) {
+            String message = "A page must have 1 to %d rows, not %d.".formatted(Limits.MAX_PAGE_ROWS, scan.limit());
+            pending.respond(newRejection(Code.BAD_REQUEST, message, 0));
+        } else {
+            startRead(pending, scan.shardId());
+        }
+    }
+
+    private int shardCount() {
+        return leaders.map().shardGroups().length;
+    }
+
+    /**
+     * Completes a request once its write has been applied or accepted by the leader, or once its read may be served.
+     * Called by {@link RequestCallback#onSuccess}.
+     */
+    void onCompleted(RequestCallback callback, long index, Object reply) {
+        PendingRequest pending = callback.pending();
+        Request request = pending.request();
+        KvMachine machine = replicaManager.machines().get(callback.groupId());
+        if (!isMutation(request) && pending.isSinkFull()) {
+            pending.respond(PendingRequest.SLOW_CLIENT_REJECTION);
+        } else if (callback.relaxedLevel() != Freshness.Level.STALE
+                && versionFloor.isFloorPending(callback.groupId(), shardReadBy(request))) {
+            pending.respond(restoringRejection(shardReadBy(request)));
+        } else if (request instanceof Request.Get get) {
+            // A read waits for at most one expiry tick.
+            boolean mayWait = reply == null && callback.relaxedLevel() != Freshness.Level.STALE;
+            serveGet(callback, get, mayWait);
+        } else if (request instanceof Request.Watch watch) {
+            watches.add(pending, watch, callback.groupId(), nowMs);
+        } else if (request instanceof Request.Scan scan) {
+            Response result = scan.limit() == Request.Scan.COUNT ? machine.countKeys(scan) : machine.scan(scan);
+            pending.respond(consistency.applyReadGuarantee(callback, scan.shardId(), result, nowMs));
+        } else if (request instanceof Request.ReadView view) {
+            pending.respond(views.open(machine, view.shardId(), nowMs));
+        } else if (request instanceof Request.GetConfiguration get) {
+            pending.respond(replicaManager.controller().configuration(get.number()));
+        } else if (request instanceof Request.Reconfigure change && change.planOnly()) {
+            pending.respond(replicaManager.controller().plan(change));
+        } else {
+            pending.respond(
+                    reply instanceof Response response
+                            ? response
+                            : new Response.Accepted((Long) reply, callback.groupId(), index));
+        }
+    }
+
+    /** Returns the shard that a get, scan or watch reads, or -1 for any other request. */
+    private int shardReadBy(Request request) {
+        if (request instanceof Request.Get get) {
+            return Shards.forKey(get.key(), shardCount());
+        } else if (request instanceof Request.Scan scan) {
+            return scan.shardId();
+        }
+        return request instanceof Request.Watch watch ? watch.shardId() : -1;
+    }
+
+    private static Refused restoringRejection(int shardId) {
+        return newRejection(Code.BUSY, "Shard " + shardId + " is still being restored from a checkpoint.", 0);
+    }
+
+    /**
+     * Serves a get from the local state machine.
+     *
+     * @param mayWait whether to wait for the entry that expires the key if its TTL has elapsed; the get is rejected if
+     *     there is no disk space for that entry
+     */
+    private void serveGet(RequestCallback callback, Request.Get get, boolean mayWait) {
+        int groupId = callback.groupId();
+        int shardId = Shards.forKey(get.key(), shardCount());
+        KvMachine machine = replicaManager.machines().get(groupId);
+        if (mayWait && expiryScheduler.expireBeforeRead(groupId, shardId, get.key(), callback)) {
+            return;
+        }
+        boolean isOverdue =
+                mayWait && leaders.isLeader(groupId) && machine.clocks().isExpiryOverdue(shardId, get.key());
+        Response response = isOverdue ? checkDiskSpace(groupId, true) : null;
+        if (response == null) {
+            response = consistency.applyReadGuarantee(callback, shardId, machine.get(shardId, get), nowMs);
+        }
+        callback.pending().respond(response);
+    }
+
+    /** Converts a Raft failure to a rejection and sends it to the client. Called by {@link RequestCallback#onFailure}. */
+    void onFailed(RequestCallback callback, CompletionCallback.Failure reason) {
+        int groupId = callback.groupId();
+        boolean isWrite = isMutation(callback.pending().request());
+        Response response = switch (reason) {
+            case NOT_LEADER ->
+                isWrite ? leaders.notLeaderRejection(groupId) : consistency.notLeaderRejection(callback, nowMs);
+            case TOO_OLD -> consistency.tooOldRejection(callback, nowMs);
+            case TOO_BUSY -> newRejection(Code.BUSY, leaders.groupName(groupId) + " has too many requests waiting.", 0);
+            case LOST_LEADERSHIP ->
+                isWrite
+                        ? newRejection(
+                                Code.LOST_LEADERSHIP,
+                                "%s lost the leadership of %s during the write."
+                                        .formatted(self.name(), leaders.groupName(groupId)),
+                                raft.leaderId(groupId))
+                        : leaders.notLeaderRejection(groupId);
+            case STOPPED ->
+                isWrite
+                        ? newRejection(Code.STOPPING, self.name() + " is stopping.", 0)
+                        : leaders.notLeaderRejection(groupId);
+        };
+        callback.pending().respond(response);
+    }
+
+    /** Rejects a request that was never started because the node is shutting down. */
+    void rejectOnShutdown(PendingRequest pending) {
+        pending.respond(newRejection(Code.NOT_LEADER, self.name() + " is stopping.", 0));
+    }
+
+    /**
+     * Returns whether the request changes replicated state. The proposal of such a request may still be applied after a
+     * failure, so its outcome is unknown without a response (HAZARDS E10).
+     */
+    private static boolean isMutation(Request request) {
+        return request instanceof Request.Write
+                || request instanceof Request.Transact
+                || request instanceof Request.Restore
+                || request instanceof Request.SteerMoves
+                || request instanceof Request.Reconfigure reconfigure && !reconfigure.planOnly();
+    }
+
+    private Refused notServedRejection(int groupId, int shardId) {
+        return newRejection(
+                Code.WRONG_GROUP,
+                "%s does not serve shard %d at the moment.".formatted(leaders.groupName(groupId), shardId),
+                0);
+    }
+
+    private Refused noReplicaRejection(int groupId) {
+        if (!replicaManager.isAdmitted()) {
+            return newRejection(Code.WRONG_GROUP, reporter.notAdmittedMessage(), 0);
+        }
+        int member = replicaManager.findRemoteMember(groupId);
+        if (member != 0) { // Redirect the client, or one with an outdated map would keep retrying this node.
+            String message = "%s no longer has a replica of %s, but %s does."
+                    .formatted(self.name(), leaders.groupName(groupId), leaders.nodeName(member));
+            return newRejection(Code.NOT_LEADER, message, member);
+        }
+        return newRejection(
+                Code.WRONG_GROUP, "%s has no replica of %s.".formatted(self.name(), leaders.groupName(groupId)), 0);
+    }
+
+    /**
+     * Returns a rejection if the group, which this node leads, has too little disk space for the write, otherwise null
+     * (HAZARDS D12).
+     */
+    private Refused checkDiskSpace(int groupId, boolean isSmall) {
+        String fullNode = replicaManager
+                .diskWatermarks()
+                .findFullNode(latestMap.get(), groupId, isSmall, id -> isAlive(groupId, id));
+        return fullNode == null
+                ? null
+                : newRejection(
+                        Code.BUSY,
+                        "%s accepts no writes: the %s of %s is nearly full."
+                                .formatted(leaders.groupName(groupId), reporter.storageMedium(), fullNode),
+                        0);
+    }
+
+    private boolean isAlive(int groupId, int nodeId) {
+        return nodeId == self.id()
+                || raft.status(groupId).peers().stream()
+                        .anyMatch(peer -> peer.nodeId() == nodeId && leaders.isAlive(peer, nowMs));
+    }
+
+    private Response handleLeadershipTransfer(Request.TransferLeadership transfer) {
+        int groupId = transfer.groupId();
+        if (!raft.groupIds().contains(groupId)) {
+            return noReplicaRejection(groupId);
+        }
+        if (!latestMap.get().group(groupId).nodeIds().contains(transfer.toNodeId())) {
+            return newRejection(
+                    Code.BAD_REQUEST,
+                    "Node %d has no replica of %s.".formatted(transfer.toNodeId(), leaders.groupName(groupId)),
+                    0);
+        }
+        if (!leaders.isLeader(groupId)) {
+            return leaders.notLeaderRejection(groupId);
+        }
+        if (isAlive(groupId, transfer.toNodeId())) {
+            // Skip an unresponsive target, because writes are blocked until the target has caught up.
+            raft.transferLeadership(groupId, transfer.toNodeId(), nowMs);
+        }
+        return new Response.Ok();
+    }
+
+    private Response handleCampaign(int groupId) {
+        if (!self.settings().faults()) {
+            return NodeCore.faultsDisabledRejection(self.name());
+        } else if (!raft.groupIds().contains(groupId)) {
+            return noReplicaRejection(groupId);
+        }
+        String message = "%s can't stand for election in %s now: only a follower that may vote can.";
+        return raft.forceElection(groupId, nowMs)
+                ? new Response.Ok()
+                : newRejection(Code.CONFLICT, message.formatted(self.name(), leaders.groupName(groupId)), 0);
+    }
+
+    private static Refused newRejection(Code code, String message, int leaderId) {
+        return new Refused(code, message, leaderId);
+    }
+}

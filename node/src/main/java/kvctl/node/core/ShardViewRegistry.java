@@ -1,0 +1,82 @@
+package kvctl.node.core;
+
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.random.RandomGenerator;
+import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.ShardView;
+import kvctl.protocol.Response;
+import kvctl.protocol.Response.Code;
+import kvctl.protocol.Response.Refused;
+
+/**
+ * Holds the point-in-time snapshots of shards (views) that clients read page by page. An open view pins data that has
+ * since been overwritten, so the number of views is limited and an idle view is closed (HAZARDS A1, D16).
+ */
+final class ShardViewRegistry {
+    private static final int MAX_OPEN_VIEWS = 8;
+    private static final long IDLE_TIMEOUT_MS = 60_000;
+
+    private final RandomGenerator random;
+    private final Map<Long, OpenView> openViews = new TreeMap<>();
+
+    private record OpenView(ShardView view, long lastReadMs) {}
+
+    /**
+     * Creates a registry with no open views.
+     *
+     * @param random generates view ids that do not collide with those of other nodes or of earlier runs of this node
+     */
+    ShardViewRegistry(RandomGenerator random) {
+        this.random = random;
+    }
+
+    /**
+     * Opens a view of the shard's current state and returns its first page. Must not be called inside a storage
+     * transaction.
+     */
+    Response open(KvMachine machine, int shardId, long nowMs) {
+        if (openViews.size() >= MAX_OPEN_VIEWS) {
+            return new Refused(Code.BUSY, "The node is already keeping " + MAX_OPEN_VIEWS + " shards for readers.", 0);
+        }
+        ShardView view = machine.openView(shardId);
+        if (view == null) {
+            return new Refused(Code.WRONG_GROUP, "Shard " + shardId + " is not served here.", 0);
+        }
+        long id = random.nextLong() | 1; // Never 0, because a request with id 0 opens a new view.
+        openViews.put(id, new OpenView(view, nowMs));
+        return readPage(id, new byte[0], nowMs);
+    }
+
+    /** Returns a page of an open view, and closes the view after its last page. */
+    Response readPage(long id, byte[] from, long nowMs) {
+        OpenView found = openViews.get(id);
+        if (found == null) {
+            return new Refused(Code.CONFLICT, "That state is no longer kept: read the shard from the beginning.", 0);
+        }
+        Response.Page page = found.view().readPage(from);
+        if (page.more()) {
+            openViews.put(id, new OpenView(found.view(), nowMs));
+        } else {
+            found.view().close();
+            openViews.remove(id);
+        }
+        return new Response.ViewPage(id, page);
+    }
+
+    /** Closes the views that have not been read for {@link #IDLE_TIMEOUT_MS}. */
+    void closeIdleViews(long nowMs) {
+        openViews.values().removeIf(each -> {
+            boolean idle = nowMs - each.lastReadMs() >= IDLE_TIMEOUT_MS;
+            if (idle) {
+                each.view().close();
+            }
+            return idle;
+        });
+    }
+
+    void close() {
+        openViews.values().forEach(each -> each.view().close());
+        openViews.clear();
+    }
+}

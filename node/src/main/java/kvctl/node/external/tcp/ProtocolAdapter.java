@@ -1,0 +1,34 @@
+package kvctl.node.external.tcp;
+
+import io.netty.channel.ChannelPipeline;
+import java.net.InetSocketAddress;
+import kvctl.protocol.Op;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+
+/**
+ * Translates kvctl requests into the wire protocol of an external program, and the program's replies into kvctl
+ * responses.
+ */
+interface ProtocolAdapter {
+    /** Returns the display name of the protocol. */
+    String name();
+
+    boolean supports(Op op);
+
+    /** Returns true if a connection can be reused for further requests. */
+    boolean reusesConnections();
+
+    /** Adds the pipeline handlers that encode requests and aggregate each reply into a single object. */
+    void configurePipeline(ChannelPipeline pipeline);
+
+    /**
+     * Converts a kvctl request to a message in the program's protocol.
+     *
+     * @param request a {@link Request.Get} or {@link Request.Write} for which {@link #supports} returns true
+     */
+    Object encodeRequest(Request request, InetSocketAddress programAddress);
+
+    /** Converts a program's reply to a kvctl response, or returns null if the reply does not match the request. */
+    Response decodeReply(Request request, Object reply);
+}

@@ -1,0 +1,369 @@
+package kvctl.node.http;
+
+import java.math.BigDecimal;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import kvctl.node.loop.NodeMetrics;
+import kvctl.node.net.HostMetrics;
+import kvctl.protocol.Build;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.QuorumHealth;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardStatus;
+import kvctl.protocol.Tls;
+import kvctl.protocol.Vitals;
+import kvctl.protocol.Voice;
+
+/** Formats a node's metrics in the Prometheus text exposition format. */
+final class PrometheusFormatter {
+    private static final String COUNTER = "counter";
+    private static final String GAUGE = "gauge";
+
+    private final StringBuilder text = new StringBuilder();
+
+    /**
+     * The state of a node from which its metrics are computed.
+     *
+     * @param queuedRequests the number of requests that are queued for the node's main loop
+     * @param unreadResponseBytes the size of the responses that clients have not read yet
+     * @param connections the number of open connections by protocol
+     * @param heapBytes the Java heap in use
+     */
+    record MetricsSnapshot(
+            NodeStatus status,
+            Iterable<ShardStatus> shards,
+            NodeMetrics metrics,
+            int queuedRequests,
+            long unreadResponseBytes,
+            Map<String, Integer> connections,
+            long heapBytes,
+            PeerInfo peerInfo,
+            HostInfo host) {
+        /** Returns a group's replicas on this node and on the peers that responded, by node id. */
+        Map<Integer, NodeStatus.Replica> replicasByNodeId(int groupId) {
+            Map<Integer, NodeStatus.Replica> replicas = new TreeMap<>();
+            Stream.concat(Stream.of(status), peerInfo.statuses().stream())
+                    .forEach(node -> node.replicas().stream()
+                            .filter(replica -> replica.groupId() == groupId)
+                            .forEach(replica -> replicas.put(node.nodeId(), replica)));
+            return replicas;
+        }
+
+        /**
+         * Returns whether the local replica must still copy its group's data before it is useful: it is recovering, is
+         * a learner or needs a snapshot.
+         */
+        boolean isCopyingData(NodeStatus.Replica local) {
+            Map<Integer, NodeStatus.Replica> all = replicasByNodeId(local.groupId());
+            Integer leader = Voice.leader(all);
+            return local.is(Role.FORGETFUL)
+                    || local.is(Role.LEARNER)
+                    || local.is(Role.FOLLOWER)
+                            && leader != null
+                            && all.get(leader).owesSnapshot(status.nodeId());
+        }
+    }
+
+    /**
+     * This node's view of the rest of the cluster.
+     *
+     * @param statuses the statuses reported by the other members of this node's groups
+     */
+    record PeerInfo(ShardMap map, List<NodeStatus> statuses, List<Vitals.Link> links) {}
+
+    /**
+     * Information about the node's process and host.
+     *
+     * @param lastBackupMs when the last backup completed, or 0 if none is known
+     * @param certificateExpiry when the certificates expire, or null if TLS is disabled
+     */
+    record HostInfo(HostMetrics.ResourceUsage usage, long lastBackupMs, Tls.Ends certificateExpiry, Build build) {}
+
+    static String format(MetricsSnapshot snapshot) {
+        PrometheusFormatter out = new PrometheusFormatter();
+        out.writeRequestMetrics(snapshot);
+        out.writeNodeMetrics(snapshot);
+        out.writeHostMetrics(snapshot);
+        out.writeReplicaMetrics(snapshot);
+        out.writePeerMetrics(snapshot);
+        out.writeShardMetrics(snapshot);
+        return out.text.toString();
+    }
+
+    private void writeRequestMetrics(MetricsSnapshot snapshot) {
+        NodeMetrics metrics = snapshot.metrics();
+        writeFamilyHeader("kvctl_requests_total", COUNTER, "Answered requests, by result.");
+        for (NodeMetrics.ResponseCount each : metrics.responseCounts()) {
+            writeSample("kvctl_requests_total", "kind", each.kind(), "outcome", each.outcome())
+                    .writeValue(each.count());
+        }
+        writeFamilyHeader("kvctl_request_seconds", "histogram", "From a request's arrival to its answer.");
+        writeHistogram("kvctl_request_seconds", metrics.readLatency(), "kind", "read");
+        writeHistogram("kvctl_request_seconds", metrics.writeLatency(), "kind", "write");
+        writeFamilyHeader(
+                "kvctl_commit_seconds", "histogram", "Durable commits; each is one flush of the disk for all groups.");
+        writeHistogram("kvctl_commit_seconds", metrics.commitLatency());
+        writeFamilyHeader("kvctl_waiting_requests", GAUGE, "Requests waiting for the node's loop.");
+        writeSample("kvctl_waiting_requests").writeValue(snapshot.queuedRequests());
+        writeFamilyHeader("kvctl_unread_answer_bytes", GAUGE, "Answers waiting until clients read them.");
+        writeSample("kvctl_unread_answer_bytes").writeValue(snapshot.unreadResponseBytes());
+        writeFamilyHeader("kvctl_connections", GAUGE, "Open connections.");
+        snapshot.connections()
+                .forEach((protocol, count) ->
+                        writeSample("kvctl_connections", "protocol", protocol).writeValue(count));
+    }
+
+    private void writeNodeMetrics(MetricsSnapshot snapshot) {
+        NodeStatus status = snapshot.status();
+        writeFamilyHeader("kvctl_node_info", GAUGE, "Names of the node and its cluster.");
+        writeSample(
+                        "kvctl_node_info",
+                        "name",
+                        status.name(),
+                        "id",
+                        Integer.toString(status.nodeId()),
+                        "cluster_id",
+                        snapshot.peerInfo().map().clusterId())
+                .writeValue(1);
+        writeMetric("kvctl_uptime_seconds", GAUGE, "Since the process started.", status.uptimeMs() / 1000);
+        writeMetric("kvctl_resident_bytes", GAUGE, "Memory of the process.", status.rssBytes());
+        writeMetric("kvctl_heap_bytes", GAUGE, "Java heap in use.", snapshot.heapBytes());
+        writeMetric("kvctl_data_bytes", GAUGE, "Files of the data directory.", status.dataBytes());
+        writeMetric(
+                "kvctl_store_bytes",
+                GAUGE,
+                "Size of logs and tables, including what is no longer in use.",
+                status.store().bytes());
+        writeMetric(
+                "kvctl_store_free_bytes",
+                GAUGE,
+                "Space that is left for data.",
+                status.store().freeBytes());
+        writeMetric(
+                "kvctl_store_full",
+                GAUGE,
+                "1 while the node has no room for writes.",
+                status.store().isFull() ? 1 : 0);
+        writeMetric(
+                "kvctl_faults",
+                GAUGE,
+                "Active faults that were made on purpose.",
+                status.faults().size());
+        NodeMetrics metrics = snapshot.metrics();
+        writeMetric(
+                "kvctl_leader_changes_total",
+                COUNTER,
+                "How often a group on this node got or lost a leader.",
+                metrics.count(NodeMetrics.Event.LEADER_CHANGED));
+        writeMetric(
+                "kvctl_log_cuts_total",
+                COUNTER,
+                "How often a log was cut after a snapshot.",
+                metrics.count(NodeMetrics.Event.LOG_COMPACTED));
+        writeMetric(
+                "kvctl_snapshots_received_total",
+                COUNTER,
+                "Snapshots received from other nodes.",
+                metrics.count(NodeMetrics.Event.SNAPSHOT_RECEIVED));
+    }
+
+    /**
+     * Writes the metrics about the build, certificates, process and backups. Names that start with {@code process}
+     * follow the conventions of the official Prometheus client libraries.
+     */
+    private void writeHostMetrics(MetricsSnapshot snapshot) {
+        Build build = snapshot.host().build();
+        writeFamilyHeader("kvctl_build_info", GAUGE, "The release that the node runs, and its commit.");
+        writeSample("kvctl_build_info", "version", build.version(), "commit", build.commit())
+                .writeValue(1);
+        Tls.Ends certificateExpiry = snapshot.host().certificateExpiry();
+        if (certificateExpiry != null) {
+            String name = "kvctl_certificate_end_timestamp_seconds";
+            writeFamilyHeader(name, GAUGE, "When the certificates end that the node runs with.");
+            writeSample(name, "certificate", "node").writeValue(certificateExpiry.certificateMs() / 1000);
+            writeSample(name, "certificate", "authority").writeValue(certificateExpiry.authorityMs() / 1000);
+        }
+        HostMetrics.ResourceUsage usage = snapshot.host().usage();
+        if (usage.cpuTimeMs() > 0) {
+            writeSecondsMetric(
+                    "process_cpu_seconds_total", COUNTER, "Processor time, of user and system.", usage.cpuTimeMs());
+            writeSecondsMetric("kvctl_gc_seconds_total", COUNTER, "Time of garbage collections.", usage.gcTimeMs());
+        }
+        if (usage.maxOpenFiles() > 0) {
+            writeMetric("process_open_fds", GAUGE, "Open files and sockets.", usage.openFiles());
+            writeMetric("process_max_fds", GAUGE, "Limit of open files and sockets.", usage.maxOpenFiles());
+        }
+        writeFamilyHeader("kvctl_pause_seconds", "histogram", "Pauses of the node's loop that were longer than 0.2 s.");
+        writeHistogram("kvctl_pause_seconds", snapshot.metrics().loopStalls());
+        writeMetric(
+                "kvctl_last_backup_timestamp_seconds",
+                GAUGE,
+                "When the last backup was complete; 0 if the node knows of none.",
+                snapshot.host().lastBackupMs() / 1000);
+    }
+
+    private void writePeerMetrics(MetricsSnapshot snapshot) {
+        writeFamilyHeader(
+                "kvctl_group_can_lose",
+                GAUGE,
+                "Nodes that the group can still lose, as seen from here; below 0, so many must come back.");
+        List<ShardMap.Group> groups = snapshot.peerInfo().map().groups().stream()
+                .filter(group -> group.nodeIds().contains(snapshot.status().nodeId()))
+                .toList();
+        for (ShardMap.Group group : groups) {
+            QuorumHealth quorum = QuorumHealth.of(group, snapshot.replicasByNodeId(group.groupId()), List.of());
+            writeSample("kvctl_group_can_lose", "group", group.name()).writeValue(quorum.tolerableFailures());
+        }
+        writeFamilyHeader("kvctl_group_nodes", GAUGE, "Nodes that the group has when none is missing.");
+        groups.forEach(group -> writeSample("kvctl_group_nodes", "group", group.name())
+                .writeValue(group.nodeIds().size()));
+        List<Vitals.Link> links = snapshot.peerInfo().links();
+        writeFamilyHeader("kvctl_peer_connected", GAUGE, "1 while this node has a connection to the other one.");
+        links.forEach(
+                link -> writeSample("kvctl_peer_connected", "peer", link.peer()).writeValue(link.isUp() ? 1 : 0));
+        writeFamilyHeader(
+                "kvctl_peer_refused",
+                GAUGE,
+                "1 while the other node answers, but one refuses the other's certificate, token or identity.");
+        links.forEach(link -> writeSample("kvctl_peer_refused", "peer", link.peer())
+                .writeValue(link.refusal().isEmpty() ? 0 : 1));
+    }
+
+    /** Extracts the value of one metric from a replica's status. */
+    private interface ReplicaMetric {
+        long value(NodeStatus.Replica replica);
+    }
+
+    private void writeReplicaMetrics(MetricsSnapshot snapshot) {
+        NodeStatus status = snapshot.status();
+        writeFamilyHeader("kvctl_raft_role", GAUGE, "1 for the role that this node has in the group.");
+        status.replicas()
+                .forEach(r -> writeSample("kvctl_raft_role", "group", r.group(), "role", r.role())
+                        .writeValue(1));
+        writePerReplica(
+                status,
+                "kvctl_raft_copying",
+                GAUGE,
+                "1 while the replica copies the group's data from the others.",
+                r -> snapshot.isCopyingData(r) ? 1 : 0);
+        writePerReplica(
+                status,
+                "kvctl_raft_is_leader",
+                GAUGE,
+                "1 if this node leads the group.",
+                r -> r.is(Role.LEADER) ? 1 : 0);
+        writePerReplica(
+                status,
+                "kvctl_raft_knows_leader",
+                GAUGE,
+                "0 while the group's leader is unknown.",
+                r -> r.leaderId() == 0 ? 0 : 1);
+        writePerReplica(status, "kvctl_raft_term", GAUGE, "Current term.", NodeStatus.Replica::term);
+        writePerReplica(
+                status, "kvctl_raft_commit_index", GAUGE, "Last committed entry.", NodeStatus.Replica::commitIndex);
+        writePerReplica(
+                status, "kvctl_raft_applied_index", GAUGE, "Last applied entry.", NodeStatus.Replica::lastApplied);
+        writePerReplica(
+                status, "kvctl_raft_last_index", GAUGE, "Last entry of the log.", NodeStatus.Replica::lastLogIndex);
+        writePerReplica(
+                status, "kvctl_raft_log_bytes", GAUGE, "Log since the last snapshot.", NodeStatus.Replica::logBytes);
+        writePerReplica(status, "kvctl_keys", GAUGE, "Keys of the group's shards.", NodeStatus.Replica::keys);
+        writeFamilyHeader("kvctl_raft_follower_lag", GAUGE, "Entries that a follower is behind, as its leader knows.");
+        for (NodeStatus.Replica replica : status.replicas()) {
+            for (NodeStatus.Peer peer : replica.peers()) {
+                writeSample(
+                                "kvctl_raft_follower_lag",
+                                "group",
+                                replica.group(),
+                                "follower",
+                                Integer.toString(peer.nodeId()),
+                                "follower_name",
+                                snapshot.peerInfo().map().nodeName(peer.nodeId()))
+                        .writeValue(replica.lastLogIndex() - peer.matchIndex());
+            }
+        }
+    }
+
+    private void writePerReplica(NodeStatus status, String name, String type, String help, ReplicaMetric metric) {
+        writeFamilyHeader(name, type, help);
+        for (NodeStatus.Replica replica : status.replicas()) {
+            writeSample(name, "group", replica.group()).writeValue(metric.value(replica));
+        }
+    }
+
+    private void writeShardMetrics(MetricsSnapshot snapshot) {
+        writeFamilyHeader(
+                "kvctl_shards",
+                GAUGE,
+                "Shards of the replicas on this node, by state; all but the serving ones are " + "moving.");
+        Map<String, Integer> states = new TreeMap<>(Map.of("serving", 0, "copying", 0, "frozen", 0, "receiving", 0));
+        snapshot.shards().forEach(shard -> states.merge(shard.state(), 1, Integer::sum));
+        states.forEach(
+                (state, count) -> writeSample("kvctl_shards", "state", state).writeValue(count));
+    }
+
+    private void writeMetric(String name, String type, String help, long value) {
+        writeFamilyHeader(name, type, help);
+        writeSample(name).writeValue(value);
+    }
+
+    private void writeSecondsMetric(String name, String type, String help, long ms) {
+        writeFamilyHeader(name, type, help);
+        writeSample(name);
+        text.append(formatDecimal(ms / 1000.0)).append('\n');
+    }
+
+    private void writeFamilyHeader(String name, String type, String help) {
+        text.append("# HELP %s %s\n# TYPE %s %s\n".formatted(name, help, name, type));
+    }
+
+    private void writeHistogram(String name, NodeMetrics.LatencyHistogram histogram, String... labels) {
+        long[] counts = histogram.bucketCounts();
+        long sum = 0;
+        for (int i = 0; i < counts.length; i++) {
+            sum += counts[i];
+            String upperBound = i < NodeMetrics.BUCKET_BOUNDS_SECONDS.length
+                    ? formatDecimal(NodeMetrics.BUCKET_BOUNDS_SECONDS[i])
+                    : "+Inf";
+            String[] all = Arrays.copyOf(labels, labels.length + 2);
+            all[labels.length] = "le";
+            all[labels.length + 1] = upperBound;
+            writeSample(name + "_bucket", all).writeValue(sum);
+        }
+        writeSample(name + "_sum", labels);
+        text.append(histogram.sumSeconds()).append('\n');
+        writeSample(name + "_count", labels).writeValue(sum);
+    }
+
+    private static String formatDecimal(double number) {
+        return BigDecimal.valueOf(number).stripTrailingZeros().toPlainString();
+    }
+
+    /**
+     * Writes the name and labels of a sample, whose value must follow. {@code labels} alternates between names and
+     * values.
+     */
+    private PrometheusFormatter writeSample(String name, String... labels) {
+        text.append(name);
+        for (int i = 0; i < labels.length; i += 2) {
+            text.append(i == 0 ? '{' : ',')
+                    .append(labels[i])
+                    .append("=\"")
+                    .append(labels[i + 1]
+                            .replace("\\", "\\\\")
+                            .replace("\"", "\\\"")
+                            .replace("\n", "\\n"))
+                    .append('"');
+        }
+        text.append(labels.length == 0 ? " " : "} ");
+        return this;
+    }
+
+    private void writeValue(long value) {
+        text.append(value).append('\n');
+    }
+}

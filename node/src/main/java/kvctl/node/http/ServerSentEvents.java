@@ -1,0 +1,80 @@
+package kvctl.node.http;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.http.DefaultHttpContent;
+import io.netty.handler.codec.http.DefaultHttpResponse;
+import io.netty.handler.codec.http.HttpHeaderNames;
+import io.netty.handler.codec.http.HttpHeaderValues;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.HttpVersion;
+import java.util.Map;
+import kvctl.node.net.ChunkedContent;
+
+/** Writes responses in the server-sent events (SSE) format. */
+final class ServerSentEvents {
+    static final String MEDIA_TYPE = "text/event-stream";
+
+    private static final String CONTENT_TYPE = MEDIA_TYPE + "; charset=utf-8";
+    private static final int RETRY_MS = 1000;
+    private static final byte[] END_OF_EVENT = {'\n'};
+
+    private ServerSentEvents() {}
+
+    /**
+     * Sends the response headers that start an event stream. The connection cannot be used for other requests
+     * afterwards.
+     */
+    static void startStream(ChannelHandlerContext ctx) {
+        DefaultHttpResponse head = new DefaultHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK);
+        HttpReply.addStandardHeaders(head.headers())
+                .set(HttpHeaderNames.CONTENT_TYPE, CONTENT_TYPE)
+                .set("X-Accel-Buffering", "no") // Otherwise nginx holds events back until its buffer is full.
+                .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
+        ctx.writeAndFlush(head);
+    }
+
+    /**
+     * Converts a 503 response to a stream without events that has the reason as a comment. An EventSource reconnects when a stream
+     * ends, but stops permanently after any status other than 200.
+     */
+    static HttpReply toRetryResponse(HttpReply unavailable) {
+        String reason = new String(unavailable.body(), UTF_8).strip().replaceAll("[\r\n]+", " ");
+        String stream = "retry: " + RETRY_MS + "\n: " + reason + "\n";
+        return HttpReply.of(HttpResponseStatus.OK, CONTENT_TYPE, stream.getBytes(UTF_8));
+    }
+
+    /**
+     * Sends an event whose data is encoded as JSON.
+     *
+     * @param id the event's id, or null if it has none
+     */
+    static ChannelFuture sendEvent(ChannelHandlerContext ctx, String kind, String id, Object data) {
+        return ctx.writeAndFlush(new DefaultHttpContent(
+                Unpooled.wrappedBuffer(encodeEventPrefix(kind, id), Json.encode(data), END_OF_EVENT)));
+    }
+
+    /** Sends an event whose field {@code value} may be large. */
+    static ChannelFuture sendChangeEvent(
+            ChannelHandlerContext ctx, String kind, String id, Map<String, Object> fields) {
+        LargeJson large = Json.toLargeJsonOrNull(fields);
+        return large == null
+                ? sendEvent(ctx, kind, id, fields)
+                : ctx.writeAndFlush(large.appendTo(new ChunkedContent().add(encodeEventPrefix(kind, id)))
+                        .add(END_OF_EVENT));
+    }
+
+    private static byte[] encodeEventPrefix(String kind, String id) {
+        return ("event: " + kind + (id == null ? "" : "\nid: " + id) + "\ndata: ").getBytes(UTF_8);
+    }
+
+    /**
+     * Sends an id without an event. A browser dispatches nothing for it, but still remembers it as the last event id.
+     */
+    static void sendId(ChannelHandlerContext ctx, String id) {
+        ctx.writeAndFlush(new DefaultHttpContent(Unpooled.copiedBuffer("id: " + id + "\n\n", UTF_8)));
+    }
+}

@@ -1,0 +1,276 @@
+package kvctl.node.kv;
+
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import kvctl.node.kv.command.RestoreCommand;
+import kvctl.protocol.KeyEvent;
+import kvctl.protocol.Response;
+import kvctl.raft.Invariant;
+import kvctl.storage.GroupTables;
+
+/**
+ * The table of key-value rows, and the only code that modifies them. It keeps the shard's counters, the expiry index
+ * and the watch events consistent with the rows. All keys passed to this class include the shard prefix.
+ *
+ * <p>A key is expired as soon as the shard clock reaches its expiry time. Its row is deleted then or later, because
+ * each log entry deletes only a bounded number of rows (HAZARDS T3). To find those rows, the expiry index (the table
+ * {@code ends}) has an empty row for each key with a TTL, keyed by shard (2 bytes), expiry time (8 bytes) and key.
+ */
+final class KeyTable {
+    private static final int EXPIRY_OFFSET = Shard.PREFIX_BYTES;
+    private static final int KEY_OFFSET = EXPIRY_OFFSET + Long.BYTES;
+    private static final byte[] EMPTY = new byte[0];
+
+    /**
+     * A log entry stops deleting expired keys after this many bytes, because it has to read each row that it deletes.
+     */
+    private static final int MAX_SWEEP_BYTES = 4 << 20;
+
+    private final GroupTables.Table kv;
+    private final GroupTables.Table expiryIndex;
+    private final KvRowCodec rows;
+    private final MigrationChangeLog changeLog;
+    private final RecentEvents events;
+
+    /**
+     * The total size of all rows read so far. It is used to limit batches, because a small log entry that reads a large
+     * row may also rewrite it.
+     */
+    long totalBytesRead;
+
+    KeyTable(GroupTables tables, KvRowCodec rows, MigrationChangeLog changeLog, RecentEvents events) {
+        this.kv = tables.table("kv");
+        this.expiryIndex = tables.table("ends");
+        this.rows = rows;
+        this.changeLog = changeLog;
+        this.events = events;
+    }
+
+    /** Returns the row of a key, or null if the key does not exist or has expired. */
+    byte[] read(Shard shard, byte[] key) {
+        byte[] row = readStoredRow(key);
+        return KvRowCodec.expiryMs(row) <= shard.timeMs ? null : row;
+    }
+
+    /**
+     * Returns the row of a key like {@link #read}, for a caller that may write the key next. If the key has expired,
+     * its row is deleted first.
+     */
+    byte[] readForUpdate(Shard shard, byte[] key) {
+        byte[] row = readStoredRow(key);
+        if (KvRowCodec.expiryMs(row) > shard.timeMs) {
+            return row;
+        }
+        deleteExpired(shard, key, row);
+        return null;
+    }
+
+    private byte[] readStoredRow(byte[] key) {
+        byte[] row = kv.get(key);
+        totalBytesRead += row == null ? 0 : row.length;
+        return row == null ? null : rows.verify(key, row);
+    }
+
+    /**
+     * Writes a value without a TTL under the shard's next version. The old row is read only if the shard may contain
+     * keys with a TTL.
+     */
+    void put(Shard shard, byte[] key, byte[] value) {
+        if (shard.hasExpiringKeys()) {
+            byte[] old = readForUpdate(shard, key);
+            shard.version++;
+            replace(shard, key, old, value, KvRowCodec.NO_EXPIRY);
+        } else {
+            shard.version++;
+            store(shard, key, kv.valueLength(key), value, KvRowCodec.NO_EXPIRY);
+        }
+    }
+
+    /**
+     * Writes a value under the shard's current version.
+     *
+     * @param old the previous row, as returned by {@link #readForUpdate}
+     */
+    void replace(Shard shard, byte[] key, byte[] old, byte[] value, long expiryMs) {
+        updateExpiryIndex(shard, key, KvRowCodec.expiryMs(old), expiryMs);
+        store(shard, key, old == null ? -1 : old.length, value, expiryMs);
+    }
+
+    private void store(Shard shard, byte[] key, int oldBytes, byte[] value, long expiryMs) {
+        byte[] row = rows.encodeRow(key, shard.version, expiryMs, value);
+        kv.put(key, row);
+        updateCounters(shard, key, oldBytes, -1);
+        updateCounters(shard, key, row.length, 1);
+        events.add(shard, KeyEvent.Kind.PUT, key, row, KvRowCodec.valueOffset(row), shard.version);
+    }
+
+    /** Deletes a row and records the deletion under the shard's current version. */
+    void delete(Shard shard, byte[] key, byte[] old) {
+        delete(shard, key, old, KeyEvent.Kind.DELETE);
+    }
+
+    private void delete(Shard shard, byte[] key, byte[] old, KeyEvent.Kind eventKind) {
+        kv.delete(key);
+        updateExpiryIndex(shard, key, KvRowCodec.expiryMs(old), KvRowCodec.NO_EXPIRY);
+        updateCounters(shard, key, old.length, -1);
+        events.add(shard, eventKind, key, EMPTY, 0, shard.version);
+    }
+
+    /** Publishes an event to watchers without modifying any row. */
+    void publishEvent(Shard shard, KeyEvent event) {
+        events.add(shard, event.kind(), Shard.rowKey(shard.id, event.key()), event.value(), 0, event.version());
+    }
+
+    /**
+     * Restores those keys from a backup that do not exist in the shard. Each is written like a put: it gets a new
+     * version and produces a watch event.
+     */
+    CachedResult restore(Shard shard, RestoreCommand restore, long index) {
+        if (restore.version() > shard.version) {
+            shard.jumpToVersion(restore.version());
+        }
+        if (restore.rows().isEmpty() && shard.keyCount > 0) {
+            return new CachedResult(CachedResult.UNCHANGED, shard.keyCount, index, shard.version);
+        }
+        int added = 0;
+        for (Response.Row saved : restore.rows()) {
+            byte[] key = Shard.rowKey(shard.id, saved.key());
+            if (shard.hasExpiringKeys() ? readForUpdate(shard, key) == null : kv.valueLength(key) < 0) {
+                if (restore.keepsVersions()) {
+                    restoreWithSavedVersion(shard, key, saved);
+                } else {
+                    shard.version++;
+                    replace(shard, key, null, saved.value(), shard.expiryForTtl(saved.ttlMs()));
+                }
+                added++;
+            }
+        }
+        return new CachedResult(CachedResult.WRITTEN, shard.version, index, added);
+    }
+
+    /** Restores a key as older releases did, so that their log entries replay to the same state. */
+    private void restoreWithSavedVersion(Shard shard, byte[] key, Response.Row saved) {
+        byte[] row = rows.encodeRow(key, saved.version(), shard.expiryForTtl(saved.ttlMs()), saved.value());
+        kv.put(key, row);
+        updateExpiryIndex(shard, key, KvRowCodec.NO_EXPIRY, KvRowCodec.expiryMs(row));
+        updateCounters(shard, key, row.length, 1);
+    }
+
+    /**
+     * Returns whether the key is stored with this version. An expired key still counts until its row is deleted, which
+     * produces a watch event.
+     */
+    boolean hasVersion(Shard shard, byte[] key, long version) {
+        byte[] row = readStoredRow(key);
+        return row != null && shard.versionOf(row) == version;
+    }
+
+    /**
+     * Stores a row that was migrated from another group, or deletes it if {@code row} is null. The shard's counters are
+     * not updated, because they arrive with the last chunk.
+     */
+    void installRow(Shard shard, byte[] key, byte[] row) {
+        updateExpiryIndex(
+                shard,
+                key,
+                shard.hasExpiringKeys() ? KvRowCodec.expiryMs(readStoredRow(key)) : KvRowCodec.NO_EXPIRY,
+                KvRowCodec.expiryMs(row));
+        if (row == null) {
+            kv.delete(key);
+        } else {
+            kv.put(key, row);
+        }
+    }
+
+    /**
+     * Adds a row to the shard's key count and size ({@code sign} is 1), or subtracts it ({@code sign} is -1).
+     *
+     * @param rowBytes the size of the row, or -1 if there is no row
+     */
+    private static void updateCounters(Shard shard, byte[] key, int rowBytes, int sign) {
+        if (rowBytes >= 0) {
+            shard.keyCount += sign;
+            shard.sizeBytes += sign * KvRowCodec.sizeBytes(key, rowBytes);
+        }
+    }
+
+    private void updateExpiryIndex(Shard shard, byte[] key, long oldExpiryMs, long newExpiryMs) {
+        if (oldExpiryMs != newExpiryMs && oldExpiryMs != KvRowCodec.NO_EXPIRY) {
+            expiryIndex.delete(expiryIndexKey(key, oldExpiryMs));
+        }
+        if (oldExpiryMs != newExpiryMs && newExpiryMs != KvRowCodec.NO_EXPIRY) {
+            byte[] indexKey = expiryIndexKey(key, newExpiryMs);
+            rows.startRow();
+            expiryIndex.put(indexKey, rows.finishRow(indexKey));
+            if (newExpiryMs <= shard.nextExpiryMs) {
+                shard.nextExpiryMs = newExpiryMs;
+                shard.nextExpiryKey = null;
+            }
+        }
+    }
+
+    private static byte[] expiryIndexKey(byte[] key, long expiryMs) {
+        return ByteBuffer.allocate(key.length + Long.BYTES)
+                .put(key, 0, Shard.PREFIX_BYTES)
+                .putLong(expiryMs)
+                .put(key, Shard.PREFIX_BYTES, key.length - Shard.PREFIX_BYTES)
+                .array();
+    }
+
+    /**
+     * Deletes the rows of up to {@code maxRows} expired keys, earliest expiry first, and updates the shard's next
+     * expiry time.
+     */
+    void sweepExpired(Shard shard, int maxRows) {
+        if (!shard.hasExpiringKeys()) {
+            return;
+        }
+        List<byte[]> earliest = new ArrayList<>();
+        // Resume where the last sweep stopped. A scan from the first key with that expiry time would have to skip all
+        // the rows that were just deleted (HAZARDS T3).
+        byte[] from = shard.nextExpiryKey != null
+                ? shard.nextExpiryKey
+                : expiryIndexKey(shard.keyPrefix(), shard.nextExpiryMs);
+        expiryIndex.scan(from, (indexKey, row) -> {
+            if (!shard.ownsKey(indexKey)) {
+                return false;
+            }
+            rows.verify(indexKey, row);
+            earliest.add(indexKey);
+            return earliest.size() <= maxRows && expiryOfIndexKey(indexKey) <= shard.timeMs;
+        });
+        shard.nextExpiryMs = KvRowCodec.NO_EXPIRY;
+        long bytes = 0;
+        for (int i = 0; i < earliest.size(); i++) {
+            byte[] indexKey = earliest.get(i);
+            if (i == maxRows || bytes >= MAX_SWEEP_BYTES || expiryOfIndexKey(indexKey) > shard.timeMs) {
+                shard.nextExpiryMs = expiryOfIndexKey(indexKey);
+                shard.nextExpiryKey = indexKey;
+                return;
+            }
+            byte[] key = Shard.rowKey(shard.id, Arrays.copyOfRange(indexKey, KEY_OFFSET, indexKey.length));
+            byte[] row = readStoredRow(key);
+            Invariant.check(
+                    KvRowCodec.expiryMs(row) == expiryOfIndexKey(indexKey),
+                    "an end belongs to its key",
+                    shard.id,
+                    expiryOfIndexKey(indexKey));
+            deleteExpired(shard, key, row);
+            bytes += row.length;
+        }
+    }
+
+    private static long expiryOfIndexKey(byte[] indexKey) {
+        return ByteBuffer.wrap(indexKey).getLong(EXPIRY_OFFSET);
+    }
+
+    private void deleteExpired(Shard shard, byte[] key, byte[] row) {
+        shard.version++;
+        delete(shard, key, row, KeyEvent.Kind.EXPIRE);
+        if (shard.status == ShardState.Status.COPYING) {
+            changeLog.recordKey(shard, Arrays.copyOfRange(key, Shard.PREFIX_BYTES, key.length));
+        }
+    }
+}

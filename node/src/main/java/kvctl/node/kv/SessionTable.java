@@ -1,0 +1,224 @@
+package kvctl.node.kv;
+
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import kvctl.protocol.ProtocolException;
+import kvctl.protocol.Request;
+import kvctl.raft.Invariant;
+import kvctl.storage.GroupTables;
+
+/**
+ * Stores the client sessions of all shards of a group: one row per session, with the recently used sessions cached in
+ * memory. A row is written when its session is opened and at the end of each batch that modified it.
+ *
+ * <p>The number of sessions per shard has the same limit on all replicas. When it would be exceeded, the lowest session
+ * in (sessionMs, sessionRandom) order is evicted and becomes the shard's session floor (HAZARDS E4). Eviction does not
+ * depend on a clock. Memory use is bounded by {@link #MAX_CACHED_SESSIONS} and {@link #MAX_CACHED_RESULTS}, regardless
+ * of the number of clients (HAZARDS E6).
+ *
+ * <p>A write with an idempotency key ({@link Request.Tag#isNamed}) gets a session of its own. Its retries carry the key
+ * but not the session's start time, so an extra row maps the key to that time. The extra row is deleted together with
+ * the session.
+ */
+final class SessionTable {
+    private static final int MAX_CACHED_SESSIONS = 4096;
+    private static final int MAX_CACHED_RESULTS = 64 << 10;
+    private static final long SECOND_MS = 1000;
+    private static final long DAY_MS = 24 * 3600 * SECOND_MS;
+
+    private final GroupTables.Table table;
+    private final KvRowCodec rows;
+    private final int maxPerShard;
+    private final Map<SessionId, Session> cache = new LinkedHashMap<>(64, 0.75f, true);
+    private final List<Session> dirty = new ArrayList<>();
+    private int cachedResultCount;
+
+    SessionTable(GroupTables.Table table, KvRowCodec rows, int maxPerShard) {
+        this.table = table;
+        this.rows = rows;
+        this.maxPerShard = maxPerShard;
+    }
+
+    /**
+     * Returns the request id under which a write is deduplicated. If the write has an idempotency key that already has
+     * a session, this is its id in that session; otherwise it is the given id.
+     */
+    Request.Tag resolveRequestId(Shard shard, Request.Tag tag) {
+        if (!tag.isNamed()) {
+            return tag;
+        }
+        byte[] key = SessionId.of(shard.id, tag).rowKey();
+        byte[] row = table.get(key);
+        return row == null ? tag : toSessionTag(tag, readSessionStartMs(key, row));
+    }
+
+    /**
+     * Assigns a session start time to an idempotency key that is new to this shard, and returns the write's request id
+     * in that session. The shard must have capacity for another session.
+     *
+     * <p>The start time is later than the session floor. If the floor is ahead of the client's clock, it is
+     * considerably later, as for the sessions that clients open themselves. Otherwise the session would be the next one
+     * to be evicted, and a retry would be applied again.
+     */
+    Request.Tag registerIdempotencyKey(Shard shard, Request.Tag tag) {
+        long clientLagMs = shard.sessionFloorMs - tag.sentMs();
+        long sessionMs = clientLagMs < 0
+                ? tag.sentMs()
+                : shard.sessionFloorMs + Math.max(SECOND_MS, Math.min(DAY_MS, clientLagMs));
+        byte[] key = SessionId.of(shard.id, tag).rowKey();
+        rows.startRow().varint(sessionMs);
+        table.put(key, rows.finishRow(key));
+        return toSessionTag(tag, sessionMs);
+    }
+
+    private static Request.Tag toSessionTag(Request.Tag named, long sessionMs) {
+        return new Request.Tag(sessionMs, named.sessionRandom(), named.what() + 1, 0);
+    }
+
+    /** Returns the session to which a request id belongs, or null if the shard has no such session. */
+    Session find(Shard shard, Request.Tag tag) {
+        SessionId id = SessionId.of(shard.id, tag);
+        Session session = cache.get(id);
+        if (session != null || shard.sessionCount == 0) {
+            return session;
+        }
+        byte[] key = id.rowKey();
+        byte[] row = table.get(key);
+        return row == null ? null : addToCache(readSession(id, key, row));
+    }
+
+    /**
+     * Returns whether the session id is at or below the shard's session floor. Such a session may have been evicted, so
+     * its new writes cannot be distinguished from retries.
+     */
+    static boolean isExpired(Shard shard, Request.Tag tag) {
+        return SessionId.of(shard.id, tag).isAtMost(shard.sessionFloorMs, shard.sessionFloorRandom);
+    }
+
+    /**
+     * Creates the session of a client that has not written to this shard before. The shard must have capacity for
+     * another session.
+     */
+    Session open(Shard shard, Request.Tag tag) {
+        shard.sessionCount++;
+        Session session = addToCache(new Session(SessionId.of(shard.id, tag)));
+        save(session);
+        return session;
+    }
+
+    /**
+     * Evicts the lowest session if the shard has reached its session limit.
+     *
+     * @return the ids of the deleted rows: none, or the session's row plus its idempotency key row if it had one. The
+     *     latter is listed only if it existed, because releases without idempotency keys must assign the same migration
+     *     change numbers.
+     */
+    List<SessionId> evictIfFull(Shard shard) {
+        if (shard.sessionCount < maxPerShard) {
+            return List.of();
+        }
+        byte[][] lowest = new byte[1][];
+        table.scan(new SessionId(shard.id, 1, 0).rowKey(), 1, (key, row) -> {
+            lowest[0] = key;
+            return false;
+        });
+        SessionId id = SessionId.fromRowKey(lowest[0]);
+        Invariant.check(id.shardId() == shard.id, "a full shard has sessions", id.shardId(), shard.id);
+        table.delete(lowest[0]);
+        boolean hadIdempotencyKey = table.delete(id.idempotencyRowId().rowKey());
+        Session evicted = cache.remove(id);
+        if (evicted != null) {
+            cachedResultCount -= evicted.size();
+            dirty.remove(evicted);
+        }
+        shard.sessionCount--;
+        if (!id.isAtMost(shard.sessionFloorMs, shard.sessionFloorRandom)) {
+            shard.sessionFloorMs = id.sessionMs();
+            shard.sessionFloorRandom = id.sessionRandom();
+        }
+        return hadIdempotencyKey ? List.of(id, id.idempotencyRowId()) : List.of(id);
+    }
+
+    /** Caches the result of a write that was just executed, and marks its session as modified. */
+    void cacheResult(Session session, Request.Tag tag, CachedResult result) {
+        cachedResultCount -= session.size();
+        session.cacheResult(tag.seq(), tag.answeredBelow(), result);
+        cachedResultCount += session.size();
+        if (!session.dirty) {
+            session.dirty = true;
+            dirty.add(session);
+        }
+    }
+
+    /**
+     * Writes the rows of all modified sessions, then removes the least recently used sessions from the cache until it
+     * is within its limits.
+     */
+    void flush() {
+        for (Session session : dirty) {
+            save(session);
+            session.dirty = false;
+        }
+        dirty.clear();
+        Iterator<Session> eldest = cache.values().iterator();
+        while (cache.size() > MAX_CACHED_SESSIONS || cachedResultCount > MAX_CACHED_RESULTS) {
+            cachedResultCount -= eldest.next().size();
+            eldest.remove();
+        }
+    }
+
+    /** Discards all cached sessions. Called when the tables have been replaced. */
+    void clearCache() {
+        cache.clear();
+        dirty.clear();
+        cachedResultCount = 0;
+    }
+
+    /**
+     * Discards the cached sessions of one shard. Called before the shard's rows are received from another group or
+     * deleted.
+     */
+    void clearCache(Shard shard) {
+        dirty.removeIf(session -> session.id.shardId() == shard.id);
+        cache.values().removeIf(session -> {
+            boolean inShard = session.id.shardId() == shard.id;
+            cachedResultCount -= inShard ? session.size() : 0;
+            return inShard;
+        });
+    }
+
+    int cacheSize() {
+        return cache.size();
+    }
+
+    private Session addToCache(Session session) {
+        cache.put(session.id, session);
+        cachedResultCount += session.size();
+        return session;
+    }
+
+    private void save(Session session) {
+        session.write(rows.startRow());
+        byte[] key = session.id.rowKey();
+        table.put(key, rows.finishRow(key));
+    }
+
+    private long readSessionStartMs(byte[] key, byte[] row) {
+        try {
+            return rows.openReader(key, row).varint();
+        } catch (ProtocolException e) {
+            throw new IllegalStateException("the row of a name has another form: " + e.getMessage(), e);
+        }
+    }
+
+    private Session readSession(SessionId id, byte[] key, byte[] row) {
+        try {
+            return Session.read(id, rows.openReader(key, row));
+        } catch (ProtocolException e) {
+            throw new IllegalStateException("the row of a session has another form: " + e.getMessage(), e);
+        }
+    }
+}

@@ -1,0 +1,90 @@
+package kvctl.node.kv.command;
+
+import java.util.Locale;
+import kvctl.protocol.BytesReader;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Limits;
+import kvctl.protocol.ProtocolException;
+
+/**
+ * The log command for one step of a shard migration. Encoding: opcode (1 byte), shard (varint) and configuration number
+ * (varint), followed by the target group for COPY, or by the source group and the chunk for INSTALL. The opcodes
+ * continue after those of {@link WriteCommand}.
+ *
+ * @param configNumber the number of the configuration that moves the shard
+ * @param peerGroupId the target group for COPY, the source group for INSTALL, otherwise 0
+ * @param chunk the chunk for INSTALL, otherwise null
+ */
+public record MigrationCommand(Op op, int shardId, long configNumber, int peerGroupId, ShardChunk chunk) {
+    private static final int FIRST_OPCODE = 5;
+    private static final Op[] OPS = Op.values();
+
+    /**
+     * The steps of a shard migration. Their order determines the opcodes in logs on disk, so never reorder the
+     * constants, and add new ones at the end.
+     */
+    public enum Op {
+        /** Makes the source group start recording the shard's changes. */
+        COPY,
+        /** Makes the source group stop serving the shard. */
+        FREEZE,
+        /** Stores a chunk of the shard in the target group. */
+        INSTALL,
+        /** Deletes the migrated rows from the source group. */
+        DROP
+    }
+
+    /** Returns whether the bytes encode a migration command. Only the opcode is inspected. */
+    public static boolean matchesOpcode(byte[] bytes) {
+        return bytes.length > 0 && bytes[0] >= FIRST_OPCODE && bytes[0] < FIRST_OPCODE + OPS.length;
+    }
+
+    /** Returns a summary such as {@code freeze shard 3}, without decoding the chunk that may follow. */
+    static String summarize(byte[] bytes) {
+        try {
+            BytesReader in = new BytesReader(bytes);
+            return OPS[in.u8() - FIRST_OPCODE].name().toLowerCase(Locale.ROOT) + " shard " + in.varint();
+        } catch (ProtocolException e) {
+            throw new IllegalStateException("an entry holds no step of a move: " + e.getMessage(), e);
+        }
+    }
+
+    public byte[] encode() {
+        BytesWriter out = new BytesWriter(chunk == null ? 32 : 128 + chunk.rows().length);
+        out.u8(FIRST_OPCODE + op.ordinal());
+        out.varint(shardId);
+        out.varint(configNumber);
+        if (op == Op.COPY || op == Op.INSTALL) {
+            out.varint(peerGroupId);
+        }
+        if (op == Op.INSTALL) {
+            chunk.write(out);
+        }
+        return out.toBytes();
+    }
+
+    /**
+     * Decodes a migration command.
+     *
+     * @throws IllegalStateException if the bytes were not produced by {@link #encode}, which means that the log is
+     *     corrupt or was written by a newer release
+     */
+    public static MigrationCommand decode(byte[] bytes) {
+        try {
+            BytesReader in = new BytesReader(bytes);
+            Op op = OPS[in.u8() - FIRST_OPCODE];
+            int shardId = in.varint(Limits.MAX_SHARDS - 1);
+            long configNumber = in.varint();
+            int peerGroupId = op == Op.COPY || op == Op.INSTALL ? in.varint(Integer.MAX_VALUE) : 0;
+            ShardChunk chunk = op == Op.INSTALL ? ShardChunk.read(in) : null;
+            in.end();
+            if (configNumber < 1
+                    || chunk != null && (chunk.shardId() != shardId || chunk.configNumber() != configNumber)) {
+                throw new ProtocolException("a field is out of its range");
+            }
+            return new MigrationCommand(op, shardId, configNumber, peerGroupId, chunk);
+        } catch (ProtocolException e) {
+            throw new IllegalStateException("an entry holds no step of a move: " + e.getMessage(), e);
+        }
+    }
+}

@@ -1,0 +1,173 @@
+package kvctl.node.loop;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import kvctl.node.control.DiskWatermarks;
+import kvctl.node.core.NodeCore;
+import kvctl.protocol.ShardMap;
+import kvctl.raft.RaftStatus;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects changes in roles, terms, leaders, shard ownership, faults and disk space by polling, and writes them to the
+ * node's text log and to the {@link NodeEventLog}. It never logs individual requests, so a busy node logs no more than
+ * an idle one. Only the node's event loop thread uses this class.
+ */
+final class StateChangeLogger {
+    private static final Logger LOG = LoggerFactory.getLogger(StateChangeLogger.class);
+
+    private final NodeCore core;
+    private final String storageMedium;
+    private final Supplier<Collection<String>> faults;
+    private final NodeMetrics metrics;
+    private final NodeEventLog eventLog;
+    private final Map<Integer, RaftStatus> lastStatuses = new TreeMap<>();
+    private DiskWatermarks.Level lastDiskLevel = DiskWatermarks.Level.ENOUGH;
+    private List<String> lastFaults = List.of();
+    private ShardMap lastMap;
+
+    /**
+     * Creates a logger that observes the given node core.
+     *
+     * @param storageMedium the word for the storage in log lines: disk or memory
+     * @param faults supplies the active faults, each as its id, a space and its specification
+     * @param metrics counts the changes
+     * @param eventLog retains the changes for diagnostics clients
+     */
+    StateChangeLogger(
+            NodeCore core,
+            String storageMedium,
+            Supplier<Collection<String>> faults,
+            NodeMetrics metrics,
+            NodeEventLog eventLog) {
+        this.eventLog = eventLog;
+        this.core = core;
+        this.storageMedium = storageMedium;
+        this.faults = faults;
+        this.metrics = metrics;
+        this.lastMap = core.map();
+    }
+
+    /**
+     * Logs the changes since the last call. Returns true if a role, term or leader has changed, in which case the
+     * leader hints for clients may need a refresh.
+     *
+     * @param nowMs the current time on the replica clock
+     */
+    boolean logChanges(long nowMs) {
+        boolean leadersChanged = false;
+        for (int groupId : core.groups()) {
+            RaftStatus current = core.status(groupId);
+            RaftStatus before = lastStatuses.put(groupId, current);
+            if (before != null) {
+                leadersChanged |= logReplicaChanges(core.groupName(groupId), before, current);
+                eventLog.recordStateChange(before, current, nowMs);
+            } else {
+                logReplicaStart(core.groupName(groupId), current);
+            }
+        }
+        for (int groupId : List.copyOf(lastStatuses.keySet())) {
+            if (!core.groups().contains(groupId)) {
+                lastStatuses.remove(groupId);
+                LOG.info("group {} was removed, and its replica was deleted", groupId);
+            }
+        }
+        logShardChanges(lastMap, core.map());
+        lastMap = core.map();
+        logDiskAndFaultChanges();
+        return leadersChanged;
+    }
+
+    private static void logReplicaStart(String group, RaftStatus current) {
+        LOG.info(
+                "{}: replica starts, term {}, log {}..{}, applied {}{}",
+                group,
+                current.currentTerm(),
+                current.firstLogIndex(),
+                current.lastLogIndex(),
+                current.lastApplied(),
+                current.recovering() ? ", copies its data again before it votes" : "");
+    }
+
+    private boolean logReplicaChanges(String group, RaftStatus before, RaftStatus current) {
+        if (before.recovering() && !current.recovering()) {
+            LOG.info("{}: has caught up and votes again", group);
+        }
+        if (current.divergentLeaderId() != 0 && before.divergentLeaderId() == 0) {
+            LOG.warn(
+                    "{}: the leader {} has other entries than those committed here, so this node does not follow it: "
+                            + "one of the two was restored from an older disk",
+                    group,
+                    core.nodeName(current.divergentLeaderId()));
+        }
+        if (current.firstLogIndex() > before.firstLogIndex()) {
+            metrics.recordEvent(NodeMetrics.Event.LOG_COMPACTED);
+        }
+        if (current.leaderId() != before.leaderId()) {
+            metrics.recordEvent(NodeMetrics.Event.LEADER_CHANGED);
+        }
+        boolean hasChanged = before.role() != current.role()
+                || before.currentTerm() != current.currentTerm()
+                || before.leaderId() != current.leaderId();
+        if (hasChanged) {
+            LOG.info(
+                    "{}: {} in term {}, leader {}",
+                    group,
+                    current.role(),
+                    current.currentTerm(),
+                    core.nodeName(current.leaderId()));
+        }
+        return hasChanged;
+    }
+
+    private void logShardChanges(ShardMap before, ShardMap current) {
+        if (before.revision() == current.revision()) {
+            return;
+        }
+        if (before.number() != current.number()) {
+            LOG.info("configuration {}: {} shards to move", current.number(), current.moves());
+        }
+        for (ShardMap.Group group : current.dataGroups()) {
+            List<Integer> arrived = new ArrayList<>();
+            for (int shard = 0; shard < current.shardGroups().length; shard++) {
+                if (current.shardGroups()[shard] == group.groupId() && before.shardGroups()[shard] != group.groupId()) {
+                    arrived.add(shard);
+                }
+            }
+            if (!arrived.isEmpty()) {
+                LOG.info("{}: has taken over shards {}, {} left to move", group.name(), arrived, current.moves());
+                if (core.isLeader(group.groupId())) {
+                    String numbers = arrived.stream().map(String::valueOf).collect(Collectors.joining(" "));
+                    eventLog.add("shards", group.groupId(), 0, 0, arrived.size(), numbers);
+                }
+            }
+        }
+    }
+
+    private void logDiskAndFaultChanges() {
+        DiskWatermarks.Level diskLevel = core.diskLevel();
+        if (diskLevel != lastDiskLevel) {
+            lastDiskLevel = diskLevel;
+            LOG.warn(
+                    "{}: {}",
+                    storageMedium,
+                    switch (diskLevel) {
+                        case ENOUGH -> "has space again and accepts writes";
+                        case LITTLE -> "nearly full, accepts only deletes";
+                        case NONE -> "full, accepts no writes";
+                    });
+        }
+        List<String> activeFaults = List.copyOf(faults.get());
+        if (!activeFaults.equals(lastFaults)) {
+            eventLog.recordFaultChanges(lastFaults, activeFaults);
+            lastFaults = activeFaults;
+            LOG.warn("active faults: {}", activeFaults.isEmpty() ? "none" : String.join(", ", activeFaults));
+        }
+    }
+}

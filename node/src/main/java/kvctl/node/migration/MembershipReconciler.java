@@ -1,0 +1,204 @@
+package kvctl.node.migration;
+
+import java.util.Set;
+import java.util.function.Supplier;
+import kvctl.node.control.ControlMessage;
+import kvctl.node.control.ControlSender;
+import kvctl.node.controller.Controller;
+import kvctl.node.controller.DesiredMembership;
+import kvctl.node.controller.ReplicaAssignment;
+import kvctl.node.migration.ProposalTracker.Step;
+import kvctl.protocol.Hello;
+import kvctl.protocol.ShardMap;
+import kvctl.raft.CompletionCallback;
+import kvctl.raft.Members;
+import kvctl.raft.MembershipRisk;
+import kvctl.raft.MultiRaft;
+import kvctl.raft.RaftStatus;
+
+/**
+ * Changes the Raft membership of the groups that this node leads, one step at a time ({@link Members#nextStepToward}),
+ * until it matches the desired membership. The next step depends only on the desired membership and the group's own
+ * log, so a new leader can take over at any time. The controller is notified when a change is complete
+ * ({@link ControlMessage.Placed}), and only then are the removed replicas deleted.
+ *
+ * <p>This class is confined to the node's event loop. It does not read the system clock or use random numbers.
+ */
+public final class MembershipReconciler {
+    private static final long POLL_INTERVAL_MS = 50;
+
+    private static final CompletionCallback IGNORE_RESULT = new CompletionCallback() {
+        @Override
+        public void onSuccess(long index, Object reply) {}
+
+        @Override
+        public void onFailure(Failure failure) {
+            // Nothing to do: the group's leader, whichever node that is by then, checks the membership again.
+        }
+    };
+
+    private final int nodeId;
+    private final MultiRaft raft;
+    private final ShardMigrator.LocalGroups localGroups;
+    private final Supplier<ShardMap> map;
+    private final Supplier<DesiredMembership> desired;
+    private final ControlSender sender;
+    private final ProposalTracker proposals;
+    private long nextMs;
+
+    /**
+     * Creates the membership reconciler of a node.
+     *
+     * @param localGroups the replicas on this node
+     * @param map supplies the newest known shard map, without leader information
+     */
+    public MembershipReconciler(
+            MultiRaft raft,
+            int nodeId,
+            ShardMigrator.LocalGroups localGroups,
+            Supplier<ShardMap> map,
+            Supplier<DesiredMembership> desired,
+            ControlSender sender) {
+        this.nodeId = nodeId;
+        this.raft = raft;
+        this.localGroups = localGroups;
+        this.map = map;
+        this.desired = desired;
+        this.sender = sender;
+        this.proposals = new ProposalTracker(raft, MigrationLimits.DEFAULT);
+    }
+
+    /** Returns the time at which {@link #tick} must be called next. */
+    public long nextDeadlineMs() {
+        return nextMs;
+    }
+
+    /**
+     * Takes the next step of each pending membership change. Must be called after every event-loop iteration, and is
+     * cheap if nothing is pending.
+     */
+    public void tick(long nowMs) {
+        if (desired.get().assignments().isEmpty()) {
+            nextMs = Long.MAX_VALUE;
+            return;
+        }
+        if (nowMs < nextMs && nextMs != Long.MAX_VALUE) {
+            return;
+        }
+        nextMs = Long.MAX_VALUE;
+        proposals.setTime(nowMs);
+        proposals.startPass();
+        desired.get().assignments().forEach((groupId, replicas) -> {
+            if (!replicas.isComplete() && raft.leaderId(groupId) == nodeId) {
+                nextMs = nowMs + POLL_INTERVAL_MS;
+                reconcileGroup(groupId, replicas, nowMs);
+            }
+        });
+    }
+
+    private void reconcileGroup(int groupId, ReplicaAssignment replicas, long nowMs) {
+        RaftStatus status = raft.status(groupId);
+        Members current = status.members();
+        if (current.isJoint() || status.membersIndex() > status.commitIndex()) {
+            return;
+        }
+        Members next = current.nextStepToward(replicas.members());
+        if (next.equals(current)) {
+            broadcast(new ControlMessage.Placed(groupId, replicas.requestIndex(), nodeId));
+            return;
+        }
+        Set<MembershipRisk> risks = raft.assessRisks(groupId, members -> next, nowMs);
+        if (!risks.contains(MembershipRisk.NEW_VOTER_LAGGING) && !risks.contains(MembershipRisk.QUORUM_UNRESPONSIVE)) {
+            raft.changeMembers(groupId, members -> next, IGNORE_RESULT, nowMs);
+        }
+    }
+
+    /**
+     * Sends a message for the controller to all nodes. While the controller is being moved, it may still run on nodes
+     * that the shard map no longer lists for it.
+     */
+    private void broadcast(ControlMessage message) {
+        for (ShardMap.Node to : map.get().nodes()) {
+            if (to.nodeId() != nodeId) {
+                sender.send(to.nodeId(), message);
+            } else if (message instanceof ControlMessage.Placed placed) {
+                proposeToController(placed);
+            } else {
+                proposeToController((ControlMessage.Lost) message);
+            }
+        }
+    }
+
+    // --- Message handling on the controller's leader ---
+
+    /**
+     * Handles a membership message from another node, or a local report that this node has rejected a peer that lost
+     * its disk.
+     */
+    public void receive(int from, ControlMessage message, long nowMs) {
+        proposals.setTime(nowMs);
+        if (from == nodeId) {
+            broadcast(message);
+        } else if (message instanceof ControlMessage.Placed placed) {
+            forwardToController(from, placed.tellerId(), placed);
+            proposeToController(placed);
+        } else if (message instanceof ControlMessage.Lost lost) {
+            forwardToController(from, lost.tellerId(), lost);
+            proposeToController(lost);
+        }
+    }
+
+    /**
+     * Forwards a message from its original sender to the controller's leader, which the sender may be unable to reach.
+     */
+    private void forwardToController(int from, int originId, ControlMessage message) {
+        int leaderId = raft.leaderId(ShardMap.CONTROLLER);
+        if (from == originId && leaderId != 0 && leaderId != nodeId && leaderId != from) {
+            sender.send(leaderId, message);
+        }
+    }
+
+    private void proposeToController(ControlMessage.Placed placed) {
+        ReplicaAssignment replicas = leadsController()
+                ? localGroups.controller().desiredMembership().assignments().get(placed.groupId())
+                : null;
+        if (replicas != null && !replicas.isComplete() && replicas.requestIndex() == placed.since()) {
+            proposeOnce(
+                    placed.groupId(),
+                    placed.since(),
+                    Controller.encodeReplicasPlaced(placed.groupId(), placed.since()));
+        }
+    }
+
+    /**
+     * Proposes to readmit a node that lost its disk. Replacing a lost replica is always safe: the new replica counts
+     * only once the group's membership includes it, and by then it has everything that the group has committed (HAZARDS
+     * D11). However, a second process that uses the identity of a running node must not be admitted.
+     */
+    private void proposeToController(ControlMessage.Lost lost) {
+        if (!leadsController()
+                || sender.isConnectedWithOtherDisk(lost.nodeId(), lost.incarnation())
+                || sender.findOutdatedNode(Hello.CHANGES_MEMBERS, true) != null) {
+            return;
+        }
+        Long known = localGroups.controller().desiredMembership().incarnations().get(lost.nodeId());
+        boolean isKnownNode = map.get().nodes().stream().anyMatch(node -> node.nodeId() == lost.nodeId());
+        if (isKnownNode && (known == null || known != lost.incarnation())) {
+            proposeOnce(lost.nodeId(), lost.incarnation(), Controller.encodeReadmit(lost.nodeId(), lost.incarnation()));
+        }
+    }
+
+    private boolean leadsController() {
+        return localGroups.controller() != null && raft.leaderId(ShardMap.CONTROLLER) == nodeId;
+    }
+
+    /**
+     * Proposes a controller command, unless a proposal for the same group or node and the same change is still pending.
+     */
+    private void proposeOnce(int id, long changeId, byte[] command) {
+        Step step = new Step(ShardMap.CONTROLLER, id, changeId);
+        if (proposals.tryStartAttempt(step)) {
+            proposals.propose(step, command, () -> {});
+        }
+    }
+}

@@ -1,0 +1,224 @@
+package kvctl.node.migration;
+
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Supplier;
+import kvctl.node.control.ControlMessage;
+import kvctl.node.control.ControlSender;
+import kvctl.node.control.DiskWatermarks;
+import kvctl.node.controller.Controller;
+import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.ShardState;
+import kvctl.node.migration.ProposalTracker.Step;
+import kvctl.protocol.ShardMap;
+import kvctl.raft.MultiRaft;
+
+/**
+ * Runs the shard migrations of the groups that this node leads (HAZARDS G12). The next step depends only on the newest
+ * shard map and the replicated shard states. This class itself only remembers which nodes it has contacted and when, so
+ * a new leader can take over at any time. A migration has these steps:
+ *
+ * <ol>
+ * <li>The target group's leader requests the chunk after its cursor from a node of the source group
+ *     ({@link ControlMessage.Pull}, {@link MigrationTarget}).
+ * <li>The source group's leader starts recording changes (COPY), and freezes the shard when few of them remain
+ *     ({@link MigrationSource}).
+ * <li>Each chunk becomes a log entry of the target group (INSTALL). After the last one, that group serves the shard.
+ * <li>The target group's leader notifies the controller ({@link ControlMessage.Arrived}), whose leader commits an entry
+ *     that updates the shard map.
+ * <li>The source group's leader sees the updated map and deletes its copy of the shard (DROP).
+ * </ol>
+ *
+ * <p>This class is confined to the node's event loop. It does not read the system clock or use random numbers.
+ */
+public final class ShardMigrator {
+    /** Provides access to the replicas that this node hosts. The set of replicas changes with the shard map. */
+    public interface LocalGroups {
+        /** Returns the state machines of the local replicas of groups that store shards, by group id. */
+        SortedMap<Integer, KvMachine> machines();
+
+        /** Returns the controller's state machine, or null if this node has no replica of the controller. */
+        Controller controller();
+
+        /** Returns the tracker of free disk space on the cluster's nodes. */
+        DiskWatermarks diskWatermarks();
+    }
+
+    private final int nodeId;
+    private final MultiRaft raft;
+    private final LocalGroups localGroups;
+    private final SortedMap<Integer, KvMachine> machines;
+    private final Supplier<ShardMap> map;
+    private final ControlSender sender;
+    private final ProposalTracker proposals;
+    private final MigrationSource source;
+    private final MigrationTarget target;
+    private Set<Integer> ledGroups = Set.of();
+    private long seenRevision = -1;
+    private long seenStepCount;
+    private long scanCount;
+
+    /**
+     * Creates the shard migrator of a node.
+     *
+     * @param map supplies the newest known shard map, without leader information
+     */
+    public ShardMigrator(
+            int nodeId,
+            MigrationLimits limits,
+            MultiRaft raft,
+            LocalGroups localGroups,
+            Supplier<ShardMap> map,
+            ControlSender sender) {
+        this.nodeId = nodeId;
+        this.raft = raft;
+        this.localGroups = localGroups;
+        this.machines = localGroups.machines();
+        this.map = map;
+        this.sender = sender;
+        proposals = new ProposalTracker(raft, limits);
+        source = new MigrationSource(nodeId, raft, machines, map, sender, proposals);
+        target = new MigrationTarget(nodeId, raft, localGroups.diskWatermarks(), proposals);
+    }
+
+    private boolean isLeaderOf(int groupId) {
+        return raft.leaderId(groupId) == nodeId;
+    }
+
+    /**
+     * Returns what the migration of a shard into a group is waiting for, as seen by the group's leader on this node, or
+     * an empty string if it is making progress.
+     */
+    public String waitReason(int groupId, int shardId) {
+        if (map.get().steering().paused()) {
+            return "migrate resume";
+        }
+        String reason = target.waitReason(new Step(groupId, shardId, map.get().number()));
+        return reason == null ? isLeaderOf(groupId) ? "its turn" : "" : reason;
+    }
+
+    /** Returns the time at which {@link #tick} must be called next. */
+    public long nextDeadlineMs() {
+        return proposals.nextWakeUpMs();
+    }
+
+    /** Returns how many times {@link #tick} has scanned all shards. */
+    long scanCount() {
+        return scanCount;
+    }
+
+    /**
+     * Advances all pending shard migrations. Must be called after every event-loop iteration, and is cheap if nothing
+     * is pending.
+     */
+    public void tick(long nowMs) {
+        proposals.setTime(nowMs);
+        ShardMap current = map.get();
+        Set<Integer> ledNow = new TreeSet<>();
+        // Count the applied migration steps too, because a new leader may apply one long after it was elected and saw
+        // the shard map.
+        long stepCount = 0;
+        for (Map.Entry<Integer, KvMachine> each : machines.entrySet()) {
+            stepCount += each.getValue().migrationStepCount();
+            if (isLeaderOf(each.getKey())) {
+                ledNow.add(each.getKey());
+            }
+        }
+        boolean unchanged =
+                current.revision() == seenRevision && stepCount == seenStepCount && ledNow.equals(ledGroups);
+        if (nowMs < proposals.nextWakeUpMs() && unchanged) {
+            return;
+        }
+        scanCount++;
+        seenRevision = current.revision();
+        seenStepCount = stepCount;
+        ledGroups = ledNow;
+        proposals.startPass();
+        source.discardObsoleteState(current);
+        target.discardObsoleteState(current);
+        for (int groupId : ledGroups) {
+            pullIncomingShards(groupId, machines.get(groupId), current);
+            source.dropMigratedShards(groupId, machines.get(groupId), current);
+        }
+    }
+
+    private void pullIncomingShards(int groupId, KvMachine machine, ShardMap current) {
+        Map<Integer, Integer> taken = new TreeMap<>();
+        // Handle the migrations in progress first, so that they do not have to wait for newly started ones.
+        for (boolean inProgress : new boolean[] {true, false}) {
+            for (int shard = 0; shard < current.movingTo().length; shard++) {
+                if (current.movingTo()[shard] != groupId) {
+                    continue;
+                }
+                ShardState state = machine.shardState(shard);
+                if (inProgress != (state.status() == ShardState.Status.RECEIVING)) {
+                    continue;
+                }
+                if (state.configNumber() == current.number() && state.status() != ShardState.Status.RECEIVING) {
+                    reportArrival(groupId, shard, current);
+                    continue;
+                }
+                ControlMessage.Pull localPull = target.pullNextChunk(groupId, state, current, taken, sender);
+                if (localPull != null) {
+                    receive(nodeId, localPull, proposals.nowMs());
+                }
+            }
+        }
+    }
+
+    private void reportArrival(int groupId, int shardId, ShardMap current) {
+        Step step = new Step(groupId, shardId, current.number());
+        target.finishTransfer(step);
+        if (!proposals.tryStartAttempt(step)) {
+            return;
+        }
+        ControlMessage.Arrived arrived = new ControlMessage.Arrived(shardId, current.number(), nodeId);
+        // Notify all nodes: while the controller is being moved, it may still run on nodes that the shard map no longer
+        // lists for it.
+        for (ShardMap.Node to : current.nodes()) {
+            if (to.nodeId() == nodeId) {
+                handleArrival(arrived);
+            } else {
+                sender.send(to.nodeId(), arrived);
+            }
+        }
+    }
+
+    /**
+     * Proposes to record a completed shard migration, if this node leads the controller and the migration is still
+     * pending there.
+     */
+    private void handleArrival(ControlMessage.Arrived arrived) {
+        Controller controller = localGroups.controller();
+        boolean pending = controller != null
+                && isLeaderOf(ShardMap.CONTROLLER)
+                && controller.isMigrationPending(arrived.shardId(), arrived.number());
+        Step step = new Step(ShardMap.CONTROLLER, arrived.shardId(), arrived.number());
+        if (pending && proposals.tryStartAttempt(step)) {
+            proposals.propose(step, Controller.encodeShardMoved(arrived.shardId(), arrived.number()), () -> {});
+        }
+    }
+
+    /** Handles a shard migration message. Other control messages are ignored. */
+    public void receive(int from, ControlMessage message, long nowMs) {
+        proposals.setTime(nowMs);
+        if (message instanceof ControlMessage.Pull pull) {
+            ControlMessage.Piece localResponse = source.handlePull(from, pull);
+            if (localResponse != null) {
+                receive(nodeId, localResponse, nowMs);
+            }
+        } else if (message instanceof ControlMessage.Piece response) {
+            target.handleChunk(response, machines.get(response.toGroupId()), map.get());
+        } else if (message instanceof ControlMessage.Arrived arrived) {
+            int leaderId = raft.leaderId(ShardMap.CONTROLLER);
+            if (from == arrived.tellerId() && leaderId != 0 && leaderId != nodeId && leaderId != from) {
+                // Forward the message, because its sender may be unable to reach the controller's leader.
+                sender.send(leaderId, arrived);
+            }
+            handleArrival(arrived);
+        }
+    }
+}

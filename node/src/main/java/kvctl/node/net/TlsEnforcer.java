@@ -1,0 +1,104 @@
+package kvctl.node.net;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.ByteToMessageDecoder;
+import io.netty.handler.ssl.SslHandler;
+import java.util.List;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Frames;
+import kvctl.protocol.HelloReply;
+import kvctl.protocol.Tls;
+
+/**
+ * Enforces TLS on the port of a node that has certificates, ahead of all protocol handlers. A connection that starts
+ * with a TLS handshake may use any protocol inside it. Any other connection gets an error in its own protocol saying
+ * that TLS is required.
+ */
+final class TlsEnforcer extends ByteToMessageDecoder {
+    private static final byte HANDSHAKE_RECORD_TYPE = 0x16;
+
+    private final Tls tls;
+    private final Executor handshakeExecutor;
+    private final String nodeName;
+    private final Consumer<String> rejectionListener;
+
+    /**
+     * Creates the handler for one connection.
+     *
+     * @param handshakeExecutor runs the handshake's cryptography, which would delay heartbeats if it ran on the event
+     *     loop
+     * @param nodeName the name of this node, for error messages
+     * @param rejectionListener receives the reason whenever a connection is rejected
+     */
+    TlsEnforcer(Tls tls, Executor handshakeExecutor, String nodeName, Consumer<String> rejectionListener) {
+        this.tls = tls;
+        this.handshakeExecutor = handshakeExecutor;
+        this.nodeName = nodeName;
+        this.rejectionListener = rejectionListener;
+    }
+
+    /**
+     * Submits a TLS handshake task. The task is skipped if its connection has closed in the meantime, because other
+     * handshakes are queued behind it.
+     */
+    private void submitHandshakeTask(Channel channel, Runnable task) {
+        handshakeExecutor.execute(() -> {
+            if (channel.isOpen()) {
+                task.run();
+            }
+        });
+    }
+
+    /**
+     * Closes a connection without sending a TLS close_notify alert, which would wait until the remote side reads it.
+     */
+    static void closeImmediately(Channel channel) {
+        ChannelHandlerContext outermost = channel.pipeline().firstContext();
+        if (outermost != null) {
+            outermost.close();
+        }
+    }
+
+    @Override
+    protected void decode(ChannelHandlerContext ctx, ByteBuf in, List<Object> out) {
+        byte firstByte = in.getByte(in.readerIndex());
+        if (firstByte == HANDSHAKE_RECORD_TYPE) {
+            SslHandler ssl = new SslHandler(tls.accepting(), false, task -> submitHandshakeTask(ctx.channel(), task));
+            ssl.handshakeFuture().addListener(done -> {
+                if (!done.isSuccess()) {
+                    rejectionListener.accept("a client " + Tls.problem(done.cause()));
+                }
+            });
+            ctx.pipeline().replace(this, null, ssl);
+            return;
+        }
+        in.skipBytes(in.readableBytes());
+        String message = nodeName + " accepts only connections with TLS";
+        rejectionListener.accept(message);
+        ctx.writeAndFlush(Unpooled.wrappedBuffer(encodeRejection(firstByte, message)))
+                .addListener(ChannelFutureListener.CLOSE);
+    }
+
+    private static byte[] encodeRejection(byte firstByte, String message) {
+        if (firstByte == 0 || firstByte == 1) {
+            BytesWriter frame = new BytesWriter();
+            Frames.write(frame, new HelloReply.Refused(HelloReply.Code.FORBIDDEN, message));
+            return frame.toBytes();
+        }
+        if (!Character.isLetter(firstByte)) {
+            return ("-ERR " + message + "\r\n").getBytes(US_ASCII);
+        }
+        String body = message + ": https://\n";
+        return "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s"
+                .formatted(body.length(), body)
+                .getBytes(US_ASCII);
+    }
+}

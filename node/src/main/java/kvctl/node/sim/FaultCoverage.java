@@ -1,0 +1,101 @@
+package kvctl.node.sim;
+
+import java.util.Arrays;
+import java.util.List;
+import kvctl.sim.Fault;
+
+/**
+ * The fault coverage matrix of the simulator. For each pair of operation and fault kind, it counts the runs in which
+ * the operation was in progress while the fault was active. It only aggregates finished runs and never influences one.
+ * Not thread-safe.
+ */
+public final class FaultCoverage {
+    /** A kind of cluster activity whose overlap with faults is counted. */
+    public enum Operation {
+        /** A client get. This and the next four constants are the client requests. */
+        GET("get"),
+        PUT("put"),
+        APPEND("append"),
+        DELETE("delete"),
+        CAS("cas"),
+        /**
+         * A group join. Like a leave or a move, it lasts from the request until its last shard has migrated or the
+         * request is rejected.
+         */
+        JOIN("join"),
+        LEAVE("leave"),
+        MOVE("move"),
+        /** A request to pause, resume or throttle shard migrations. */
+        STEER("steer"),
+        /** A leadership transfer request. */
+        TRANSFER("transfer"),
+        /** A leader election: a candidate requests votes. */
+        ELECTION("elect"),
+        /** A snapshot transfer: a leader sends a snapshot chunk. */
+        SNAPSHOT("snapshot"),
+        /** The copy phase of a shard migration, during which the source group still serves the shard. */
+        COPY("copy"),
+        /** The frozen phase of a shard migration, during which no group serves the shard. */
+        FREEZE("freeze"),
+        /** The target group of a migration is installing the shard's chunks. */
+        INSTALL("install"),
+        /**
+         * The cleanup phase of a shard migration: the source group has yet to delete the rows of the migrated shard.
+         */
+        CLEAR("clear");
+
+        private final String label;
+
+        Operation(String label) {
+            this.label = label;
+        }
+
+        /** Returns the name of this operation in command-line output. */
+        public String label() {
+            return label;
+        }
+    }
+
+    /** All fault kinds in declaration order, except the kind that stands for admin requests. */
+    public static final List<Fault.Kind> FAULT_KINDS = Arrays.stream(Fault.Kind.values())
+            .filter(kind -> kind != Fault.Kind.ASKED)
+            .toList();
+
+    private final long[][] runsByPair = new long[Operation.values().length][Fault.Kind.values().length];
+    private long runs;
+
+    void addRun(CoverageTracker run) {
+        runs++;
+        for (Operation operation : Operation.values()) {
+            for (Fault.Kind fault : FAULT_KINDS) {
+                runsByPair[operation.ordinal()][fault.ordinal()] += run.hasOverlapped(operation, fault) ? 1 : 0;
+            }
+        }
+    }
+
+    /** Returns the number of runs that were added. */
+    public long runCount() {
+        return runs;
+    }
+
+    /** Returns the number of runs in which the operation was in progress while the fault was active. */
+    public long overlapCount(Operation operation, Fault.Kind fault) {
+        return runsByPair[operation.ordinal()][fault.ordinal()];
+    }
+
+    /** Returns the total number of pairs of operation and fault kind. */
+    public static int totalPairs() {
+        return Operation.values().length * FAULT_KINDS.size();
+    }
+
+    /** Returns the number of pairs of operation and fault kind that overlapped in at least one run. */
+    public int coveredPairs() {
+        int covered = 0;
+        for (long[] row : runsByPair) {
+            for (long each : row) {
+                covered += each > 0 ? 1 : 0;
+            }
+        }
+        return covered;
+    }
+}

@@ -1,0 +1,272 @@
+package kvctl.node.sim;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.random.RandomGenerator;
+import kvctl.check.TxnHistory;
+import kvctl.check.TxnOperation;
+import kvctl.check.TxnWorkload;
+import kvctl.client.KvClient;
+import kvctl.client.Reads;
+import kvctl.node.kv.KvMachine;
+import kvctl.protocol.KeyEvent;
+import kvctl.protocol.Limits;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.Shards;
+import kvctl.protocol.Txn;
+import kvctl.sim.SeedResult;
+import kvctl.sim.Simulation;
+
+/**
+ * The transactional workload of a simulation. Each client sends the requests of a {@link TxnWorkload} one at a time,
+ * and two more clients run watches. Every key that is given a TTL is read again at about its expiry time, which is when
+ * expiry bugs become visible.
+ */
+final class SimTxnWorkload {
+    /** The longest TTL. It spans a few election timeouts, so that TTLs overlap with entire elections and migrations. */
+    private static final int MAX_TTL_MS = 800;
+
+    /**
+     * How late a follower may see an expiry in a fault-free cluster. The leader expires a key on time, and followers
+     * learn of it with the next heartbeat.
+     */
+    private static final long MAX_FOLLOWER_EXPIRY_LAG_MS = 80;
+
+    /** Tolerance for rounding errors: each node that tracks a key's TTL rounds it to whole milliseconds. */
+    private static final long ROUNDING_TOLERANCE_MS = 3;
+
+    private static final long FAULT_FREE_LOAD_MS = 100;
+
+    /**
+     * Used in place of {@link #disruptionCount} while faults may be active, when a key is allowed to outlive its TTL.
+     */
+    private static final long FAULTS_ACTIVE = -1;
+
+    private final KvCluster cluster;
+    private final Simulation simulation;
+    private final ShardSwarm swarm;
+    private final RandomGenerator random;
+    private final TxnWorkload workload;
+    private final List<KvClient> clients = new ArrayList<>();
+    private final List<WatchRecorder> watchers = new ArrayList<>();
+    private int lastProcessId;
+    private int round;
+    private long expiryReads;
+
+    /** True if no fault is active and no more will be injected. */
+    private boolean faultFree;
+
+    /**
+     * Creates the workload and its two watch clients.
+     *
+     * @param clients the clients that send requests; every second one spreads its reads round-robin over all replicas
+     */
+    SimTxnWorkload(KvCluster cluster, ShardSwarm swarm, List<KvCluster.Client> clients) {
+        this.cluster = cluster;
+        this.simulation = cluster.simulation();
+        this.swarm = swarm;
+        this.random = simulation.newRandom("txn load");
+        this.workload = new TxnWorkload("", (swarm.load().keys() + 3) / 4, MAX_TTL_MS, this::nowNs);
+        this.clients.add(cluster.newClient().kv());
+        for (KvCluster.Client client : clients) {
+            boolean atReplicas = readsAtReplicas(this.clients.size());
+            this.clients.add(atReplicas ? client.kv().with(Reads.LINEARIZABLE.from(Reads.EACH)) : client.kv());
+        }
+        watchers.add(new WatchRecorder(cluster, KeyEvent.Scope.PREFIX, ""));
+        watchers.add(
+                switch (random.nextInt(3)) {
+                    case 0 -> new WatchRecorder(cluster, KeyEvent.Scope.KEY, "{0}" + TxnWorkload.LOCK);
+                    case 1 -> new WatchRecorder(cluster, KeyEvent.Scope.PREFIX, "{0}");
+                    default -> new WatchRecorder(cluster, KeyEvent.Scope.MESSAGES, "");
+                });
+    }
+
+    private static boolean readsAtReplicas(int client) {
+        return client % 2 == 1;
+    }
+
+    private long nowNs() {
+        return simulation.nowUs() * 1000;
+    }
+
+    /** Starts the request loop of every client, and on the first call also the watches. */
+    void start(boolean withoutFaults) {
+        faultFree = withoutFaults;
+        if (round++ == 0) {
+            watchers.forEach(WatchRecorder::start);
+        }
+        clients.forEach(client -> scheduleNextRequest(client, ++lastProcessId, round));
+    }
+
+    /** Stops sending new requests. Requests in flight still complete. */
+    void stop() {
+        round++;
+    }
+
+    /**
+     * Schedules a client's next request after a think time. Without a minimum think time, runs would be slow and every
+     * key would be overwritten before it expires.
+     */
+    private void scheduleNextRequest(KvClient client, int process, int startRound) {
+        long thinkUs = Simulation.sampleExponential(random, 5_000 + swarm.load().thinkMs() * 250);
+        simulation.schedule(thinkUs, () -> {
+            if (startRound == round) {
+                sendNextRequest(client, process, startRound);
+            }
+        });
+    }
+
+    private void sendNextRequest(KvClient client, int process, int startRound) {
+        boolean isGet = random.nextInt(4) == 0;
+        FaultCoverage.Operation kind = isGet ? FaultCoverage.Operation.GET : FaultCoverage.Operation.CAS;
+        cluster.coverageTracker().operationStarted(kind);
+        long disruptions = faultFree ? disruptionCount() : FAULTS_ACTIVE;
+        (isGet ? getAndCheckExpiry(client, process, workload.anyKey(random)) : workload.write(client, process, random))
+                .whenComplete((operation, thrown) -> {
+                    cluster.coverageTracker().operationFinished(kind);
+                    if (operation != null && operation.outcome() == TxnOperation.Outcome.COMMITTED) {
+                        operation
+                                .txn()
+                                .writes()
+                                .forEach(write -> scheduleReadAtExpiry(client, operation, write, disruptions));
+                    }
+                    scheduleNextRequest(client, thrown == null ? process : ++lastProcessId, startRound);
+                });
+    }
+
+    /**
+     * Schedules a read of the written key for about the time at which it expires, if the write sets a TTL.
+     *
+     * @param disruptions the value of {@link #disruptionCount} when the transaction was sent
+     */
+    private void scheduleReadAtExpiry(KvClient client, TxnOperation commit, Txn.Write write, long disruptions) {
+        if (!TxnResultChecker.setsTtl(write)) {
+            return;
+        }
+        long lateMs = readsAtReplicas(clients.indexOf(client)) ? MAX_FOLLOWER_EXPIRY_LAG_MS : ROUNDING_TOLERANCE_MS;
+        long afterMs = disruptions != FAULTS_ACTIVE
+                ? durationOnSlowestClockMs(write.number()) + lateMs
+                : write.number() + random.nextInt(-20, 20);
+        simulation.schedule(afterMs * 1000, () -> {
+            expiryReads++;
+            getAndCheckExpiry(client, ++lastProcessId, TxnOperation.text(write.key()))
+                    .thenAccept(read -> {
+                        boolean isLate = disruptions == disruptionCount()
+                                && read.answer().value() != null
+                                && read.answer().version() == commit.answer().version();
+                        failAsyncUnless(!isLate, "without any fault, %s is followed by %s", commit, read);
+                    });
+        });
+    }
+
+    /**
+     * Returns a counter that grows with every node start, election and migration. These can still happen after all
+     * faults are removed, because a scheduled disk failure may yet trigger or an admin request may yet arrive.
+     */
+    private long disruptionCount() {
+        return cluster.servers().stream().mapToLong(SimServer::incarnation).sum()
+                + cluster.coverageTracker().voteRequestsSent()
+                + cluster.invariantChecker().configurationCount()
+                + cluster.invariantChecker().completedMigrations();
+    }
+
+    /** Returns the virtual time that passes while the slowest node clock advances by {@code ttlMs}. */
+    private long durationOnSlowestClockMs(long ttlMs) {
+        return (long) (ttlMs / (1 - swarm.faults().clockDrift()));
+    }
+
+    /**
+     * Sends a get, and checks that it does not return a value that had already expired on any replica when the get
+     * started.
+     */
+    private CompletableFuture<TxnOperation> getAndCheckExpiry(KvClient client, int process, String key) {
+        byte[] bytes = SimWorkload.bytes(key);
+        int shard = Shards.forKey(bytes, swarm.shards());
+        KvMachine newest = cluster.mostAdvancedReplica(shard);
+        long shardVersion = newest == null ? 0 : newest.shardVersion(shard);
+        long liveVersion = newest != null
+                        && newest.get(shard, new Request.Get(bytes)) instanceof Response.Value value
+                        && newest.clocks().remainingTtlMs(shard, bytes) > 0
+                ? value.version()
+                : 0;
+        return workload.get(client, process, key).whenComplete((read, thrown) -> {
+            long version = read == null ? 0 : read.answer().version();
+            boolean hasTtl = read != null && read.answer().number() > 0;
+            failAsyncUnless(
+                    !hasTtl || version > shardVersion || version == liveVersion,
+                    "%s, which a replica had ended before",
+                    read);
+        });
+    }
+
+    /**
+     * Reports an expiry violation if {@code holds} is false. The exception is thrown from a separate simulation event,
+     * because a future's callback would swallow it.
+     */
+    private void failAsyncUnless(boolean holds, String format, Object... args) {
+        if (!holds) {
+            simulation.schedule(
+                    0, () -> RuleViolationException.throwUnless(false, ClusterRule.GONE_AT_ITS_END, format, args));
+        }
+    }
+
+    /**
+     * Runs the final checks after all faults are removed. Resumes the workload briefly, waits for all keys to expire,
+     * reads them once more, and checks the whole history.
+     */
+    void verify(List<TxnHistory.Jump> jumps, long limitMs) {
+        cluster.awaitQuiescence(limitMs);
+        clients.forEach(client -> client.setRequestTimeoutMs(limitMs));
+        start(true);
+        cluster.runFor(FAULT_FREE_LOAD_MS);
+        stop();
+        cluster.awaitQuiescence(limitMs);
+        long disruptions;
+        do {
+            disruptions = disruptionCount();
+            cluster.runFor(durationOnSlowestClockMs(MAX_TTL_MS) + MAX_FOLLOWER_EXPIRY_LAG_MS + 1);
+            cluster.awaitQuiescence(limitMs);
+        } while (disruptions != disruptionCount());
+        TreeSet<String> keys = new TreeSet<>();
+        workload.operations().forEach(operation -> keys.addAll(operation.keys()));
+        for (String key : keys) {
+            // This runs before the final reads, which would make the leaders expire any keys that they had missed.
+            int shard = Shards.forKey(SimWorkload.bytes(key), swarm.shards());
+            long leftMs = cluster.mostAdvancedReplica(shard).clocks().remainingTtlMs(shard, SimWorkload.bytes(key));
+            RuleViolationException.throwUnless(
+                    leftMs > Limits.MAX_TTL_MS, ClusterRule.GONE_AT_ITS_END, "%s never ends: %d ms left", key, leftMs);
+        }
+        List<CompletableFuture<TxnOperation>> reads = keys.stream()
+                .map(key -> getAndCheckExpiry(clients.get(0), ++lastProcessId, key))
+                .toList();
+        cluster.await(
+                "last reads",
+                () -> reads.stream().allMatch(read -> read.isDone() && !read.isCompletedExceptionally()),
+                limitMs);
+        watchers.forEach(watcher -> watcher.drainAndClose(limitMs));
+        long fastPercent = (long) Math.ceil(swarm.faults().clockDrift() * 100);
+        TxnHistory history =
+                new TxnHistory(workload.operations(), new TxnHistory.Clocks(fastPercent, ROUNDING_TOLERANCE_MS, jumps));
+        TxnResultChecker.check(history, watchers);
+    }
+
+    /** Returns the workload statistics for the run's report. */
+    List<SeedResult.Counter> counts() {
+        List<SeedResult.Counter> counts = new ArrayList<>();
+        List<TxnOperation> all = workload.operations();
+        counts.add(new SeedResult.Counter("commits", countWithOutcome(all, TxnOperation.Outcome.COMMITTED)));
+        counts.add(new SeedResult.Counter("unmet", countWithOutcome(all, TxnOperation.Outcome.UNMET)));
+        counts.add(new SeedResult.Counter("unknown", countWithOutcome(all, TxnOperation.Outcome.UNKNOWN)));
+        counts.add(new SeedResult.Counter("gets", countWithOutcome(all, TxnOperation.Outcome.READ)));
+        counts.add(new SeedResult.Counter("gets at an end", expiryReads));
+        counts.addAll(WatchRecorder.counts(watchers));
+        return counts;
+    }
+
+    private static long countWithOutcome(List<TxnOperation> all, TxnOperation.Outcome outcome) {
+        return all.stream().filter(each -> each.outcome() == outcome).count();
+    }
+}

@@ -1,0 +1,251 @@
+package kvctl.node.sim;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.function.ToLongFunction;
+import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+import kvctl.check.TxnOperation;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.client.Watch;
+import kvctl.protocol.KeyEvent;
+import kvctl.protocol.Shards;
+import kvctl.sim.SeedResult;
+import kvctl.sim.Simulation;
+
+/**
+ * A simulated client that runs a watch for a whole run and records the events that it receives. It occasionally closes
+ * the watch, pauses, and resumes from its last position with a new one. If a watch is lost, the client starts a new one
+ * at the current version, which leaves a gap in the record.
+ */
+final class WatchRecorder {
+    private static final long RETRY_DELAY_US = 20_000;
+    private static final long MEAN_PAUSE_US = 100_000;
+    private static final int MEAN_EVENTS_PER_PAUSE = 40;
+
+    /** The watch events of one shard version, and the time at which they were received. */
+    record EventBatch(List<KeyEvent> eventsAt, long atNs) {}
+
+    /**
+     * A range of shard versions, from {@code after} (exclusive) to {@code upTo} (inclusive), for which the watch
+     * delivered all events.
+     */
+    record VersionRange(int shard, long after, long upTo) {}
+
+    private final KvCluster cluster;
+    private final Simulation simulation;
+    private final KvClient client;
+    private final RandomGenerator random;
+    private final KeyEvent.Scope scope;
+    private final byte[] watched;
+    private final int[] shards;
+    private final List<NavigableMap<Long, EventBatch>> received = new ArrayList<>();
+    private final List<VersionRange> completeRanges = new ArrayList<>();
+    private Watch watch;
+
+    /**
+     * The watch position, one version per watched shard, at which the current gap-free ranges started. Null while no
+     * watch is established.
+     */
+    private long[] rangeStart;
+
+    private boolean paused;
+    private boolean finished;
+    private long lostByRestart;
+    private long lostBySnapshot;
+
+    WatchRecorder(KvCluster cluster, KeyEvent.Scope scope, String watched) {
+        this.cluster = cluster;
+        this.simulation = cluster.simulation();
+        this.client = cluster.newWatchClient().kv();
+        this.random = simulation.newRandom("watch " + scope + watched);
+        this.scope = scope;
+        this.watched = SimWorkload.bytes(watched);
+        int all = cluster.shardMap().shardGroups().length;
+        this.shards =
+                watched.isEmpty() ? IntStream.range(0, all).toArray() : new int[] {Shards.forKey(this.watched, all)};
+        IntStream.range(0, all).forEach(shard -> received.add(new TreeMap<>()));
+    }
+
+    void start() {
+        watch = client.watch(scope, watched, null);
+        watch.begun().whenComplete((unused, thrown) -> {
+            if (thrown == null) {
+                rangeStart = position();
+            }
+            simulation.schedule(
+                    thrown == null ? 0 : RETRY_DELAY_US, thrown == null ? this::requestNextEvents : this::start);
+        });
+    }
+
+    private long[] position() {
+        return Arrays.stream(watch.position().split("\\."))
+                .mapToLong(Long::parseLong)
+                .toArray();
+    }
+
+    /**
+     * Requests the next watch events. The result is handled in a separate simulation event, because a future's callback
+     * would swallow a rule violation.
+     */
+    private void requestNextEvents() {
+        watch.nextAsync()
+                .whenComplete((events, thrown) -> simulation.schedule(0, () -> {
+                    if (thrown == null) {
+                        recordEvents(events);
+                    } else {
+                        onWatchLost(KvClient.failure(thrown));
+                    }
+                }));
+    }
+
+    private void recordEvents(List<KeyEvent> events) {
+        KeyEvent first = events.get(0);
+        NavigableMap<Long, EventBatch> shardEvents = received.get(shardOf(first.key()));
+        RuleViolationException.throwUnless(
+                shardEvents.ceilingKey(first.version()) == null,
+                ClusterRule.WATCH_TELLS_ALL,
+                "%s is told version %d of shard %d twice, or after a later one",
+                this,
+                first.version(),
+                shardOf(first.key()));
+        shardEvents.put(first.version(), new EventBatch(events, simulation.nowUs() * 1000));
+        if (random.nextInt(MEAN_EVENTS_PER_PAUSE) > 0) {
+            requestNextEvents();
+            return;
+        }
+        String position = watch.position();
+        paused = true;
+        watch.close();
+        simulation.schedule(Simulation.sampleExponential(random, MEAN_PAUSE_US), () -> resume(position));
+    }
+
+    private void resume(String position) {
+        Watch next = client.watch(scope, watched, position);
+        next.begun().whenComplete((unused, thrown) -> {
+            if (thrown == null) {
+                watch = next;
+                paused = false;
+                simulation.schedule(0, this::requestNextEvents);
+            } else if (KvClient.failure(thrown).code() == KvException.Code.CONFLICT) {
+                simulation.schedule(0, () -> onWatchLost(KvClient.failure(thrown)));
+            } else {
+                simulation.schedule(RETRY_DELAY_US, () -> resume(position));
+            }
+        });
+    }
+
+    /**
+     * Handles a failed watch by checking that the failure is legitimate and starting a new watch. Events are kept in
+     * memory, so a replica may be missing some only after a restart or after receiving a snapshot.
+     */
+    private void onWatchLost(KvException failure) {
+        if (finished) {
+            return;
+        }
+        boolean restarted = cluster.servers().stream().anyMatch(server -> server.incarnation() > 1);
+        boolean legitimate = failure.code() == KvException.Code.CONFLICT
+                && (restarted || cluster.coverageTracker().snapshotChunksSent() > 0);
+        RuleViolationException.throwUnless(
+                legitimate,
+                ClusterRule.WATCH_TELLS_ALL,
+                "%s ends with %s: %s",
+                this,
+                failure.code(),
+                failure.getMessage());
+        lostByRestart += restarted ? 1 : 0;
+        lostBySnapshot += restarted ? 0 : 1;
+        closeRanges();
+        paused = false;
+        start();
+    }
+
+    private void closeRanges() {
+        long[] rangeEnd = position();
+        for (int i = 0; i < shards.length; i++) {
+            completeRanges.add(new VersionRange(shards[i], rangeStart[i], rangeEnd[i]));
+        }
+        rangeStart = null;
+    }
+
+    /**
+     * Waits until the watch has delivered all events, then closes it. The cluster's data must no longer be changing.
+     */
+    void drainAndClose(long limitMs) {
+        cluster.await("last events for " + this, this::isCaughtUp, limitMs);
+        cluster.runFor(1); // The last events are still being delivered and may make this client pause.
+        cluster.await("end of the rest of " + this, this::isCaughtUp, limitMs);
+        finished = true;
+        closeRanges();
+        watch.close();
+    }
+
+    private boolean isCaughtUp() {
+        if (rangeStart == null || paused) {
+            return false;
+        }
+        long[] position = position();
+        return IntStream.range(0, shards.length)
+                .allMatch(i ->
+                        position[i] == cluster.mostAdvancedReplica(shards[i]).shardVersion(shards[i]));
+    }
+
+    // --- recorded events ---
+
+    int shardOf(byte[] key) {
+        return Shards.forKey(key, received.size());
+    }
+
+    boolean covers(KeyEvent.Kind kind, byte[] key) {
+        return scope.covers(watched, kind, key, 0);
+    }
+
+    List<VersionRange> completeRanges() {
+        return completeRanges;
+    }
+
+    /** Returns the events received for a shard, keyed by version. */
+    NavigableMap<Long, EventBatch> receivedEvents(int shard) {
+        return received.get(shard);
+    }
+
+    /**
+     * Returns the events of a shard version, which may be an empty list, or null if the version falls into a gap
+     * between watches.
+     */
+    List<KeyEvent> eventsAt(int shard, long version) {
+        EventBatch found = received.get(shard).get(version);
+        if (found != null) {
+            return found.eventsAt();
+        }
+        boolean isWithin = completeRanges.stream()
+                .anyMatch(each -> each.shard() == shard && each.after() < version && version <= each.upTo());
+        return isWithin ? List.of() : null;
+    }
+
+    static List<SeedResult.Counter> counts(List<WatchRecorder> all) {
+        return List.of(
+                sumCounts(
+                        "versions watched",
+                        all,
+                        each -> each.received.stream()
+                                .mapToLong(NavigableMap::size)
+                                .sum()),
+                sumCounts("watches lost after a restart", all, each -> each.lostByRestart),
+                sumCounts("watches lost after a snapshot alone", all, each -> each.lostBySnapshot));
+    }
+
+    private static SeedResult.Counter sumCounts(
+            String label, List<WatchRecorder> all, ToLongFunction<WatchRecorder> counter) {
+        return new SeedResult.Counter(label, all.stream().mapToLong(counter).sum());
+    }
+
+    @Override
+    public String toString() {
+        return "the watch of " + scope + " '" + TxnOperation.text(watched) + "'";
+    }
+}

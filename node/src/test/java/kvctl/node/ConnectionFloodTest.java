@@ -1,0 +1,255 @@
+package kvctl.node;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.netty.buffer.PooledByteBufAllocator;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.LocalDateTime;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import javax.net.ssl.SSLEngine;
+import kvctl.client.Credentials;
+import kvctl.client.KvClient;
+import kvctl.node.net.InboundConnection;
+import kvctl.node.net.Server;
+import kvctl.node.net.UnauthenticatedConnections;
+import kvctl.protocol.Certificates;
+import kvctl.protocol.Tls;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Tests that a node's memory use stays bounded under a flood of connections, and that other clients are still served.
+ */
+@Timeout(600)
+class ConnectionFloodTest {
+    private static final int CONNECTIONS = 4 * UnauthenticatedConnections.MAX_CONNECTIONS;
+
+    @TempDir
+    static Path directory;
+
+    private static Path certs;
+    private static TestCluster cluster;
+
+    /** A second cluster that does not use TLS. */
+    private static TestCluster plainCluster;
+
+    @BeforeAll
+    static void start() throws IOException {
+        certs = directory.resolve("certs");
+        new Certificates(certs, LocalDateTime.now().minusMinutes(5), 5)
+                .createMissing(Map.of("n1", List.of("127.0.0.1")));
+        cluster = new TestCluster(directory, 1, "{ g1: [n1] }", "{ heap: 128m }\ntls: " + certs)
+                .withCredentials(new Credentials("", certs))
+                .startAll();
+        cluster.awaitLeader(1);
+        plainCluster = new TestCluster(directory.resolve("plain"), 1, "{ g1: [n1] }", "{}").startAll();
+        plainCluster.awaitLeader(1);
+    }
+
+    @AfterAll
+    static void stop() {
+        cluster.close();
+        plainCluster.close();
+    }
+
+    private static byte[] createTlsClientHello() throws IOException {
+        SSLEngine engine = Tls.ofClient(certs).dialling("127.0.0.1", 1);
+        ByteBuffer out = ByteBuffer.allocate(engine.getSession().getPacketBufferSize());
+        engine.wrap(ByteBuffer.allocate(0), out);
+        byte[] hello = new byte[out.flip().remaining()];
+        out.get(hello);
+        return hello;
+    }
+
+    private static long usedHeapBytes() {
+        System.gc();
+        return Runtime.getRuntime().totalMemory() - Runtime.getRuntime().freeMemory();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void A1_unauthenticatedFloodUsesBoundedMemoryAndBlocksNoClient(boolean startTls) throws Exception {
+        byte[] initialBytes = startTls ? createTlsClientHello() : new byte[0];
+        long before = usedHeapBytes();
+        List<Socket> flood = new ArrayList<>();
+        try {
+            for (int i = 0; i < CONNECTIONS; i++) {
+                Socket socket = new Socket("127.0.0.1", cluster.node(1).port());
+                flood.add(socket);
+                socket.getOutputStream().write(initialBytes);
+            }
+            await().atMost(Duration.ofSeconds(20))
+                    .until(() ->
+                            cluster.unauthenticatedConnectionCount(1) == UnauthenticatedConnections.MAX_CONNECTIONS);
+            // TLS handshakes are still in progress, and their garbage counts as used memory until the next GC.
+            await().atMost(Duration.ofSeconds(20)).until(() -> usedHeapBytes() - before < 32 << 20);
+            try (KvClient client = cluster.createClient(20_000)) {
+                client.put("k", "v");
+                assertThat(client.get("k")).isEqualTo("v");
+            }
+        } finally {
+            for (Socket socket : flood) {
+                socket.close();
+            }
+        }
+        await().atMost(Duration.ofSeconds(20)).until(() -> cluster.unauthenticatedConnectionCount(1) == 0);
+    }
+
+    /**
+     * A corrupt handshake can also result from the node aborting the handshake to free a slot for other connections.
+     */
+    @Test
+    void A1_clientRetriesAfterCorruptTlsHandshake() throws Exception {
+        int port = cluster.node(1).port();
+        try (ServerSocket proxy = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+            AtomicInteger connections = new AtomicInteger();
+            Thread thread = new Thread(() -> {
+                while (!proxy.isClosed()) {
+                    try {
+                        Socket client = proxy.accept();
+                        Socket node = new Socket("127.0.0.1", port);
+                        boolean isFirst = connections.incrementAndGet() == 1;
+                        CompletableFuture.runAsync(() -> forward(client, node, false));
+                        CompletableFuture.runAsync(() -> forward(node, client, isFirst));
+                    } catch (IOException e) {
+                        return; // The test has finished and closed the server socket.
+                    }
+                }
+            });
+            thread.start();
+            try (KvClient client = KvClient.builder()
+                    .endpoints(List.of("127.0.0.1:" + proxy.getLocalPort()))
+                    .credentials(new Credentials("", certs))
+                    .requestTimeoutMs(20_000)
+                    .build()) {
+                client.put("damaged", "no");
+            }
+            assertThat(connections.get()).isGreaterThan(1);
+        }
+    }
+
+    /**
+     * Copies bytes from one socket to the other until either is closed.
+     *
+     * @param corrupt whether to flip a bit in the last byte of each chunk, which TLS has already integrity-protected
+     */
+    private static void forward(Socket from, Socket to, boolean corrupt) {
+        byte[] bytes = new byte[16 << 10];
+        try (from;
+                to) {
+            for (int read = from.getInputStream().read(bytes);
+                    read > 0;
+                    read = from.getInputStream().read(bytes)) {
+                bytes[read - 1] ^= (byte) (corrupt ? 1 : 0);
+                to.getOutputStream().write(bytes, 0, read);
+            }
+        } catch (IOException e) {
+            return; // One of the two sockets was closed.
+        }
+    }
+
+    /** An HTTP or RESP connection counts as unauthenticated until it has sent a complete request. */
+    @Test
+    void A1_floodOfPartialRequestsDoesNotBlockCompleteRequests() throws Exception {
+        List<RawClient> flood = new ArrayList<>();
+        try {
+            for (int i = 0; i < CONNECTIONS + 10; i++) {
+                flood.add(new RawClient(plainCluster.node(1)));
+                flood.get(i).sendBytes((i % 2 == 0 ? "*" : "GET / HTTP/1.1\r\nX:").getBytes(US_ASCII));
+            }
+            await().atMost(Duration.ofSeconds(20))
+                    .until(() -> plainCluster.unauthenticatedConnectionCount(1)
+                            == UnauthenticatedConnections.MAX_CONNECTIONS);
+            for (String request : List.of("GET /healthz HTTP/1.0\r\n\r\n", "ping\r\nquit\r\n")) {
+                try (RawClient other = new RawClient(plainCluster.node(1))) {
+                    other.sendBytes(request.getBytes(US_ASCII));
+                    assertThat(other.readToEnd()).containsAnyOf(" 200 OK", "+PONG");
+                }
+            }
+        } finally {
+            for (RawClient each : flood) {
+                each.close();
+            }
+        }
+    }
+
+    /**
+     * Health checks must succeed on a busy node, or a supervisor would restart it. A client must not be able to use
+     * this exemption for any other request.
+     */
+    @Test
+    void A1_healthChecksSucceedAtConnectionLimit() throws Exception {
+        List<Socket> sockets = new ArrayList<>();
+        try {
+            for (int i = 0; i < 1025; i++) {
+                Socket socket = new Socket("127.0.0.1", plainCluster.node(1).port());
+                sockets.add(socket);
+                socket.getOutputStream().write("ping\r\n".getBytes(US_ASCII));
+                assertThat(socket.getInputStream().readNBytes(5)).asString().isIn("+PONG", "-ERR ");
+            }
+            String[][] cases = {{"/healthz", " 200 OK"}, {"/readyz?verbose", " 200 OK"}, {"/v1/status", " 503 "}};
+            for (String[] each : cases) {
+                try (RawClient other = new RawClient(plainCluster.node(1))) {
+                    other.sendBytes("GET %s HTTP/1.1\r\nHost: localhost\r\n\r\n"
+                            .formatted(each[0])
+                            .repeat(2)
+                            .getBytes(US_ASCII));
+                    assertThat(other.readToEnd().split("HTTP/1.1"))
+                            .as("one answer, and then the end")
+                            .hasSize(2)
+                            .satisfies(responses -> assertThat(responses[1]).startsWith(each[1]));
+                }
+            }
+        } finally {
+            for (Socket each : sockets) {
+                each.close();
+            }
+        }
+    }
+
+    @Test
+    void A1_incompleteLargeFramesUseBoundedMemory() throws Exception {
+        byte[] partialFrame = new byte[6 << 20];
+        partialFrame[1] = (byte) 0xF0; // The frame header announces a 15 MiB body.
+        List<RawClient> flood = new ArrayList<>();
+        try {
+            for (int i = 0; i < 12; i++) {
+                RawClient client = RawClient.connect(plainCluster.node(1));
+                flood.add(client);
+                try {
+                    client.sendBytes(partialFrame);
+                } catch (IOException closed) {
+                    assertThat(i).as("there is room for some").isGreaterThan(1);
+                }
+            }
+            // The node may still be rejecting the last of the frames.
+            await().until(() ->
+                    ((PooledByteBufAllocator) Server.ALLOCATOR).metric().usedDirectMemory()
+                            < 2 * InboundConnection.MAX_PARTIAL_FRAME_BYTES);
+            try (KvClient client = plainCluster.createClient(20_000)) {
+                client.put("k", "v");
+            }
+        } finally {
+            for (RawClient client : flood) {
+                client.close();
+            }
+        }
+    }
+}

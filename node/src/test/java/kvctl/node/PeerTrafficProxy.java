@@ -1,0 +1,210 @@
+package kvctl.node;
+
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import kvctl.node.topology.Topology;
+
+/**
+ * A TCP proxy between all nodes of a test cluster that observes their traffic independently of the nodes' own code. It
+ * counts the bytes that peers send in each direction, regardless of which node opened the connection. Client traffic is
+ * forwarded without being counted.
+ */
+final class PeerTrafficProxy implements AutoCloseable {
+    // The role byte of a hello follows the frame header, the frame kind and the magic number.
+    private static final int ROLE_OFFSET = 13;
+    private static final byte PEER_ROLE = 0;
+
+    private record Link(int from, int to) {}
+
+    private final Map<Link, ServerSocket> serverSockets = new ConcurrentHashMap<>();
+    private final Map<Link, AtomicLong> bytesSent = new ConcurrentHashMap<>();
+    private final Map<Link, Set<Socket>> openConnections = new ConcurrentHashMap<>();
+    private final Map<Link, AtomicLong> connectCounts = new ConcurrentHashMap<>();
+    private final Set<Link> pendingBitFlips = ConcurrentHashMap.newKeySet();
+
+    /** Binds the proxy's ports. Create the proxy before the cluster, so that the nodes cannot choose the same ports. */
+    PeerTrafficProxy(int nodes) throws IOException {
+        for (int from = 1; from <= nodes; from++) {
+            for (int to = 1; to <= nodes; to++) {
+                Link link = new Link(from, to);
+                ServerSocket serverSocket = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"));
+                serverSockets.put(link, serverSocket);
+                bytesSent.put(link, new AtomicLong());
+                openConnections.put(link, ConcurrentHashMap.newKeySet());
+                connectCounts.put(link, new AtomicLong());
+            }
+        }
+    }
+
+    PeerTrafficProxy start(Topology topology) {
+        serverSockets.forEach((link, serverSocket) -> startDaemonThread(() ->
+                acceptConnections(serverSocket, link, topology.node(link.to).port())));
+        return this;
+    }
+
+    /** Returns the topology for the given node, in which the addresses of all other nodes point to this proxy. */
+    Topology topologyFor(int nodeId, Topology topology) {
+        List<Topology.Node> nodes = topology.nodes().stream()
+                .map(node -> node.id() == nodeId
+                        ? node
+                        : withProxyPort(
+                                node,
+                                serverSockets.get(new Link(nodeId, node.id())).getLocalPort()))
+                .toList();
+        return new Topology(
+                topology.cluster(),
+                topology.shards(),
+                nodes,
+                topology.controller(),
+                topology.groups(),
+                topology.service());
+    }
+
+    private static Topology.Node withProxyPort(Topology.Node node, int port) {
+        return new Topology.Node(node.id(), node.name(), node.host(), port, node.settings());
+    }
+
+    /**
+     * Waits until all peer connections opened by {@code from} are closed and none of its bytes are still passing
+     * through the proxy, and then returns the result of {@link #bytesSent}.
+     */
+    long bytesSentOnceIdle(int from, int to) {
+        long[] last = {-1};
+        await().atMost(Duration.ofSeconds(20)).during(Duration.ofMillis(300)).until(() -> {
+            boolean quiet = openConnectionCount(from, to) == 0 && last[0] == bytesSent(from, to);
+            last[0] = bytesSent(from, to);
+            return quiet;
+        });
+        return last[0];
+    }
+
+    /**
+     * Returns the number of bytes that one peer has sent to another so far, over connections opened by either of them.
+     */
+    long bytesSent(int from, int to) {
+        return bytesSent.get(new Link(from, to)).get();
+    }
+
+    /** Returns the number of currently open peer connections that {@code from} initiated to {@code to}. */
+    int openConnectionCount(int from, int to) {
+        return openConnections.get(new Link(from, to)).size();
+    }
+
+    /** Returns the total number of peer connections that {@code from} has ever opened to {@code to}. */
+    long connectCount(int from, int to) {
+        return connectCounts.get(new Link(from, to)).get();
+    }
+
+    /**
+     * Flips one bit in the next chunk of bytes that one peer sends to another. The bit is in the chunk's last byte,
+     * which is not part of a frame's length field. A corrupt length would be detected only after that many bytes had
+     * arrived, which could take a long time.
+     */
+    void flipBitInNextChunk(int from, int to) {
+        pendingBitFlips.add(new Link(from, to));
+    }
+
+    /** Returns true if a bit flip requested by {@link #flipBitInNextChunk} has not been applied yet. */
+    boolean isBitFlipPending(int from, int to) {
+        return pendingBitFlips.contains(new Link(from, to));
+    }
+
+    /** Closes the peer connections that {@code from} opened to {@code to}. */
+    void closeConnections(int from, int to) {
+        openConnections.get(new Link(from, to)).forEach(PeerTrafficProxy::closeQuietly);
+    }
+
+    private void acceptConnections(ServerSocket serverSocket, Link link, int realPort) {
+        while (!serverSocket.isClosed()) {
+            try {
+                Socket inbound = serverSocket.accept();
+                startDaemonThread(() -> proxyConnection(inbound, link, realPort));
+            } catch (IOException e) {
+                // The server socket was closed, or the connecting side has already disconnected.
+            }
+        }
+    }
+
+    private void proxyConnection(Socket inbound, Link link, int realPort) {
+        try (inbound;
+                Socket outbound = new Socket("127.0.0.1", realPort)) {
+            inbound.setTcpNoDelay(true);
+            outbound.setTcpNoDelay(true);
+            byte[] first = inbound.getInputStream().readNBytes(ROLE_OFFSET + 1);
+            if (first.length <= ROLE_OFFSET) {
+                return;
+            }
+            boolean isPeer = first[ROLE_OFFSET] == PEER_ROLE;
+            if (isPeer) {
+                openConnections.get(link).add(inbound);
+                connectCounts.get(link).incrementAndGet();
+                bytesSent.get(link).addAndGet(first.length);
+            }
+            outbound.getOutputStream().write(first);
+            startDaemonThread(() -> forward(outbound, inbound, isPeer ? new Link(link.to, link.from) : null));
+            forward(inbound, outbound, isPeer ? link : null);
+        } catch (IOException e) {
+            // One side is unavailable. The other side sees its connection close.
+        } finally {
+            openConnections.get(link).remove(inbound);
+        }
+    }
+
+    /**
+     * Copies bytes from one socket to the other until either is closed, and then closes both.
+     *
+     * @param link the link to count the bytes for, or null for client traffic
+     */
+    private void forward(Socket from, Socket to, Link link) {
+        byte[] buffer = new byte[64 << 10];
+        try {
+            InputStream in = from.getInputStream();
+            OutputStream out = to.getOutputStream();
+            for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
+                if (link != null) {
+                    bytesSent.get(link).addAndGet(n);
+                    buffer[n - 1] ^= (byte) (pendingBitFlips.remove(link) ? 4 : 0);
+                }
+                out.write(buffer, 0, n);
+            }
+        } catch (IOException e) {
+            // A connection reset is treated like a normal close.
+        } finally {
+            closeQuietly(from);
+            closeQuietly(to);
+        }
+    }
+
+    private static void closeQuietly(Socket socket) {
+        try {
+            socket.close();
+        } catch (IOException e) {
+            // The socket is unusable either way.
+        }
+    }
+
+    private static void startDaemonThread(Runnable body) {
+        Thread thread = new Thread(body, "wire");
+        thread.setDaemon(true);
+        thread.start();
+    }
+
+    @Override
+    public void close() throws IOException {
+        for (ServerSocket serverSocket : serverSockets.values()) {
+            serverSocket.close();
+        }
+    }
+}

@@ -1,0 +1,79 @@
+package kvctl.node;
+
+import static kvctl.node.TestCluster.bytes;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.client.Result;
+import kvctl.client.Ways;
+import kvctl.protocol.Way;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests the request traces ({@link Way}) that real nodes record. */
+@Timeout(600)
+class RequestTraceTest {
+    @TempDir
+    Path directory;
+
+    private static List<String> stepKinds(Way trace) {
+        return trace.steps().stream().map(Way.Step::kind).toList();
+    }
+
+    private static Way fetchTrace(KvClient client, int nodeId, long traceId) {
+        return client.await(Ways.of(client, nodeId, traceId, 20_000));
+    }
+
+    @Test
+    void leaderTracesStepsOfCompletedAndStalledRequests() throws Exception {
+        try (TestCluster cluster = TestCluster.ofThreeNodes(directory, TestCluster.STABLE_LEADER_SETTINGS)
+                        .startAll();
+                KvClient client = cluster.createClient(20_000)) {
+            client.put("a", "0");
+            long startNs = System.nanoTime();
+            Result put = client.await(Ways.send(client, 7, "put", bytes("a"), bytes("1")));
+            long totalUs = (System.nanoTime() - startNs) / 1_000;
+            int leader = put.nodeId();
+            await().atMost(Duration.ofSeconds(30))
+                    .until(() -> stepKinds(fetchTrace(client, leader, 7)).stream()
+                                    .filter("has"::equals)
+                                    .count()
+                            == 2);
+            Way trace = fetchTrace(client, leader, 7);
+            assertThat(trace.index()).isEqualTo(put.index());
+            assertThat(trace.groupId()).isEqualTo(put.groupId());
+            assertThat(stepKinds(trace))
+                    .containsSubsequence("taken", "sent", "saved", "has", "committed", "applied", "answered");
+            assertThat(trace.steps()).extracting(Way.Step::atUs).isSorted();
+            assertThat(trace.steps())
+                    .filteredOn(step -> step.kind().equals("answered"))
+                    .allMatch(step -> step.atUs() <= totalUs);
+
+            assertThat(client.await(Ways.send(client, 8, "get", bytes("a"), null))
+                            .value())
+                    .isEqualTo(bytes("1"));
+            assertThat(stepKinds(fetchTrace(client, leader, 8)))
+                    .containsExactly("taken", "sent", "confirmed", "read", "answered");
+            assertThat(fetchTrace(client, leader, 9)).isEqualTo(Way.UNKNOWN);
+
+            cluster.stop(leader % 3 + 1);
+            cluster.stop((leader + 1) % 3 + 1);
+            client.setRequestTimeoutMs(1_000);
+            assertThatThrownBy(() -> client.await(Ways.send(client, 10, "append", bytes("a"), bytes("2"))))
+                    .isInstanceOf(KvException.class);
+            client.setRequestTimeoutMs(20_000);
+            await().atMost(Duration.ofSeconds(30))
+                    .until(() -> stepKinds(fetchTrace(client, leader, 10)).contains("saved"));
+            Way incomplete = fetchTrace(client, leader, 10);
+            assertThat(incomplete.index()).isGreaterThan(trace.index());
+            assertThat(stepKinds(incomplete)).doesNotContain("committed", "answered");
+        }
+    }
+}

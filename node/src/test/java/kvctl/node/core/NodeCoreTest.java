@@ -1,0 +1,78 @@
+package kvctl.node.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.SplittableRandom;
+import kvctl.node.control.ControlMessage;
+import kvctl.node.control.DiskWatermarks;
+import kvctl.node.topology.Topology;
+import kvctl.raft.Message;
+import kvctl.raft.StateMachine;
+import kvctl.storage.MemoryDisk;
+import kvctl.storage.Storage;
+import kvctl.storage.StorageConfig;
+import kvctl.storage.StorageIdentity;
+import org.junit.jupiter.api.Test;
+
+/** Tests the core of one node in a three-node cluster, with event-loop iterations driven by the test. */
+class NodeCoreTest {
+    private final MemoryDisk disk = new MemoryDisk();
+    private final Storage storage = openStorage(disk);
+    private final NodeCore core = new NodeCore(
+            Topology.parse("t", "cluster: test\nnodes: { n1: , n2: , n3: }\ngroups: { g1: [n1, n2, n3] }"),
+            1,
+            new NodeCore.Dependencies(storage, new DroppingTransport(), new SplittableRandom(1), () -> null),
+            0);
+    private long nowMs;
+
+    private static final class DroppingTransport implements NodeCore.PeerTransport {
+        @Override
+        public void send(int groupId, int to, Message message) {}
+
+        @Override
+        public void send(int to, ControlMessage message) {}
+    }
+
+    private static Storage openStorage(MemoryDisk memoryDisk) {
+        return Storage.openSimulated(memoryDisk, new StorageIdentity("test", "n1", 1), 1, StorageConfig.DEFAULT);
+    }
+
+    private void advanceAndRunIteration(long ms) {
+        nowMs += ms;
+        core.prepare(nowMs);
+        core.save();
+        core.finish(nowMs);
+        core.runMaintenance(nowMs);
+    }
+
+    /** Returns the first chunk of a snapshot as another node would send it. */
+    private static byte[] firstSnapshotChunk() {
+        Storage other = openStorage(new MemoryDisk());
+        other.applyAtomically(() -> {
+            other.tables(1).table("kv").put(new byte[] {1}, new byte[1 << 20]);
+            other.tables(1).setLastApplied(50, 1);
+        });
+        try (StateMachine.SnapshotSource source = other.tables(1).openSnapshot()) {
+            return source.read(1);
+        }
+    }
+
+    /** The partial snapshot may itself be what fills the disk, and nothing else would ever delete it. */
+    @Test
+    void D12_partialSnapshotIsDeletedWhenDiskSpaceStaysLow() {
+        advanceAndRunIteration(0);
+        byte[] chunk = firstSnapshotChunk();
+        long before = storage.usage().bytes();
+        core.receive(1, 2, new Message.InstallSnapshot(100, 2, 50, 1, 1, 0, chunk, false, 0, 1), nowMs);
+        advanceAndRunIteration(1);
+        disk.setFreeBytes(DiskWatermarks.DISK_LOW_WATERMARK_BYTES - 1);
+        advanceAndRunIteration(100);
+        advanceAndRunIteration(5_000);
+        assertThat(storage.usage().bytes()).as("there may be room again soon").isGreaterThan(before + chunk.length / 2);
+        advanceAndRunIteration(5_000);
+        advanceAndRunIteration(1_000); // The rows are deleted first, and their disk space is reclaimed afterwards.
+        advanceAndRunIteration(1_000);
+        advanceAndRunIteration(1_000);
+        assertThat(storage.usage().bytes()).isLessThan(before + chunk.length / 2);
+    }
+}

@@ -1,0 +1,84 @@
+package kvctl.node.external;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import kvctl.node.external.LoggedMessage.Outcome;
+import kvctl.node.external.ProgramDiagnostic.Kind;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Tests that the program host's message log and diagnostics file stay bounded but retain the entries that users need.
+ */
+final class ProgramHostFilesTest {
+    @TempDir
+    Path directory;
+
+    @Test
+    void messageLogRetainsAtLeastOneFullBlock() throws Exception {
+        MessageLog log = new MessageLog(directory);
+        MaelstromMessage message = new MaelstromMessage("n1", "n2", "t", "{}");
+        int total = 2 * MessageLog.MESSAGES_PER_BLOCK + 10;
+        for (int i = 0; i < total; i++) {
+            log.append(log.nextSequenceNumber(), 1, "n1", message, Outcome.ARRIVED);
+        }
+        log.flush();
+        LongSummaryStatistics numbers =
+                readLoggedMessages().stream().mapToLong(LoggedMessage::number).summaryStatistics();
+        assertThat(numbers.getMax()).isEqualTo(total);
+        assertThat(numbers.getCount()).isEqualTo(MessageLog.MESSAGES_PER_BLOCK + 11);
+        assertThat(new MessageLog(directory).nextSequenceNumber())
+                .as("of the next stage")
+                .isGreaterThan(total);
+    }
+
+    @Test
+    void tabsAndNewlinesInMessagesDoNotCorruptLogLines() throws Exception {
+        MessageLog log = new MessageLog(directory);
+        log.append(
+                1,
+                1,
+                "n1",
+                new MaelstromMessage("n1", "n\t2", "a\nb", "{\t" + "😀".repeat(1000) + "\r}"),
+                Outcome.UNHEARD);
+        log.flush();
+        assertThat(readLoggedMessages()).singleElement().satisfies(message -> {
+            assertThat(List.of(message.to(), message.type())).containsExactly("n 2", "a b");
+            assertThat(message.body()).endsWith("😀...");
+        });
+    }
+
+    private List<LoggedMessage> readLoggedMessages() throws Exception {
+        List<LoggedMessage> messages = new ArrayList<>();
+        for (Path file : MessageLog.listFiles(directory)) {
+            Files.readAllLines(file).forEach(line -> messages.add(LoggedMessage.parse(line)));
+        }
+        return messages;
+    }
+
+    @Test
+    void firstRaftViolationIsNeverEvictedByLaterDiagnostics() throws Exception {
+        DiagnosticLog diagnostics = new DiagnosticLog(directory);
+        assertThat(diagnostics.add(new ProgramDiagnostic(0, "n1", Kind.OUTPUT, "a\tb\n\u001b[2J")))
+                .isTrue();
+        assertThat(diagnostics.add(new ProgramDiagnostic(1, "n1", Kind.OUTPUT, "again")))
+                .isFalse();
+        assertThat(ProgramDiagnostic.read(directory))
+                .singleElement()
+                .extracting(ProgramDiagnostic::text)
+                .asString()
+                .doesNotContain("\u001b");
+        for (int i = 1; i <= 300; i++) {
+            diagnostics.add(new ProgramDiagnostic(i * 10_000L, "n1", Kind.RAFT, "break " + i));
+        }
+        List<String> texts = ProgramDiagnostic.read(directory).stream()
+                .map(ProgramDiagnostic::text)
+                .toList();
+        assertThat(texts).hasSize(100).startsWith("break 1").endsWith("break 300");
+    }
+}

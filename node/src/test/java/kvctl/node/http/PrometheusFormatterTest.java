@@ -1,0 +1,152 @@
+package kvctl.node.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import kvctl.node.loop.NodeMetrics;
+import kvctl.node.net.HostMetrics;
+import kvctl.protocol.Build;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardStatus;
+import kvctl.protocol.Tls;
+import kvctl.protocol.Vitals;
+import org.junit.jupiter.api.Test;
+
+/** Tests the Prometheus output against a golden file, and the metrics that are derived from several nodes' statuses. */
+final class PrometheusFormatterTest {
+    private static final Pattern SAMPLE_PATTERN =
+            Pattern.compile("([a-z_]+?)(_bucket|_sum|_count)?(\\{([a-z_]+=\"[^\"\\\\]*\",?)+\\})? [0-9.E-]+");
+
+    private static final List<ShardMap.Node> NODES = List.of(
+            new ShardMap.Node(1, "n1", "a", 1), new ShardMap.Node(2, "n2", "b", 1), new ShardMap.Node(3, "n3", "c", 1));
+
+    private static final NodeStatus.Store STORE =
+            new NodeStatus.Store(true, 1_500_000, 80, 0, 50_000_000_000L, 64 << 20);
+
+    static String formatSampleMetrics() {
+        return formatSampleMetrics(nodeStatus(2, "follower", 1, List.of()));
+    }
+
+    /** Creates the status of a node with one replica of group g1, whose log starts at index 50. */
+    private static NodeStatus nodeStatus(int id, String role, int leaderId, List<NodeStatus.Peer> peers) {
+        NodeStatus.Replica replica = new NodeStatus.Replica(1, "g1", role, 7, leaderId, 99, 98, 100, 50, 0, 0, peers);
+        return new NodeStatus(id, "n" + id, 1, 1, 1, 0, 0, STORE, List.of(replica), List.of());
+    }
+
+    private static String formatSampleMetrics(NodeStatus... peerStatuses) {
+        NodeMetrics metrics = new NodeMetrics();
+        metrics.recordEvent(NodeMetrics.Event.LOG_COMPACTED);
+        metrics.loopStalls().add(400_000_000);
+        metrics.commitLatency().add(300_000);
+        metrics.commitLatency().add(10_000_000_000L);
+        metrics.recordResponse(new Request.GetMap(), new Response.Ok(), 0);
+        metrics.recordResponse(new Request.GetMap(), new Response.Refused(Response.Code.NOT_LEADER, "", 0), 0);
+        NodeStatus.Peer peer = new NodeStatus.Peer(2, 90, true);
+        NodeStatus status = new NodeStatus(
+                1,
+                "n1",
+                4711,
+                65_000,
+                1,
+                2_000_000,
+                90_000_000,
+                STORE,
+                List.of(
+                        new NodeStatus.Replica(0, "controller", "follower", 3, 0, 5, 4, 6, 1, 100, 0, List.of()),
+                        new NodeStatus.Replica(1, "g1", "leader", 7, 1, 99, 98, 100, 50, 4096, 12, List.of(peer))),
+                List.of("f1"));
+        ShardStatus serving = new ShardStatus(0, 1, "serving", 1, 0, 12, 100, 0, 0, 0, 0, "");
+        ShardStatus frozen = new ShardStatus(1, 1, "frozen", 2, 2, 0, 0, 0, 0, 0, 0, "");
+        List<ShardMap.Group> groups = List.of(
+                new ShardMap.Group(0, "controller", List.of(1), 0),
+                new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0),
+                new ShardMap.Group(2, "g2", List.of(3), 0));
+        ShardMap map = new ShardMap(1, 1, "demo", new int[] {1}, new int[1], groups, NODES, ShardMap.Steering.FREE);
+        List<Vitals.Link> links = List.of(new Vitals.Link("n2", true, ""), new Vitals.Link("n3", false, "refused"));
+        return PrometheusFormatter.format(new PrometheusFormatter.MetricsSnapshot(
+                status,
+                List.of(serving, serving, frozen),
+                metrics,
+                3,
+                1000,
+                new TreeMap<>(Map.of("kvctl", 5, "other", 2)),
+                30_000_000,
+                new PrometheusFormatter.PeerInfo(map, List.of(peerStatuses), links),
+                new PrometheusFormatter.HostInfo(
+                        new HostMetrics.ResourceUsage(12_340, 250, 40, 1024),
+                        1_800_000_000_000L,
+                        new Tls.Ends(1_830_000_000_000L, 2_000_000_000_000L),
+                        new Build("0.1.0", "28bc628d"))));
+    }
+
+    @Test
+    void outputMatchesGoldenFile() throws Exception {
+        Path golden = Path.of("src/test/resources/kvctl/node/http/metrics.txt");
+        if (Boolean.getBoolean("kvctl.write")) {
+            Files.writeString(golden, formatSampleMetrics());
+        }
+        assertThat(formatSampleMetrics())
+                .as("-Dkvctl.write=true writes it again")
+                .isEqualTo(Files.readString(golden));
+    }
+
+    @Test
+    void onlyVotingFollowersCountTowardsFaultTolerance() {
+        String canLose = "kvctl_group_can_lose{group=\"g1\"} ";
+        NodeStatus follower = nodeStatus(2, "follower", 1, List.of());
+        assertThat(formatSampleMetrics(follower, nodeStatus(3, "follower", 1, List.of())))
+                .contains(canLose + "1\n");
+        assertThat(formatSampleMetrics(follower, nodeStatus(3, "forgetful", 1, List.of())))
+                .contains(canLose + "0\n");
+        assertThat(formatSampleMetrics(follower, nodeStatus(3, "pre-candidate", 0, List.of())))
+                .contains(canLose + "0\n");
+        assertThat(formatSampleMetrics(nodeStatus(3, "wiped", 0, List.of()))).contains(canLose + "-1\n");
+    }
+
+    @Test
+    void followerIsReportedAsCopyingWhileItNeedsASnapshot() {
+        assertThat(isCopyingData("follower", 10)).isTrue();
+        assertThat(isCopyingData("follower", 49)).isFalse();
+        assertThat(isCopyingData("forgetful", 100)).isTrue();
+        assertThat(isCopyingData("learner", 100)).isTrue();
+    }
+
+    private static boolean isCopyingData(String role, long matchIndex) {
+        NodeStatus local = nodeStatus(1, role, 2, List.of());
+        NodeStatus leader = nodeStatus(2, "leader", 2, List.of(new NodeStatus.Peer(1, matchIndex, true)));
+        PrometheusFormatter.PeerInfo peerInfo = new PrometheusFormatter.PeerInfo(null, List.of(leader), List.of());
+        return new PrometheusFormatter.MetricsSnapshot(local, List.of(), null, 0, 0, Map.of(), 0, peerInfo, null)
+                .isCopyingData(local.replicas().get(0));
+    }
+
+    /**
+     * The Prometheus format requires each metric family to appear once, with its header followed by all of its samples.
+     */
+    @Test
+    void everySampleFollowsTheHeaderOfItsMetricFamily() {
+        Set<String> families = new TreeSet<>();
+        String family = "";
+        for (String line : formatSampleMetrics().split("\n")) {
+            if (line.startsWith("# TYPE ")) {
+                family = line.split(" ")[2];
+                assertThat(families.add(family)).as(line).isTrue();
+            } else if (!line.startsWith("# HELP ")) {
+                Matcher sample = SAMPLE_PATTERN.matcher(line);
+                assertThat(sample.matches()).as(line).isTrue();
+                assertThat(sample.group(1)).as(line).isEqualTo(family);
+            }
+        }
+        assertThat(families).hasSizeGreaterThan(20);
+    }
+}

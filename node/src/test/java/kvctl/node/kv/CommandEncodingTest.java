@@ -1,0 +1,113 @@
+package kvctl.node.kv;
+
+import static kvctl.node.kv.KvFixture.bytes;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Random;
+import kvctl.node.kv.command.MigrationCommand;
+import kvctl.node.kv.command.WriteCommand;
+import kvctl.protocol.Request;
+import org.junit.jupiter.api.Test;
+
+/** Tests the binary encoding of the write and migration commands in the log. */
+class CommandEncodingTest {
+    private static final int SHARD = 11;
+    private static final Request.Tag TAG = new Request.Tag(1_700_000_000_000L, -5, 300, 298);
+
+    private static final List<Request.Write> WRITES = List.of(
+            new Request.Put(TAG, bytes("key"), bytes("value")),
+            new Request.Append(TAG, bytes("key"), bytes("value")),
+            new Request.Delete(TAG, bytes("key"), 12345),
+            new Request.Cas(TAG, bytes("key"), 12345, bytes("value")));
+
+    @Test
+    void writeCommandsRoundTrip() {
+        for (Request.Write write : WRITES) {
+            WriteCommand command = WriteCommand.decode(WriteCommand.encode(write, SHARD));
+            assertThat(command.shardId()).isEqualTo(SHARD);
+            assertThat(command.write()).usingRecursiveComparison().isEqualTo(write);
+        }
+    }
+
+    /** Logs on disk contain these bytes, so any change to the write encoding requires a new opcode. */
+    @Test
+    void writeCommandEncodingIsStable() {
+        String header = "e30b" + "80d095ffbc31" + "fffffffffffffffb" + "ac02" + "02" + "036b6579";
+        assertThat(WRITES.stream().map(write -> HexFormat.of().formatHex(WriteCommand.encode(write, 1507))))
+                .containsExactly(
+                        "01" + header + "76616c7565",
+                        "02" + header + "76616c7565",
+                        "03" + header + "b960",
+                        "04" + header + "b960" + "76616c7565");
+    }
+
+    /** Logs on disk contain these bytes, so any change to the migration command encoding requires a new opcode. */
+    @Test
+    void migrationCommandEncodingIsStable() {
+        HexFormat hex = HexFormat.of();
+        assertThat(hex.formatHex(KvMachine.encodeCopy(300, 7, 2))).isEqualTo("05" + "ac02" + "07" + "02");
+        assertThat(hex.formatHex(KvMachine.encodeFreeze(300, 7))).isEqualTo("06" + "ac02" + "07");
+        assertThat(hex.formatHex(KvMachine.encodeInstall(KvMachine.emptyChunk(300, 7), 2)))
+                .isEqualTo("07" + "ac02" + "07" + "02" + "ac02" + "07" + "00" + "03020000" + "01" + "00" + "00" + "00"
+                        + "12" + "b9d21041" + "05" + "0000000000" + "0000000000000000");
+        assertThat(hex.formatHex(KvMachine.encodeDrop(300, 7))).isEqualTo("08" + "ac02" + "07");
+        assertThat(MigrationCommand.matchesOpcode(WriteCommand.encode(WRITES.get(3), SHARD)))
+                .isFalse();
+        assertThat(MigrationCommand.matchesOpcode(new byte[] {9})).isFalse();
+    }
+
+    @Test
+    void malformedCommandFailsToDecode() {
+        for (Request.Write write : WRITES) {
+            byte[] good = WriteCommand.encode(write, SHARD);
+            int minLength = good.length - (write instanceof Request.Delete ? 0 : 5);
+            for (int length = 0; length < minLength; length++) {
+                byte[] truncated = Arrays.copyOf(good, length);
+                assertThatThrownBy(() -> WriteCommand.decode(truncated)).isInstanceOf(IllegalStateException.class);
+            }
+            for (int code : new int[] {0, 5, 255}) {
+                byte[] other = good.clone();
+                other[0] = (byte) code;
+                assertThatThrownBy(() -> WriteCommand.decode(other)).hasMessageContaining("unknown operation");
+            }
+        }
+        byte[] longDelete = Arrays.copyOf(WriteCommand.encode(WRITES.get(2), SHARD), 100);
+        assertThatThrownBy(() -> WriteCommand.decode(longDelete)).hasMessageContaining("too many");
+    }
+
+    @Test
+    void randomBytesEitherRoundTripOrFailCleanly() {
+        Random random = new Random(1);
+        for (int i = 0; i < 20_000; i++) {
+            byte[] bytes = new byte[random.nextInt(60)];
+            random.nextBytes(bytes);
+            if (bytes.length > 0) {
+                bytes[0] = (byte) (1 + random.nextInt(4));
+            }
+            try {
+                WriteCommand command = WriteCommand.decode(bytes);
+                assertThat(WriteCommand.encode(command.write(), command.shardId()))
+                        .isEqualTo(bytes);
+            } catch (IllegalStateException expected) {
+                assertThat(expected).hasMessageStartingWith("an entry holds no command");
+            }
+        }
+    }
+
+    @Test
+    void invalidRequestIdsAreRejectedWhenEncoding() {
+        for (Request.Tag tag : List.of(
+                new Request.Tag(0, 1, 1, 1),
+                new Request.Tag(-1, 1, 1, 1),
+                new Request.Tag(1, 1, 0, 0),
+                new Request.Tag(1, 1, 5, 6),
+                new Request.Tag(1, 1, 5, -1))) {
+            assertThatThrownBy(() -> WriteCommand.encode(new Request.Delete(tag, bytes("k")), SHARD))
+                    .hasMessageContaining("makes no sense");
+        }
+    }
+}

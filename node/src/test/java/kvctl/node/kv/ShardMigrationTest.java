@@ -1,0 +1,611 @@
+package kvctl.node.kv;
+
+import static kvctl.node.kv.KvFixture.append;
+import static kvctl.node.kv.KvFixture.bytes;
+import static kvctl.node.kv.KvFixture.cas;
+import static kvctl.node.kv.KvFixture.delete;
+import static kvctl.node.kv.KvFixture.put;
+import static kvctl.node.kv.KvFixture.shardOf;
+import static kvctl.node.kv.KvFixture.tag;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.TreeSet;
+import kvctl.node.kv.command.ShardChunk;
+import kvctl.protocol.BytesReader;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.ProtocolException;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.raft.Entry;
+import org.junit.jupiter.api.Test;
+
+/** Tests the state machine commands that migrate a shard from one group to another. */
+class ShardMigrationTest {
+    private static final int SHARD = shardOf("{a}");
+    private static final int CHUNK_BYTES = 64 << 10;
+    private static final byte[] START = new byte[0];
+    private static final Response OK = new Response.Ok();
+
+    private final KvFixture source = new KvFixture();
+    private final KvFixture target = new KvFixture(2, KvMachine.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
+
+    @Test
+    void onlyWritesCertainToSucceedAreAcknowledgedBeforeReplication() {
+        KvFixture fixture = new KvFixture(2);
+        Request.Write put = put(tag(1, 2), "{a}", "1");
+        assertThat(fixture.machine().willTakeEffect(put, SHARD)).isTrue();
+        assertThat(fixture.machine().willTakeEffect(delete(tag(1, 2), "{a}"), SHARD))
+                .isTrue();
+        assertThat(fixture.machine().willTakeEffect(new Request.Delete(tag(1, 2), bytes("{a}"), 5), SHARD))
+                .isFalse();
+        assertThat(fixture.machine().willTakeEffect(cas(tag(1, 2), "{a}", 0, "1"), SHARD))
+                .isFalse();
+        fixture.apply(put(tag(1, 1), "{a}", "x".repeat(3 << 20)));
+        assertThat(fixture.machine().willTakeEffect(append(tag(1, 2), "{a}", "y"), SHARD))
+                .as("too large, with others on their way")
+                .isFalse();
+        fixture.apply(put(tag(2, 1), "{a}", "1"), put(tag(3, 1), "{a}", "1"));
+        assertThat(fixture.machine().willTakeEffect(put, SHARD))
+                .as("its session is forgotten")
+                .isFalse();
+        Request.Write other = put(tag(4, 1), "{a}", "1");
+        assertThat(fixture.machine().willTakeEffect(other, SHARD)).isTrue();
+        fixture.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        assertThat(fixture.machine().willTakeEffect(other, SHARD))
+                .as("it may be frozen before")
+                .isFalse();
+    }
+
+    @Test
+    void newGroupServesOnlyItsInitialShards() {
+        KvFixture fixture = new KvFixture(3, 10, new TreeSet<>(List.of(1, 4)));
+        for (int round = 0; round < 3; round++) {
+            assertThat(fixture.machine().shardStates())
+                    .extracting(ShardState::shardId)
+                    .containsExactly(1, 4);
+            assertThat(fixture.machine().shardStates()).allSatisfy(state -> {
+                assertThat(state.status()).isEqualTo(ShardState.Status.SERVING);
+                assertThat(state.configNumber()).isEqualTo(1);
+            });
+            assertThat(fixture.machine().serves(1)).isTrue();
+            assertThat(fixture.machine().serves(2)).isFalse();
+            assertThat(fixture.machine().shardState(2).status()).isEqualTo(ShardState.Status.GONE);
+            assertThat(fixture.machine().shardState(2).configNumber()).isZero();
+            if (round == 0) {
+                fixture.apply(
+                        List.of(Entry.noop(1, 1))); // The first applied entry writes the rows of the initial shards.
+            }
+            fixture.restart();
+        }
+        KvFixture replica = new KvFixture(3, 10, new TreeSet<>());
+        replica.installSnapshotFrom(fixture, 100);
+        assertThat(replica.machine().stateHash()).isEqualTo(fixture.machine().stateHash());
+        assertThat(replica.machine().serves(4)).isTrue();
+    }
+
+    @Test
+    void shardPassesThroughAllMigrationStates() {
+        source.apply(put(tag(1, 1), "{a}1", "12345"), put(tag(1, 2), "{b}", "stays"));
+        assertThat(source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2))).isEqualTo(OK);
+        assertThat(source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2))).isEqualTo(OK);
+        assertState(source, ShardState.Status.COPYING, 2, 2);
+        assertThat(source.applyOne(append(tag(1, 3), "{a}1", "6"))).isInstanceOf(Response.Written.class);
+        assertThat(source.getString("{a}1")).isEqualTo("123456");
+        assertThat(source.machine().shardState(SHARD).totalBytes()).isEqualTo(10);
+
+        ShardChunk chunk = readChunk(START);
+        assertThat(chunk.changesLeft()).isZero();
+        assertThat(chunk.isLast()).isFalse();
+        assertThat(chunk.copiedBytes()).isEqualTo(10);
+        assertThat(target.applyOne(KvMachine.encodeInstall(chunk, KvFixture.GROUP)))
+                .isEqualTo(OK);
+        assertState(target, ShardState.Status.RECEIVING, 2, KvFixture.GROUP);
+        assertThat(target.machine().shardState(SHARD).copiedBytes()).isEqualTo(10);
+        assertThat(target.machine().shardState(SHARD).keys()).isZero();
+
+        assertThat(source.applyOne(KvMachine.encodeFreeze(SHARD, 2))).isEqualTo(OK);
+        assertThat(source.applyOne(KvMachine.encodeFreeze(SHARD, 2))).isEqualTo(OK);
+        assertState(source, ShardState.Status.FROZEN, 2, 2);
+        ShardChunk last = readChunk(targetCursor());
+        assertThat(last.isLast()).isTrue();
+        assertThat(target.applyOne(KvMachine.encodeInstall(last, KvFixture.GROUP)))
+                .isEqualTo(OK);
+        assertState(target, ShardState.Status.SERVING, 2, 0);
+        assertThat(target.machine().shardState(SHARD).cursor()).isEmpty();
+        assertThat(target.machine().shardState(SHARD).keys()).isEqualTo(1);
+        assertThat(target.machine().shardState(SHARD).bytes()).isEqualTo(10);
+        assertThat(target.getString("{a}1")).isEqualTo("123456");
+
+        assertThat(source.applyOne(KvMachine.encodeDrop(SHARD, 2))).isEqualTo(OK);
+        assertThat(source.applyOne(KvMachine.encodeDrop(SHARD, 2))).isEqualTo(OK);
+        assertState(source, ShardState.Status.GONE, 2, 0);
+        assertThat(source.machine().shardState(SHARD).keys()).isZero();
+        assertThat(source.getString("{b}")).isEqualTo("stays");
+        assertThat(source.machine().shardStates())
+                .extracting(ShardState::shardId)
+                .doesNotContain(SHARD);
+    }
+
+    @Test
+    void shardWithoutPreviousOwnerStartsEmpty() {
+        byte[] install = KvMachine.encodeInstall(KvMachine.emptyChunk(SHARD, 5), 0);
+        assertThat(target.applyOne(install)).isEqualTo(OK);
+        assertState(target, ShardState.Status.SERVING, 5, 0);
+        assertThat(target.applyOne(put(tag(1, 1), "{a}", "x"))).isEqualTo(new Response.Written(1, 1, 2, 2));
+        assertThat(target.applyOne(install)).isEqualTo(OK);
+        assertThat(target.getString("{a}")).isEqualTo("x");
+    }
+
+    @Test
+    void writeCounterIsLocalToEachReplica() {
+        source.apply(put(tag(1, 1), "{a}1", "x"), put(tag(1, 1), "{a}1", "x"), put(tag(1, 2), "{a}2", "x"));
+        assertThat(source.machine().shardState(SHARD).writes()).isEqualTo(2);
+        KvFixture replica = new KvFixture();
+        replica.apply(put(tag(1, 1), "{a}1", "x"));
+        replica.installSnapshotFrom(source, 100);
+        assertThat(replica.machine().shardState(SHARD).writes()).isEqualTo(1);
+        source.restart();
+        assertThat(source.machine().shardState(SHARD).writes()).isZero();
+    }
+
+    @Test
+    void G4_E2_writeAfterFreezeIsNeitherAppliedNorCached() {
+        source.apply(append(tag(1, 1), "{a}", "x"));
+        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        // Apply both in one batch, as happens when a write is proposed before the freeze has been applied.
+        List<Object> replies = source.apply(source.entriesForCommands(
+                List.of(KvMachine.encodeFreeze(SHARD, 2), KvFixture.encodeWrite(append(tag(1, 2), "{a}", "y")))));
+        assertWrongGroup(replies.get(1));
+        assertWrongGroup(source.applyOne(append(tag(1, 1), "{a}", "x")));
+        assertWrongGroup(target.applyOne(append(tag(1, 2), "{a}", "y")));
+        finishMigration();
+        assertWrongGroup(source.applyOne(append(tag(1, 2), "{a}", "y")));
+        // A rejection by the source group means that the write was not applied, so the target group may apply it.
+        assertThat(target.applyOne(append(tag(1, 2), "{a}", "y"))).isInstanceOf(Response.Written.class);
+        assertThat(target.getString("{a}")).isEqualTo("xy");
+    }
+
+    @Test
+    void G4_writeToShardBeingReceivedHasNoEffect() {
+        source.apply(append(tag(1, 1), "{a}", "x"));
+        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        target.applyOne(KvMachine.encodeInstall(readChunk(START), KvFixture.GROUP));
+        assertWrongGroup(target.applyOne(append(tag(1, 2), "{a}", "y")));
+        assertWrongGroup(target.get("{a}"));
+        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        finishMigration();
+        assertThat(target.getString("{a}")).isEqualTo("x");
+        assertThat(target.machine().cachedSessionCount()).isZero();
+    }
+
+    @Test
+    void G5_C5_frozenShardRejectsReads() {
+        source.apply(put(tag(1, 1), "{a}", "x"), put(tag(1, 2), "{b}", "y"));
+        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        Request.Scan scan = new Request.Scan(SHARD, bytes(""), bytes(""), 10);
+        assertThat(source.get("{a}")).isInstanceOf(Response.Value.class);
+        assertThat(source.machine().scan(scan)).isInstanceOf(Response.Page.class);
+        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        for (int round = 0; round < 2; round++) {
+            assertWrongGroup(source.get("{a}"));
+            assertWrongGroup(source.get("{a}missing"));
+            assertWrongGroup(source.machine().scan(scan));
+            assertWrongGroup(source.machine().countKeys(scan));
+            assertThat(source.getString("{b}")).isEqualTo("y");
+            source.restart();
+        }
+        assertWrongGroup(target.get("{a}"));
+        assertWrongGroup(target.machine().scan(scan));
+    }
+
+    @Test
+    void E7_targetGroupDeduplicatesRetriesAfterMigration() {
+        Request.Write lost = append(tag(1, 1), "{a}", "x");
+        Request.Write failed = cas(tag(2, 1), "{a}", 77, "no");
+        source.apply(lost, failed, delete(tag(2, 2), "{a}missing"));
+        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        Request.Write late = append(tag(1, 2), "{a}", "y");
+        source.applyOne(late);
+        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        finishMigration();
+        target.restart();
+        assertThat(((Response.Written) target.applyOne(lost)).version()).isEqualTo(1);
+        assertThat(((Response.Written) target.applyOne(late)).version()).isEqualTo(2);
+        assertThat(((Response.Unchanged) target.applyOne(failed)).version()).isEqualTo(1);
+        assertThat(target.getString("{a}")).isEqualTo("xy");
+        assertThat(((Response.Written) target.applyOne(put(tag(1, 3), "{a}", "z"))).version())
+                .isEqualTo(3);
+    }
+
+    @Test
+    void E7_E4_sessionEvictedDuringMigrationStaysExpiredAtTarget() {
+        KvFixture from = new KvFixture(2);
+        KvFixture to = new KvFixture(2, 2, new TreeSet<>());
+        from.apply(append(tag(10, 1), "{a}", "1"), append(tag(20, 1), "{a}", "2"));
+        from.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        // The first chunk includes session 10, which the next write then evicts at the source.
+        to.applyOne(KvMachine.encodeInstall(from.machine().readChunk(SHARD, 2, START, CHUNK_BYTES), KvFixture.GROUP));
+        from.apply(append(tag(30, 1), "{a}", "3"));
+        from.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        byte[] cursor = to.machine().shardState(SHARD).cursor();
+        to.applyOne(KvMachine.encodeInstall(from.machine().readChunk(SHARD, 2, cursor, CHUNK_BYTES), KvFixture.GROUP));
+        assertThat(to.applyOne(append(tag(10, 1), "{a}", "1")))
+                .isInstanceOfSatisfying(
+                        Response.Refused.class,
+                        refused -> assertThat(refused.code()).isEqualTo(Response.Code.SESSION_EXPIRED));
+        assertThat(((Response.Written) to.applyOne(append(tag(20, 1), "{a}", "2"))).version())
+                .isEqualTo(2);
+        assertThat(to.getString("{a}")).isEqualTo("123");
+    }
+
+    @Test
+    void E8_migrationDoesNotAffectSessionsOfOtherShards() {
+        source.apply(append(tag(1, 1), "{a}", "x"), append(tag(1, 2), "{b}", "y"));
+        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        KvFixture other = new KvFixture(2, 100, new TreeSet<>(List.of(shardOf("{b}"))));
+        other.apply(append(tag(1, 9, 9), "{b}", "z"));
+        other.applyOne(KvMachine.encodeInstall(readChunk(START), KvFixture.GROUP));
+        assertThat(((Response.Written) other.applyOne(append(tag(1, 1), "{a}", "x"))).version())
+                .isEqualTo(1);
+        assertThat(other.getString("{b}")).isEqualTo("z");
+        source.applyOne(KvMachine.encodeDrop(SHARD, 2));
+        assertThat(((Response.Written) source.applyOne(append(tag(1, 2), "{b}", "y"))).version())
+                .isEqualTo(1);
+        assertThat(source.getString("{b}")).isEqualTo("y");
+    }
+
+    @Test
+    void G6_writesDuringCopyReachTargetThroughChangeLog() {
+        for (int i = 0; i < 50; i++) {
+            source.apply(put(tag(1, 1 + i), "{a}" + i, "v" + i));
+        }
+        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        int seq = 100;
+        boolean frozen = false;
+        while (!target.machine().serves(SHARD)) {
+            ShardChunk chunk = readChunk(targetCursor(), 150);
+            target.applyOne(KvMachine.encodeInstall(chunk, KvFixture.GROUP));
+            if (chunk.changesLeft() == 0 && !frozen) {
+                frozen = true;
+                source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+            } else if (!frozen && seq < 130) {
+                int i = seq++ % 50;
+                source.apply(delete(tag(2, seq), "{a}" + i), put(tag(3, seq), "{a}new" + i, "w"));
+            }
+        }
+        assertThat(seq).isEqualTo(130);
+        source.applyOne(KvMachine.encodeDrop(SHARD, 2));
+        assertThat(target.machine().keyCount(SHARD)).isEqualTo(50);
+        assertThat(target.getString("{a}0")).isNull();
+        assertThat(target.getString("{a}49")).isEqualTo("v49");
+        assertThat(target.getString("{a}new0")).isEqualTo("w");
+    }
+
+    /**
+     * The change log must stay bounded, because a migration may be paused for days while the same few keys are written
+     * continuously.
+     */
+    @Test
+    void A1_changeLogHasOneRowPerModifiedKeyOrSession() {
+        source.apply(put(tag(1, 1), "{a}1", "x"));
+        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        for (int seq = 2; seq < 500; seq++) {
+            source.applyOne(put(tag(1 + seq % 3, seq), "{a}" + seq % 5, "v" + seq));
+        }
+        for (String table : List.of("changes", "touched")) {
+            List<byte[]> rows = new ArrayList<>();
+            source.tables().table(table).scan(new byte[0], (key, row) -> rows.add(key));
+            assertThat(rows).as(table).hasSize(5 + 3);
+        }
+        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        finishMigration();
+        assertThat(target.getString("{a}4")).isEqualTo("v499");
+    }
+
+    /**
+     * Chunks may come from replicas of releases with or without idempotency keys, so both must number changes alike.
+     * Each write here records three changes: the key, the new session and the evicted session.
+     */
+    @Test
+    void G6_changeNumbersMatchReleasesWithoutIdempotencyKeys() {
+        KvFixture fixture = new KvFixture(1);
+        fixture.apply(put(tag(1, 1), "{a}", "x"));
+        fixture.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        for (int session = 2; session <= 5; session++) {
+            fixture.apply(put(tag(session, 1), "{a}", "x"));
+        }
+        long[] last = {0};
+        fixture.tables().table("changes").scan(new byte[0], (key, row) -> {
+            last[0] = ByteBuffer.wrap(key).getLong(Shard.PREFIX_BYTES);
+            return true;
+        });
+        assertThat(last[0]).isEqualTo(4 * 3);
+    }
+
+    @Test
+    void G6_G7_laggingReplicaDoesNotProduceLastChunk() {
+        KvFixture lagging = new KvFixture();
+        List<Entry> copy = source.entriesForCommands(List.of(KvMachine.encodeCopy(SHARD, 2, 2)));
+        source.apply(copy);
+        assertThat(lagging.machine().readChunk(SHARD, 2, START, CHUNK_BYTES)).isNull();
+        lagging.apply(copy);
+        source.apply(put(tag(1, 1), "{a}", "x"));
+        target.applyOne(KvMachine.encodeInstall(readChunk(START), KvFixture.GROUP));
+        source.apply(put(tag(1, 2), "{a}", "y"));
+        target.applyOne(KvMachine.encodeInstall(readChunk(targetCursor()), KvFixture.GROUP));
+        ShardChunk old = lagging.machine().readChunk(SHARD, 2, targetCursor(), CHUNK_BYTES);
+        assertThat(old.isLast()).isFalse();
+        assertThat(old.endCursor()).isEqualTo(old.startCursor());
+        target.applyOne(KvMachine.encodeInstall(old, KvFixture.GROUP));
+        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        target.applyOne(KvMachine.encodeInstall(readChunk(targetCursor()), KvFixture.GROUP));
+        assertThat(target.getString("{a}")).isEqualTo("y");
+    }
+
+    @Test
+    void G8_chunksAreInstalledOnceAndInOrder() {
+        for (int i = 0; i < 20; i++) {
+            source.apply(put(tag(1, 1 + i), "{a}" + i, "v" + i));
+        }
+        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        List<ShardChunk> chunks = new ArrayList<>();
+        for (byte[] position = START;
+                chunks.isEmpty() || !chunks.get(chunks.size() - 1).isLast(); ) {
+            ShardChunk chunk = readChunk(position, 100);
+            chunks.add(chunk);
+            position = chunk.endCursor();
+        }
+        assertThat(chunks).hasSizeGreaterThan(5);
+        for (int i = 0; i < chunks.size(); i++) {
+            for (int other = chunks.size() - 1; other >= 0; other--) {
+                if (other != i) {
+                    long hash = targetStateHash();
+                    target.applyOne(KvMachine.encodeInstall(chunks.get(other), KvFixture.GROUP));
+                    assertThat(targetStateHash()).isEqualTo(hash);
+                }
+            }
+            assertThat(target.machine().serves(SHARD)).isFalse();
+            target.restart();
+            assertThat(target.applyOne(KvMachine.encodeInstall(chunks.get(i), KvFixture.GROUP)))
+                    .isEqualTo(OK);
+        }
+        assertThat(target.machine().keyCount(SHARD)).isEqualTo(20);
+        target.apply(put(tag(1, 21), "{a}0", "newer"));
+        chunks.forEach(chunk -> target.applyOne(KvMachine.encodeInstall(chunk, KvFixture.GROUP)));
+        assertThat(target.getString("{a}0")).isEqualTo("newer");
+    }
+
+    @Test
+    void G8_commandsWithWrongConfigNumberAreRejected() {
+        ShardChunk old = KvMachine.emptyChunk(SHARD, 2);
+        target.applyOne(KvMachine.encodeInstall(KvMachine.emptyChunk(SHARD, 3), 0));
+        assertConflict(target.applyOne(KvMachine.encodeInstall(old, 0)));
+        assertConflict(target.applyOne(KvMachine.encodeCopy(SHARD, 3, 1)));
+        assertThat(target.applyOne(KvMachine.encodeCopy(SHARD, 4, 1))).isEqualTo(OK);
+        assertConflict(target.applyOne(KvMachine.encodeCopy(SHARD, 5, 1)));
+        assertConflict(target.applyOne(KvMachine.encodeCopy(SHARD, 4, 5)));
+        assertConflict(target.applyOne(KvMachine.encodeFreeze(SHARD, 3)));
+        assertConflict(target.applyOne(KvMachine.encodeDrop(SHARD, 4)));
+        assertState(target, ShardState.Status.COPYING, 4, 1);
+        target.applyOne(KvMachine.encodeFreeze(SHARD, 4));
+        assertConflict(target.applyOne(KvMachine.encodeDrop(SHARD, 3)));
+        assertThat(target.applyOne(KvMachine.encodeDrop(SHARD, 4))).isEqualTo(OK);
+        assertConflict(target.applyOne(KvMachine.encodeInstall(KvMachine.emptyChunk(SHARD, 4), 0)));
+        assertState(target, ShardState.Status.GONE, 4, 0);
+        assertThat(target.applyOne(KvMachine.encodeDrop(SHARD, 4))).isEqualTo(OK);
+    }
+
+    @Test
+    void G9_staleDropDoesNotDeleteShardThatMigratedBack() {
+        source.apply(append(tag(1, 1), "{a}", "x"));
+        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        finishMigration();
+        target.apply(append(tag(1, 2), "{a}", "y"));
+        target.applyOne(KvMachine.encodeCopy(SHARD, 3, KvFixture.GROUP));
+        target.applyOne(KvMachine.encodeFreeze(SHARD, 3));
+        byte[] installBack = KvMachine.encodeInstall(target.machine().readChunk(SHARD, 3, START, CHUNK_BYTES), 2);
+        // The shard cannot migrate back until its old copy has been dropped.
+        assertConflict(source.applyOne(installBack));
+        assertState(source, ShardState.Status.FROZEN, 2, 2);
+        source.applyOne(KvMachine.encodeDrop(SHARD, 2));
+        assertThat(source.applyOne(installBack)).isEqualTo(OK);
+        assertConflict(source.applyOne(KvMachine.encodeDrop(SHARD, 2)));
+        assertConflict(source.applyOne(KvMachine.encodeFreeze(SHARD, 2)));
+        assertConflict(source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2)));
+        assertThat(source.getString("{a}")).isEqualTo("xy");
+        // Sessions that were cached when this group previously owned the shard must not be used.
+        assertThat(((Response.Written) source.applyOne(append(tag(1, 2), "{a}", "y"))).version())
+                .isEqualTo(2);
+        assertThat(source.getString("{a}")).isEqualTo("xy");
+    }
+
+    @Test
+    void G9_migrationDoesNotAffectKeysOfOtherShards() {
+        for (int shard = 0; shard < KvFixture.SHARDS; shard++) {
+            KvFixture from = new KvFixture();
+            KvFixture to = new KvFixture(2, 100, new TreeSet<>());
+            List<Request.Write> writes = new ArrayList<>();
+            for (int i = 0; i < 40; i++) {
+                writes.add(append(tag(1, 1 + i), "k" + i, "v" + i));
+            }
+            List<Object> replies = from.apply(from.entriesForWrites(writes));
+            from.applyOne(KvMachine.encodeCopy(shard, 2, 2));
+            from.applyOne(KvMachine.encodeFreeze(shard, 2));
+            to.applyOne(
+                    KvMachine.encodeInstall(from.machine().readChunk(shard, 2, START, CHUNK_BYTES), KvFixture.GROUP));
+            from.applyOne(KvMachine.encodeDrop(shard, 2));
+            assertThat(from.machine().keyCount() + to.machine().keyCount()).isEqualTo(40);
+            for (int i = 0; i < 40; i++) {
+                boolean moved = shardOf("k" + i) == shard;
+                assertThat((moved ? to : from).getString("k" + i)).isEqualTo("v" + i);
+                if (!moved) {
+                    assertThat(from.applyOne(writes.get(i))).isEqualTo(replies.get(i));
+                    assertWrongGroup(to.get("k" + i));
+                }
+            }
+            int[] rows = new int[1];
+            to.tables().table("kv").scan(START, (key, row) -> ++rows[0] > 0);
+            assertThat(rows[0]).isEqualTo((int) to.machine().keyCount(shard));
+        }
+    }
+
+    @Test
+    void G9_R15_largeShardIsDroppedIncrementallyRegardlessOfBatching() {
+        List<byte[]> commands = new ArrayList<>();
+        for (int i = 0; i < 2500; i++) {
+            commands.add(KvFixture.encodeWrite(put(tag(1 + i % 300, 1 + i / 300), "{a}" + i, "v")));
+        }
+        commands.add(KvMachine.encodeCopy(SHARD, 2, 2));
+        commands.add(KvFixture.encodeWrite(put(tag(1, 100), "{a}", "v")));
+        commands.add(KvMachine.encodeFreeze(SHARD, 2));
+        commands.add(KvMachine.encodeDrop(SHARD, 2));
+        List<Entry> entries = source.entriesForCommands(commands);
+        List<Object> replies = source.apply(entries);
+        assertThat(replies.get(replies.size() - 1))
+                .isInstanceOfSatisfying(
+                        Response.Refused.class,
+                        refused -> assertThat(refused.code()).isEqualTo(Response.Code.BUSY));
+        KvFixture other = new KvFixture();
+        entries.forEach(entry -> other.apply(List.of(entry)));
+        assertThat(other.machine().stateHash()).isEqualTo(source.machine().stateHash());
+
+        assertState(source, ShardState.Status.FROZEN, 2, 2);
+        assertThat(source.machine().readChunk(SHARD, 2, START, CHUNK_BYTES)).isNull();
+        source.restart();
+        assertThat(source.machine().readChunk(SHARD, 2, START, CHUNK_BYTES)).isNull();
+        assertThat(source.applyOne(KvMachine.encodeDrop(SHARD, 2))).isEqualTo(OK);
+        assertState(source, ShardState.Status.GONE, 2, 0);
+        for (String table : List.of("kv", "sessions", "changes", "touched")) {
+            List<byte[]> remaining = new ArrayList<>();
+            source.tables().table(table).scan(new byte[0], (key, row) -> remaining.add(key));
+            assertThat(remaining).as(table).isEmpty();
+        }
+    }
+
+    @Test
+    void G14_chunkSizeIsBoundedAndOversizedRowGetsOwnChunk() {
+        source.apply(
+                put(tag(1, 1), "{a}1", "s"),
+                new Request.Put(tag(1, 2), bytes("{a}2"), new byte[3 << 20]),
+                put(tag(1, 3), "{a}3", "s"));
+        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        for (int seq = 1; seq <= 100; seq++) {
+            source.apply(put(tag(2, seq), "{a}4", "v".repeat(500)), put(tag(3, seq), "{a}" + 1000 + seq, "v"));
+        }
+        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        List<Integer> sizes = new ArrayList<>();
+        byte[] position = START;
+        for (boolean last = false; !last; ) {
+            ShardChunk chunk = readChunk(position, 1000);
+            assertThat(chunk.copiedBytes()).isLessThanOrEqualTo(chunk.totalBytes());
+            assertThat(chunk.changesLeft() == 0).isEqualTo(chunk.isLast());
+            sizes.add(chunk.rows().length);
+            position = chunk.endCursor();
+            last = chunk.isLast();
+        }
+        assertThat(sizes).filteredOn(size -> size > 3 << 20).hasSize(1);
+        // A session row cannot be split either, so it may also exceed the chunk size limit.
+        assertThat(sizes).filteredOn(size -> size > 4000).hasSize(1);
+    }
+
+    @Test
+    void A6_D5_corruptChunkIsRejectedInMessageAndFatalInLog() throws Exception {
+        source.apply(put(tag(1, 1), "{a}1", "v"), put(tag(1, 2), "{a}2", "v"));
+        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        ShardChunk chunk = readChunk(START);
+        BytesWriter out = new BytesWriter();
+        chunk.write(out);
+        byte[] good = out.toBytes();
+        assertThat(ShardChunk.read(new BytesReader(good)))
+                .usingRecursiveComparison()
+                .isEqualTo(chunk);
+        for (int i = 0; i < good.length; i++) {
+            byte[] bad = good.clone();
+            bad[i] ^= 4;
+            assertThatThrownBy(() -> ShardChunk.read(new BytesReader(bad))).isInstanceOf(ProtocolException.class);
+            byte[] truncated = Arrays.copyOf(good, i);
+            assertThatThrownBy(() -> ShardChunk.read(new BytesReader(truncated)))
+                    .isInstanceOf(ProtocolException.class);
+        }
+        byte[] entry = KvMachine.encodeInstall(chunk, KvFixture.GROUP);
+        entry[entry.length - 1] ^= 1;
+        assertThatThrownBy(() -> target.applyOne(entry)).hasStackTraceContaining("damaged");
+    }
+
+    @Test
+    void invalidCursorOrConfigNumberYieldsNoChunk() {
+        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        assertThat(readChunk(new byte[] {9, 1, 1})).isNull();
+        assertThat(readChunk(new byte[] {0})).isNull();
+        assertThat(source.machine().readChunk(SHARD, 3, START, CHUNK_BYTES)).isNull();
+        assertThat(source.machine().readChunk(shardOf("{b}"), 1, START, CHUNK_BYTES))
+                .isNull();
+    }
+
+    /** Installs the remaining chunks of the frozen shard in the target group. */
+    private void finishMigration() {
+        while (!target.machine().serves(SHARD)) {
+            assertThat(target.applyOne(KvMachine.encodeInstall(readChunk(targetCursor()), KvFixture.GROUP)))
+                    .isEqualTo(OK);
+        }
+    }
+
+    private byte[] targetCursor() {
+        return target.machine().shardState(SHARD).cursor();
+    }
+
+    private ShardChunk readChunk(byte[] cursor) {
+        return readChunk(cursor, CHUNK_BYTES);
+    }
+
+    private ShardChunk readChunk(byte[] cursor, int maxBytes) {
+        return source.machine().readChunk(SHARD, 2, cursor, maxBytes);
+    }
+
+    /**
+     * Returns a hash of the target's keys, sessions and shard metadata (including the status), but not of its last
+     * applied index.
+     */
+    private long targetStateHash() {
+        long[] hash = {1};
+        for (String table : List.of("kv", "sessions", "shards")) {
+            target.tables().table(table).scan(new byte[0], (key, row) -> {
+                hash[0] = 31 * (31 * hash[0] + Arrays.hashCode(key)) + Arrays.hashCode(row);
+                return true;
+            });
+        }
+        return hash[0];
+    }
+
+    private static void assertState(KvFixture fixture, ShardState.Status status, long configNumber, int peerGroupId) {
+        for (int round = 0; round < 2; round++) {
+            ShardState state = fixture.machine().shardState(SHARD);
+            assertThat(state.status()).isEqualTo(status);
+            assertThat(state.configNumber()).isEqualTo(configNumber);
+            assertThat(state.peerGroupId()).isEqualTo(peerGroupId);
+            fixture.restart();
+        }
+    }
+
+    private static void assertWrongGroup(Object reply) {
+        assertThat(reply).isInstanceOfSatisfying(Response.Refused.class, refused -> {
+            assertThat(refused.code()).isEqualTo(Response.Code.WRONG_GROUP);
+            assertThat(refused.message()).hasLineCount(1);
+        });
+    }
+
+    private static void assertConflict(Response reply) {
+        assertThat(reply)
+                .isInstanceOfSatisfying(
+                        Response.Refused.class,
+                        refused -> assertThat(refused.code()).isEqualTo(Response.Code.CONFLICT));
+    }
+}

@@ -1,0 +1,111 @@
+package kvctl.node.migration;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.SortedMap;
+import java.util.SplittableRandom;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.IntStream;
+import kvctl.node.control.DiskWatermarks;
+import kvctl.node.controller.Controller;
+import kvctl.node.controller.ControllerFixture;
+import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.RecentEvents;
+import kvctl.protocol.Configuration;
+import kvctl.protocol.Request;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Shards;
+import kvctl.raft.CompletionCallback;
+import kvctl.raft.MultiRaft;
+import kvctl.raft.RaftConfig;
+import kvctl.storage.MemoryDisk;
+import kvctl.storage.Storage;
+import kvctl.storage.StorageConfig;
+import kvctl.storage.StorageIdentity;
+import org.junit.jupiter.api.Test;
+
+/** Verifies that {@link ShardMigrator} does no work while no shard is migrating. */
+class ShardMigratorTest {
+    private static final int SHARDS = 4_096;
+    private static final int GROUP = 1;
+    private static final int ITERATIONS = 2_000;
+
+    private final ShardMap map =
+            ControllerFixture.createInitialMap(SHARDS, List.of(new Configuration.Group(GROUP, "g1", List.of(1), 1)));
+    private final Storage storage =
+            Storage.openSimulated(new MemoryDisk(), new StorageIdentity("id", "n1", 1), 1, StorageConfig.DEFAULT);
+    private final MultiRaft raft = new MultiRaft(1, storage, (group, to, message) -> {});
+    private final TreeMap<Integer, KvMachine> machines = new TreeMap<>();
+    private final ShardMigrator migrator =
+            new ShardMigrator(1, MigrationLimits.DEFAULT, raft, new SingleLocalGroup(), () -> map, (to, message) -> {});
+    private long nowMs;
+
+    private final class SingleLocalGroup implements ShardMigrator.LocalGroups {
+        private final DiskWatermarks diskWatermarks = new DiskWatermarks(1, (to, message) -> {});
+
+        @Override
+        public DiskWatermarks diskWatermarks() {
+            return diskWatermarks;
+        }
+
+        @Override
+        public SortedMap<Integer, KvMachine> machines() {
+            return machines;
+        }
+
+        @Override
+        public Controller controller() {
+            return null;
+        }
+    }
+
+    private void runIteration() {
+        raft.prepare(++nowMs);
+        raft.save();
+        raft.finish(nowMs);
+        migrator.tick(nowMs);
+    }
+
+    /**
+     * The migrator is called after every event-loop iteration, so an idle call must be cheap regardless of the number
+     * of shards.
+     */
+    @Test
+    void shardsAreNotScannedWhileNoMigrationIsPending() {
+        KvMachine machine = new KvMachine(
+                GROUP,
+                storage.tables(GROUP),
+                new TreeSet<>(IntStream.range(0, SHARDS).boxed().toList()),
+                new RecentEvents(0),
+                () -> 0);
+        machines.put(GROUP, machine);
+        raft.addGroup(GROUP, new RaftConfig(1, List.of(1)), machine, new SplittableRandom(1), nowMs);
+        while (raft.leaderId(GROUP) == 0) {
+            runIteration();
+        }
+        IntStream.range(0, 10).forEach(i -> runIteration());
+        long before = migrator.scanCount();
+        int[] written = new int[1];
+        for (int i = 1; i <= ITERATIONS; i++) {
+            Request.Put put = new Request.Put(new Request.Tag(1, 9, i, i), new byte[] {(byte) i}, new byte[10]);
+            raft.propose(GROUP, KvMachine.encodeWrite(put, Shards.forKey(put.key(), SHARDS)), new CompletionCallback() {
+                @Override
+                public void onSuccess(long index, Object reply) {
+                    written[0]++;
+                }
+
+                @Override
+                public void onFailure(Failure failure) {
+                    throw new AssertionError(failure);
+                }
+            });
+            runIteration();
+        }
+        assertThat(written[0]).isGreaterThan(ITERATIONS - 10);
+        assertThat(before).isBetween(1L, 20L);
+        assertThat(migrator.scanCount()).isEqualTo(before);
+        assertThat(migrator.nextDeadlineMs()).as("it wants no turn of its own").isEqualTo(Long.MAX_VALUE);
+    }
+}

@@ -1,0 +1,46 @@
+package kvctl.node.mutants;
+
+import java.lang.reflect.InvocationTargetException;
+
+/**
+ * The simulators that can be used to detect a mutant. Each constant refers to a method of {@link SingleSeedRunner} by
+ * name, because every {@link MutantClassLoader} has its own copy of that class.
+ */
+public enum SimulatorKind {
+    /** One Raft group of three nodes. */
+    RAFT3("group", 3),
+    /** One Raft group of five nodes. It is slower to simulate, but a partitioned leader goes unnoticed for longer. */
+    RAFT5("group", 5),
+    /** One Raft group on five nodes with continuous membership changes. */
+    MEMBERS("members", 5),
+    /** A whole cluster, with nodes, controller, groups, shard migrations and clients. */
+    CLUSTER("cluster", 0),
+    /** A whole cluster whose clients use transactions, TTLs and watches. */
+    TXN("txn", 0);
+
+    private final String methodName;
+
+    /** The number of nodes to simulate, or 0 to let the seed choose. */
+    private final int nodes;
+
+    SimulatorKind(String methodName, int nodes) {
+        this.methodName = methodName;
+        this.nodes = nodes;
+    }
+
+    /**
+     * Runs a seed to completion, using the classes of the given class loader.
+     *
+     * @return the failure, or null if the seed passed
+     * @throws ReflectiveOperationException if the simulator throws an exception instead of reporting a failure
+     */
+    Throwable runSeed(MutantClassLoader loader, long seed) throws ReflectiveOperationException {
+        Class<?> runner = Class.forName(SingleSeedRunner.class.getName(), true, loader);
+        return (Throwable) runner.getMethod(methodName, long.class, int.class).invoke(null, seed, nodes);
+    }
+
+    /** Returns the exception that the simulator threw in {@link #runSeed}, without the reflection wrapper. */
+    static Throwable unwrapCause(Throwable thrown) {
+        return thrown instanceof InvocationTargetException reflected ? reflected.getTargetException() : thrown;
+    }
+}

@@ -1,0 +1,37 @@
+package kvctl.node.mutants;
+
+import kvctl.node.sim.ClusterRun;
+import kvctl.node.sim.ClusterSize;
+import kvctl.sim.SeedRun;
+
+/**
+ * Entry points that run one simulation seed and return its failure, or null if it passes. Mutation tests need no trace,
+ * so these methods skip the second run that would record one for a failing seed. This class is loaded by a
+ * {@link MutantClassLoader}, and {@link SimulatorKind} calls its methods by name.
+ */
+public final class SingleSeedRunner {
+    private SingleSeedRunner() {}
+
+    /** Simulates a single Raft group. */
+    public static Throwable group(long seed, int nodes) {
+        return SeedRun.runWithTrace(seed, nodes, 0).violation();
+    }
+
+    /** Simulates a single Raft group with continuous membership changes. */
+    public static Throwable members(long seed, int nodes) {
+        return SeedRun.runWithMembershipChangesAndTrace(seed, nodes, 0).violation();
+    }
+
+    /** Simulates a whole cluster. If {@code nodes} is 0, the seed chooses the number of nodes. */
+    public static Throwable cluster(long seed, int nodes) {
+        return ClusterRun.runWithTrace(ClusterRun.Options.of(seed, new ClusterSize(nodes, 0)), 0)
+                .violation();
+    }
+
+    /** Simulates a whole cluster with transactions, TTLs and watches. */
+    public static Throwable txn(long seed, int nodes) {
+        return ClusterRun.runWithTrace(
+                        ClusterRun.Options.of(seed, new ClusterSize(nodes, 0)).withTxn(true), 0)
+                .violation();
+    }
+}

@@ -1,0 +1,195 @@
+package kvctl.node.sim;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.stream.IntStream;
+import kvctl.client.KvClient;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.Change;
+import kvctl.protocol.ShardMap;
+import kvctl.raft.Members.Member;
+import kvctl.sim.Simulation;
+
+/**
+ * Tests membership changes in a simulated cluster: replicas move to other nodes while clients write, nodes crash and
+ * disks are wiped.
+ */
+class MembershipChangeScenarioTest {
+    private static final int NODES = 5;
+    private static final long SHORT_TIMEOUT_MS = 3_000;
+    private static final long LONG_TIMEOUT_MS = 60_000;
+    private static final SimWorkload.Options BUSY_WORKLOAD = new SimWorkload.Options(3, 8, 5, 0.3, 0.2);
+
+    /** Starts a cluster of five nodes, with two groups and the controller on the first three. */
+    private static KvCluster startCluster(long seed) {
+        List<Topology.Group> groups = IntStream.rangeClosed(1, 2)
+                .mapToObj(id -> new Topology.Group(id, "g" + id, List.of(1, 2, 3)))
+                .toList();
+        Topology topology = ShardSwarm.topology(4, NODES, 300, 16 << 20, groups);
+        return new KvCluster(new Simulation(seed), topology, false).startAll();
+    }
+
+    private static Change placementChange(String group, Integer... nodeIds) {
+        return new Change.Place(List.of(new Change.Placed(group, List.of(nodeIds))));
+    }
+
+    private static void stopAndVerify(KvCluster cluster, SimWorkload load) {
+        load.stop();
+        cluster.awaitQuiescenceAndVerify(LONG_TIMEOUT_MS);
+        load.verify();
+    }
+
+    private static List<Integer> voterNodeIds(KvCluster cluster, String group) {
+        ShardMap.Group mapGroup = cluster.shardMap().group(group);
+        return cluster.server(mapGroup.nodeIds().get(0)).core().status(mapGroup.groupId()).members().voters().stream()
+                .map(Member::nodeId)
+                .toList();
+    }
+
+    /** Moves both data groups and the controller, so that none of them ends up on its initial set of nodes. */
+    @ForEachClusterSeed
+    void M3_M5_groupsMoveToOtherNodesDuringWritesAndCrashes(long seed) {
+        KvCluster cluster = startCluster(seed);
+        SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
+        cluster.runFor(500);
+        List<Change> changes = List.of(
+                placementChange("g1", 1, 4, 5),
+                placementChange("controller", 3, 4, 5),
+                placementChange("g1", 4, 5),
+                new Change.Spread(List.of(1, 2)),
+                placementChange("g1", 3, 4, 5));
+        for (int i = 0; i < changes.size(); i++) {
+            cluster.reconfigure(changes.get(i), LONG_TIMEOUT_MS);
+            cluster.runFor(100 + 50 * i);
+            int killed = 1 + (int) ((seed + i) % NODES);
+            cluster.crash(killed);
+            cluster.runFor(300);
+            cluster.start(killed);
+        }
+        stopAndVerify(cluster, load);
+        for (String group : List.of("g1", "g2", "controller")) {
+            assertThat(voterNodeIds(cluster, group)).as(group).containsExactly(3, 4, 5);
+        }
+        assertThat(cluster.server(1).core().groups()).isEmpty();
+        assertThat(cluster.server(1).storage().groupIds()).isEmpty();
+    }
+
+    /** Wipes nodes while their groups are already changing membership, and wipes the same node twice. */
+    @ForEachClusterSeed
+    void D11_M6_wipedNodesRejoinAutomatically(long seed) {
+        KvCluster cluster = startCluster(seed);
+        SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
+        for (int round = 0; round < 4; round++) {
+            cluster.runFor(500);
+            cluster.reconfigure(
+                    round % 2 == 0 ? placementChange("g1", 1, 2, 4) : placementChange("g1", 1, 2, 3), LONG_TIMEOUT_MS);
+            int wiped = 1 + (int) ((seed + round / 2) % 3);
+            cluster.server(wiped).crashAndWipeDisk();
+            cluster.runFor(200);
+            cluster.start(wiped);
+            cluster.await(
+                    "node with another disk",
+                    () -> cluster.server(wiped).storage().groupIds().stream()
+                            .anyMatch(groupId -> cluster.server(wiped).storage().replicaId(groupId) != 0),
+                    LONG_TIMEOUT_MS);
+            cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
+        }
+        stopAndVerify(cluster, load);
+    }
+
+    /**
+     * A wiped node may be accepted by a peer that never saw its old disk, and so receive the shard map. That alone must
+     * not make it a member of its former groups.
+     */
+    @ForEachClusterSeed
+    void D11_wipedNodeDoesNotBecomeMemberByReceivingShardMap(long seed) {
+        Topology topology =
+                ShardSwarm.topology(4, NODES, 300, 16 << 20, List.of(new Topology.Group(1, "g1", List.of(1, 2, 5))));
+        KvCluster cluster = new KvCluster(new Simulation(seed), topology, false).startAll();
+        cluster.runFor(500);
+        cluster.server(5).crashAndWipeDisk();
+        cluster.server(4).crashAndWipeDisk();
+        cluster.start(4);
+        cluster.await(
+                "node with another disk", () -> cluster.server(4).core().map().revision() > 0, LONG_TIMEOUT_MS);
+        cluster.network().partition(List.of(List.of(1, 2, 3), List.of(4, 5)));
+        cluster.start(5);
+        cluster.await("map", () -> cluster.server(5).core().map().revision() > 0, LONG_TIMEOUT_MS);
+        cluster.crash(5);
+        cluster.start(5);
+        cluster.runFor(1_000);
+        assertThat(cluster.server(5).core().groups()).isEmpty();
+        cluster.healLinks();
+        cluster.await("another replica", () -> cluster.server(5).storage().replicaId(1) != 0, LONG_TIMEOUT_MS);
+        cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
+    }
+
+    /**
+     * The controller's leader has been wiped too, so it has no record of the other wiped node's previous incarnation.
+     */
+    @ForEachClusterSeed
+    void D11_wipedNodeRejoinsEvenIfControllerLeaderNeverSawItsOldDisk(long seed) {
+        KvCluster cluster = startCluster(seed);
+        cluster.runFor(500);
+        cluster.reconfigure(placementChange("g1", 2, 3, 4), LONG_TIMEOUT_MS);
+        cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
+        cluster.server(4).crashAndWipeDisk();
+        cluster.server(1).crashAndWipeDisk();
+        cluster.start(1);
+        KvClient client = cluster.newClient().kv();
+        cluster.await(
+                "replica", () -> cluster.server(1).storage().replicaId(ShardMap.CONTROLLER) != 0, LONG_TIMEOUT_MS);
+        cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
+        for (int tries = 0; cluster.leader(ShardMap.CONTROLLER) != 1 && tries < 100; tries++) {
+            client.transferAsync(ShardMap.CONTROLLER, 1);
+            cluster.runFor(200);
+        }
+        assertThat(cluster.leader(ShardMap.CONTROLLER)).isEqualTo(1);
+        cluster.start(4);
+        assertThat(cluster.server(1).handshakeWith(cluster.server(4)))
+                .as("it dials the leader first")
+                .isTrue();
+        cluster.await(
+                "replica on another disk",
+                () -> cluster.server(4).storage().replicaId(cluster.groupId("g1")) != 0,
+                LONG_TIMEOUT_MS);
+        cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
+    }
+
+    /**
+     * All target nodes of a membership change fail permanently. The current members must keep serving the group, and it
+     * must be possible to assign it to other nodes.
+     */
+    @ForEachClusterSeed
+    void M5_groupStaysAvailableAndCanBeReassignedIfTargetNodesFail(long seed) {
+        for (String group : List.of("controller", "g1")) {
+            KvCluster cluster = startCluster(seed);
+            cluster.runFor(500);
+            List.of(4, 5).forEach(cluster::crash);
+            cluster.reconfigure(placementChange(group, 4, 5), LONG_TIMEOUT_MS);
+            cluster.runFor(1_000);
+            KvClient client = cluster.newClient().kv();
+            for (int i = 0; i < 20; i++) {
+                cluster.await(client.putAsync(new byte[] {(byte) i}, new byte[1]), LONG_TIMEOUT_MS);
+            }
+            cluster.reconfigure(KvCluster.joinChange("g3", 1, 2, 3), LONG_TIMEOUT_MS);
+            cluster.awaitMigrations(LONG_TIMEOUT_MS);
+            cluster.await(client.reconfigureAsync(placementChange(group, 1, 2, 3), 0, false), LONG_TIMEOUT_MS);
+            cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
+        }
+    }
+
+    /** A removed node disappears from the shard map, and its id is never reused. */
+    @ForEachClusterSeed
+    void M6_drainedNodeCanBeRemovedAndItsIdIsNotReused(long seed) {
+        KvCluster cluster = startCluster(seed);
+        cluster.reconfigure(new Change.Spread(List.of(2)), LONG_TIMEOUT_MS);
+        cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
+        cluster.reconfigure(new Change.RemoveNode(2), LONG_TIMEOUT_MS);
+        cluster.reconfigure(new Change.AddNode("n6", "127.0.0.1", 9), LONG_TIMEOUT_MS);
+        cluster.await("map", () -> cluster.server(5).core().map().nodes().size() == NODES, SHORT_TIMEOUT_MS);
+        assertThat(cluster.shardMap().nodes().stream().map(ShardMap.Node::nodeId))
+                .containsExactly(1, 3, 4, 5, 6);
+    }
+}
