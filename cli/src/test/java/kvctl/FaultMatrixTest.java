@@ -23,12 +23,12 @@ import org.junit.jupiter.api.Test;
  * processes, unless a reason is given, and that the tests and scripts listed for it exist.
  */
 class FaultMatrixTest {
-    private static final int ROWS = 23;
-    private static final int ROWS_LATER = 0;
+    private static final int EXPECTED_ROWS = 23;
+    private static final int MAX_DEFERRED_ROWS = 0;
     /** The minimum number of faults that are tested on real processes. This number must never be lowered. */
-    private static final int IN_PROCESSES = 20;
+    private static final int MIN_ROWS_TESTED_ON_PROCESSES = 20;
 
-    private static final int REASON_CHARS = 30;
+    private static final int MIN_REASON_LENGTH = 30;
 
     /**
      * One fault of the fault matrix, with the tests that cover it.
@@ -37,9 +37,9 @@ class FaultMatrixTest {
      *     {@code case}, {@code nodes}, {@code process} and {@code script} they are names of tests or scripts; for
      *     {@code holds}, {@code none} and {@code later} they are free text.
      */
-    private record Row(String fault, Map<String, List<String>> lines) {
-        List<String> words(String kind) {
-            return lines.getOrDefault(kind, List.of());
+    private record FaultRow(String fault, Map<String, List<String>> tokensByKeyword) {
+        List<String> tokens(String kind) {
+            return tokensByKeyword.getOrDefault(kind, List.of());
         }
 
         @Override
@@ -47,99 +47,102 @@ class FaultMatrixTest {
             return fault;
         }
 
-        boolean isLater() {
-            return lines.containsKey("later");
+        boolean isDeferred() {
+            return tokensByKeyword.containsKey("later");
         }
 
-        boolean isInSimulation() {
-            return !words("sim").isEmpty() || !words("case").isEmpty();
+        boolean isTestedInSimulation() {
+            return !tokens("sim").isEmpty() || !tokens("case").isEmpty();
         }
 
-        boolean isInProcesses() {
-            return !words("process").isEmpty()
-                    || words("script").stream()
+        boolean isTestedOnProcesses() {
+            return !tokens("process").isEmpty()
+                    || tokens("script").stream()
                             .map(FaultScript::named)
-                            .anyMatch(FaultScript::meetsProcessesInEveryBuild);
+                            .anyMatch(FaultScript::runsOnRealProcessesInEveryBuild);
         }
     }
 
     @Test
-    void everyRowIsShownWhereItSays() throws IOException {
-        List<Row> all = rows();
-        List<Row> rows = all.stream().filter(row -> !row.isLater()).toList();
+    void everyFaultIsCoveredInSimulationAndOnProcesses() throws IOException {
+        List<FaultRow> all = readRows();
+        List<FaultRow> rows = all.stream().filter(row -> !row.isDeferred()).toList();
         TreeSet<String> scripts = new TreeSet<>();
-        rows.forEach(row -> scripts.addAll(row.words("script")));
-        long inProcesses = rows.stream().filter(Row::isInProcesses).count();
-        long withReason =
-                rows.stream().filter(row -> row.lines.containsKey("none")).count();
+        rows.forEach(row -> scripts.addAll(row.tokens("script")));
+        long inProcesses = rows.stream().filter(FaultRow::isTestedOnProcesses).count();
+        long withReason = rows.stream()
+                .filter(row -> row.tokensByKeyword.containsKey("none"))
+                .count();
         System.out.printf(
                 "fault matrix: %d of %d rows in simulation, %d of %d in real processes, %d scripts%n",
-                rows.stream().filter(Row::isInSimulation).count(),
+                rows.stream().filter(FaultRow::isTestedInSimulation).count(),
                 rows.size(),
                 inProcesses,
                 rows.size() - withReason,
                 scripts.size());
-        assertThat(all).hasSize(ROWS);
-        assertThat(all.size() - rows.size()).isLessThanOrEqualTo(ROWS_LATER);
-        assertThat(rows).allMatch(Row::isInSimulation);
-        assertThat(rows).allMatch(row -> row.isInProcesses() != row.lines.containsKey("none"));
-        assertThat(rows).as("rows without what must hold").allMatch(row -> row.lines.containsKey("holds"));
-        assertThat(all).as("reasons that say nothing").allMatch(FaultMatrixTest::saysWhy);
-        assertThat(inProcesses).isGreaterThanOrEqualTo(IN_PROCESSES);
-        assertThat(scripts).as("scripts in rows, and scripts that are there").isEqualTo(scriptsThatAreThere());
+        assertThat(all).hasSize(EXPECTED_ROWS);
+        assertThat(all.size() - rows.size()).isLessThanOrEqualTo(MAX_DEFERRED_ROWS);
+        assertThat(rows).allMatch(FaultRow::isTestedInSimulation);
+        assertThat(rows).allMatch(row -> row.isTestedOnProcesses() != row.tokensByKeyword.containsKey("none"));
+        assertThat(rows).as("rows without what must hold").allMatch(row -> row.tokensByKeyword.containsKey("holds"));
+        assertThat(all).as("reasons that say nothing").allMatch(FaultMatrixTest::hasAdequateReasons);
+        assertThat(inProcesses).isGreaterThanOrEqualTo(MIN_ROWS_TESTED_ON_PROCESSES);
+        assertThat(scripts).as("scripts in rows, and scripts that are there").isEqualTo(listFaultScripts());
     }
 
-    private static boolean saysWhy(Row row) {
+    private static boolean hasAdequateReasons(FaultRow row) {
         return Stream.of("later", "none")
-                .filter(row.lines::containsKey)
-                .allMatch(kind -> String.join(" ", row.words(kind)).length() > REASON_CHARS);
+                .filter(row.tokensByKeyword::containsKey)
+                .allMatch(kind -> String.join(" ", row.tokens(kind)).length() > MIN_REASON_LENGTH);
     }
 
     @Test
-    void everyTestOfARowIsThere() throws IOException {
+    void everyListedTestExists() throws IOException {
         Map<String, TestMethod> tests = new TreeMap<>();
-        TestSources.read().forEach(test -> tests.put(test.toString(), test));
-        for (Row row : rows()) {
-            assertThat(row.words("case")).as(row.fault).allMatch(SimulatedCase::isThere);
+        TestSources.findAllTests().forEach(test -> tests.put(test.toString(), test));
+        for (FaultRow row : readRows()) {
+            assertThat(row.tokens("case")).as(row.fault).allMatch(SimulatedCase::caseExists);
             for (String kind : List.of("sim", "nodes", "process")) {
-                for (String name : row.words(kind)) {
+                for (String name : row.tokens(kind)) {
                     assertThat(tests).as("%s, %s", row.fault, kind).containsKey(name);
                     TestMethod test = tests.get(name);
-                    boolean fits = switch (kind) {
+                    boolean isRightKind = switch (kind) {
                         case "sim" -> test.packageName().endsWith(".sim");
                         case "process" -> test.className().endsWith("IT");
                         default -> !test.packageName().endsWith(".sim");
                     };
-                    assertThat(fits).as("%s, %s: %s", row.fault, kind, name).isTrue();
+                    assertThat(isRightKind)
+                            .as("%s, %s: %s", row.fault, kind, name)
+                            .isTrue();
                 }
             }
         }
     }
 
-    private static TreeSet<String> scriptsThatAreThere() throws IOException {
-        try (Stream<Path> files = Files.list(FaultScript.FOLDER)) {
+    private static TreeSet<String> listFaultScripts() throws IOException {
+        try (Stream<Path> files = Files.list(FaultScript.DIRECTORY)) {
             TreeSet<String> names = new TreeSet<>();
             files.forEach(file -> names.add(file.getFileName().toString()));
             return names;
         }
     }
 
-    private static List<Row> rows() throws IOException {
-        List<Row> rows = new ArrayList<>();
+    private static List<FaultRow> readRows() throws IOException {
+        List<FaultRow> rows = new ArrayList<>();
         try (InputStream matrix = FaultMatrixTest.class.getResourceAsStream("fault-matrix.txt")) {
             for (String line : new String(matrix.readAllBytes(), UTF_8).split("\n")) {
                 if (line.isBlank() || line.startsWith("#")) {
                     continue;
                 }
                 if (!line.startsWith(" ")) {
-                    rows.add(new Row(line, new TreeMap<>()));
+                    rows.add(new FaultRow(line, new TreeMap<>()));
                     continue;
                 }
-                String[] words = line.strip().split(" +");
+                String[] tokens = line.strip().split(" +");
                 rows.get(rows.size() - 1)
-                        .lines
-                        .computeIfAbsent(words[0], kind -> new ArrayList<>())
-                        .addAll(List.of(words).subList(1, words.length));
+                        .tokensByKeyword
+                        .computeIfAbsent(tokens[0], kind -> new ArrayList<>())
+                        .addAll(List.of(tokens).subList(1, tokens.length));
             }
         }
         return rows;

@@ -21,38 +21,40 @@ import org.junit.jupiter.api.Test;
  * every build, or gives a reason for having no test.
  */
 class HazardsTest {
-    private static final Path PAGE = TestSources.ROOT.resolve("raft/HAZARDS.md");
-    private static final int HAZARDS = 121;
+    private static final Path HAZARDS_FILE = TestSources.PROJECT_ROOT.resolve("raft/HAZARDS.md");
+    private static final int EXPECTED_HAZARDS = 121;
     /**
      * The minimum number of hazards that have a test. This number must never be lowered, so that an existing test
      * cannot be replaced by a reason.
      */
-    private static final int TESTED = 110;
+    private static final int MIN_TESTED_HAZARDS = 110;
 
-    private static final Pattern ROW =
+    private static final Pattern TABLE_ROW =
             Pattern.compile("^\\| ([A-Z]\\d+) \\| \\S[^|]* \\| ([^|]{20,}) \\|$", Pattern.MULTILINE);
-    private static final Pattern TEST = Pattern.compile("`(\\w+\\.\\w+)`");
-    private static final Pattern OF_NAME = Pattern.compile("\\G([A-Z]\\d+)_");
-    private static final Pattern CITED = Pattern.compile("HAZARDS\\s+(?:\\* )?((?:[A-Z]\\d+(?:,\\s+(?:\\* )?)?)+)");
-    private static final Pattern ID = Pattern.compile("[A-Z]\\d+");
+    private static final Pattern TEST_REFERENCE = Pattern.compile("`(\\w+\\.\\w+)`");
+    private static final Pattern ID_IN_TEST_NAME = Pattern.compile("\\G([A-Z]\\d+)_");
+    private static final Pattern HAZARD_CITATION =
+            Pattern.compile("HAZARDS\\s+(?:\\* )?((?:[A-Z]\\d+(?:,\\s+(?:\\* )?)?)+)");
+    private static final Pattern HAZARD_ID = Pattern.compile("[A-Z]\\d+");
 
     @Test
     void everyHazardHasATestOrAReason() throws IOException {
-        List<MatchResult> rows = ROW.matcher(Files.readString(PAGE)).results().toList();
+        List<MatchResult> rows =
+                TABLE_ROW.matcher(Files.readString(HAZARDS_FILE)).results().toList();
         List<String> listed = rows.stream().map(row -> row.group(1)).toList();
         Map<String, Set<String>> tests = new TreeMap<>();
-        for (TestMethod test : TestSources.read()) {
-            idsOf(test)
+        for (TestMethod test : TestSources.findAllTests()) {
+            hazardIdsOf(test)
                     .forEach(id ->
                             tests.computeIfAbsent(id, none -> new TreeSet<>()).add(test.toString()));
         }
         System.out.printf(
                 "hazards: %d of %d have a test (%d) or a reason (%d)%n",
-                listed.size(), HAZARDS, tests.size(), listed.size() - tests.size());
-        assertThat(listed).hasSize(HAZARDS).doesNotHaveDuplicates();
+                listed.size(), EXPECTED_HAZARDS, tests.size(), listed.size() - tests.size());
+        assertThat(listed).hasSize(EXPECTED_HAZARDS).doesNotHaveDuplicates();
         assertThat(listed).as("ids that tests bear").containsAll(tests.keySet());
         for (MatchResult row : rows) {
-            Matcher named = TEST.matcher(row.group(2));
+            Matcher named = TEST_REFERENCE.matcher(row.group(2));
             if (named.matches()) {
                 assertThat(tests.getOrDefault(row.group(1), Set.of()))
                         .as("tests of %s", row.group(1))
@@ -61,17 +63,17 @@ class HazardsTest {
                 assertThat(tests).as("reasons for what has a test").doesNotContainKey(row.group(1));
             }
         }
-        assertThat(tests).hasSizeGreaterThanOrEqualTo(TESTED);
+        assertThat(tests).hasSizeGreaterThanOrEqualTo(MIN_TESTED_HAZARDS);
     }
 
     @Test
-    void whatCommentsCiteIsOnThePage() throws IOException {
+    void everyHazardCitedInCommentsIsDocumented() throws IOException {
         Set<String> listed = new TreeSet<>();
-        ROW.matcher(Files.readString(PAGE)).results().forEach(row -> listed.add(row.group(1)));
-        for (Path source : TestSources.all()) {
-            Matcher cited = CITED.matcher(Files.readString(source));
+        TABLE_ROW.matcher(Files.readString(HAZARDS_FILE)).results().forEach(row -> listed.add(row.group(1)));
+        for (Path source : TestSources.listAllSourceFiles()) {
+            Matcher cited = HAZARD_CITATION.matcher(Files.readString(source));
             while (cited.find()) {
-                assertThat(listed).as("cited by %s", source).containsAll(ids(cited.group(1)));
+                assertThat(listed).as("cited by %s", source).containsAll(parseHazardIds(cited.group(1)));
             }
         }
     }
@@ -80,20 +82,20 @@ class HazardsTest {
      * Returns the hazard ids that a test covers: those in the prefix of its method name, and those that follow the word
      * HAZARDS in its Javadoc.
      */
-    private static Set<String> idsOf(TestMethod test) {
+    private static Set<String> hazardIdsOf(TestMethod test) {
         Set<String> ids = new TreeSet<>();
-        OF_NAME.matcher(test.name()).results().forEach(id -> ids.add(id.group(1)));
-        CITED.matcher(test.javadoc()).results().forEach(list -> ids.addAll(ids(list.group(1))));
+        ID_IN_TEST_NAME.matcher(test.name()).results().forEach(id -> ids.add(id.group(1)));
+        HAZARD_CITATION.matcher(test.javadoc()).results().forEach(list -> ids.addAll(parseHazardIds(list.group(1))));
         return ids;
     }
 
-    private static List<String> ids(String text) {
-        return ID.matcher(text).results().map(MatchResult::group).toList();
+    private static List<String> parseHazardIds(String text) {
+        return HAZARD_ID.matcher(text).results().map(MatchResult::group).toList();
     }
 
     @Test
-    void anIdCountsOnlyWhereATestBearsIt() {
-        List<TestMethod> found = TestSources.in("X", """
+    void hazardIdsCountOnlyOnTestsThatRunInEveryBuild() {
+        List<TestMethod> found = TestSources.parseTests("X", """
                 /** Of a class: HAZARDS A1. */
                 class X {
                     // R2 in a comment, and "R3_inAString"
@@ -123,10 +125,11 @@ class HazardsTest {
                 }
                 """);
         assertThat(found).extracting(TestMethod::name).containsExactly("R1_E2_twoOfThem", "plain", "A5_made");
-        assertThat(idsOf(found.get(0))).containsExactly("D4", "D5", "E2", "R1");
-        assertThat(idsOf(found.get(1))).isEmpty();
-        assertThat(idsOf(found.get(2))).containsExactly("A5");
-        assertThat(TestSources.in("Y", "@Tag(\"full\")\nclass Y {\n\n    @Test\n    void A7_ofTheClass() {}\n}\n"))
+        assertThat(hazardIdsOf(found.get(0))).containsExactly("D4", "D5", "E2", "R1");
+        assertThat(hazardIdsOf(found.get(1))).isEmpty();
+        assertThat(hazardIdsOf(found.get(2))).containsExactly("A5");
+        assertThat(TestSources.parseTests(
+                        "Y", "@Tag(\"full\")\nclass Y {\n\n    @Test\n    void A7_ofTheClass() {}\n}\n"))
                 .isEmpty();
     }
 }

@@ -33,17 +33,17 @@ import kvctl.protocol.Txn;
  */
 @AnalyzeClasses(
         packages = "kvctl",
-        importOptions = {ImportOption.DoNotIncludeTests.class, LayeringTest.NoTestJars.class})
+        importOptions = {ImportOption.DoNotIncludeTests.class, LayeringTest.ExcludeTestJars.class})
 final class LayeringTest {
     /** Excludes the test classes of other modules, which Maven provides as jars. */
-    static final class NoTestJars implements ImportOption {
+    static final class ExcludeTestJars implements ImportOption {
         @Override
         public boolean includes(Location location) {
             return !location.contains("-tests.jar");
         }
     }
 
-    private static final String[] DETERMINISTIC = {
+    private static final String[] DETERMINISTIC_PACKAGES = {
         "kvctl.raft..",
         "kvctl.sim..",
         "kvctl.node.core..",
@@ -53,8 +53,9 @@ final class LayeringTest {
         "kvctl.node.kv.."
     };
 
-    private static final String REPLAY = "the same seed must give the same run, byte for byte: time and chance are"
-            + " arguments, effects are return values";
+    private static final String DETERMINISM_REASON =
+            "the same seed must give the same run, byte for byte: time and chance are"
+                    + " arguments, effects are return values";
 
     private static final String NETTY = "io.netty..";
     private static final String JACKSON = "com.fasterxml..";
@@ -65,7 +66,7 @@ final class LayeringTest {
     private static final String PICOCLI = "picocli..";
 
     @ArchTest
-    static final ArchRule raftDependsOnTheJdkOnly = classes()
+    static final ArchRule raftDependsOnlyOnJdk = classes()
             .that()
             .resideInAPackage("kvctl.raft..")
             .should()
@@ -75,7 +76,7 @@ final class LayeringTest {
             .allowEmptyShould(true);
 
     @ArchTest
-    static final ArchRule simulatorDependsOnRaftAndTheJdkOnly = classes()
+    static final ArchRule simulatorDependsOnlyOnRaftAndJdk = classes()
             .that()
             .resideInAPackage("kvctl.sim..")
             .should()
@@ -85,7 +86,7 @@ final class LayeringTest {
             .allowEmptyShould(true);
 
     @ArchTest
-    static final ArchRule raftDoesNotKnowItsSimulator = noClasses()
+    static final ArchRule raftDoesNotDependOnSimulator = noClasses()
             .that()
             .resideInAPackage("kvctl.raft..")
             .should()
@@ -95,41 +96,41 @@ final class LayeringTest {
             .allowEmptyShould(true);
 
     @ArchTest
-    static final ArchRule deterministicCodeHasNoSocketsFilesThreadsOrLogs = noClasses()
+    static final ArchRule deterministicCodeUsesNoIoThreadsOrLogging = noClasses()
             .that()
-            .resideInAnyPackage(DETERMINISTIC)
+            .resideInAnyPackage(DETERMINISTIC_PACKAGES)
             .should()
-            .dependOnClassesThat(effects())
-            .because(REPLAY)
+            .dependOnClassesThat(sideEffectClasses())
+            .because(DETERMINISM_REASON)
             .allowEmptyShould(true);
 
     @ArchTest
-    static final ArchRule deterministicCodeAsksNobodyForTimeOrChance = noClasses()
+    static final ArchRule deterministicCodeUsesNoSystemClockOrUnseededRandom = noClasses()
             .that()
-            .resideInAnyPackage(DETERMINISTIC)
+            .resideInAnyPackage(DETERMINISTIC_PACKAGES)
             .should()
-            .accessTargetWhere(are(timeOrChance()))
-            .because(REPLAY)
+            .accessTargetWhere(are(nondeterministicAccess()))
+            .because(DETERMINISM_REASON)
             .allowEmptyShould(true);
 
     @ArchTest
     static final ArchRule deterministicCodeIsNotSynchronized = noMethods()
             .that()
             .areDeclaredInClassesThat()
-            .resideInAnyPackage(DETERMINISTIC)
+            .resideInAnyPackage(DETERMINISTIC_PACKAGES)
             .should()
             .haveModifier(JavaModifier.SYNCHRONIZED)
             .because("one loop owns it; a lock would hide a second thread that must not exist")
             .allowEmptyShould(true);
 
     @ArchTest
-    static final ArchRule onlyStorageKnowsXodus = onlyIn(
+    static final ArchRule onlyStorageUsesXodus = restrictLibraryTo(
             "kvctl.storage..",
             XODUS,
             "Xodus is in sunset: nothing outside may notice when another store takes its place");
 
     @ArchTest
-    static final ArchRule onlyNodeKnowsDatabindAndYaml = noClasses()
+    static final ArchRule onlyNodeUsesJacksonDatabindAndYaml = noClasses()
             .that()
             .resideOutsideOfPackage("kvctl.node..")
             .should()
@@ -139,7 +140,7 @@ final class LayeringTest {
                             + " a JSON file needs the streaming parser only");
 
     @ArchTest
-    static final ArchRule onlyNodeAndCliReadJson = noClasses()
+    static final ArchRule onlyNodeAndCliUseJackson = noClasses()
             .that()
             .resideOutsideOfPackages("kvctl.node..", "kvctl.cli..")
             .should()
@@ -148,15 +149,15 @@ final class LayeringTest {
             .because("below them nothing is JSON, and a client has no use for the library");
 
     @ArchTest
-    static final ArchRule onlyCliKnowsPicocli =
-            onlyIn("kvctl.cli..", PICOCLI, "how a command is spelled is no business of what it does");
+    static final ArchRule onlyCliUsesPicocli =
+            restrictLibraryTo("kvctl.cli..", PICOCLI, "how a command is spelled is no business of what it does");
 
     @ArchTest
-    static final ArchRule onlyCliKnowsJLine =
-            onlyIn("kvctl.cli..", JLINE, "a node has no terminal, and a script has none either");
+    static final ArchRule onlyCliUsesJLine =
+            restrictLibraryTo("kvctl.cli..", JLINE, "a node has no terminal, and a script has none either");
 
     @ArchTest
-    static final ArchRule onlyNodeAndCliKnowLogging = noClasses()
+    static final ArchRule onlyNodeAndCliUseLogging = noClasses()
             .that()
             .resideOutsideOfPackages("kvctl.node..", "kvctl.cli..")
             .should()
@@ -166,7 +167,7 @@ final class LayeringTest {
             .allowEmptyShould(true);
 
     @ArchTest
-    static final ArchRule onlyProtocolAndNodeKnowNetty = noClasses()
+    static final ArchRule onlyProtocolAndNodeUseNetty = noClasses()
             .that()
             .resideOutsideOfPackages("kvctl.protocol..", "kvctl.node..")
             .should()
@@ -176,7 +177,7 @@ final class LayeringTest {
             .allowEmptyShould(true);
 
     @ArchTest
-    static final ArchRule coreOfANodeStandsOnItsStateMachinesAndPorts = classes()
+    static final ArchRule nodeCoreDependsOnlyOnStateMachinesAndLowerLayers = classes()
             .that()
             .resideInAPackage("kvctl.node.core..")
             .should()
@@ -195,20 +196,20 @@ final class LayeringTest {
             .because("what a node decides runs in the simulator as it is, where there is no process and no network");
 
     @ArchTest
-    static final ArchRule packagesOfNodeHaveNoCycles = slices().matching("kvctl.node.(**)")
+    static final ArchRule nodePackagesHaveNoCycles = slices().matching("kvctl.node.(**)")
             .should()
             .beFreeOfCycles()
             .because("a request falls from the socket to the disk, and each step is understood without those above it");
 
     @ArchTest
-    static final ArchRule partsOfAClusterHaveNoCycles = slices().matching("kvctl.cluster.(*)..")
+    static final ArchRule clusterPackagesHaveNoCycles = slices().matching("kvctl.cluster.(*)..")
             .should()
             .beFreeOfCycles()
             .because(
                     "the files of a cluster are understood without its processes, and those without what is done to it");
 
     @ArchTest
-    static final ArchRule nothingBelowAClusterKnowsIt = noClasses()
+    static final ArchRule clusterSubpackagesDoNotDependOnParentPackage = noClasses()
             .that()
             .resideInAPackage("kvctl.cluster.*..")
             .should()
@@ -217,7 +218,7 @@ final class LayeringTest {
             .because("what all of it stands on must be understood without what is done to a cluster");
 
     @ArchTest
-    static final ArchRule whoWaitsForAClusterPolls = noClasses()
+    static final ArchRule cliAndClusterDoNotCallSleepDirectly = noClasses()
             .that()
             .resideInAnyPackage("kvctl.cli..", "kvctl.cluster..")
             .and()
@@ -229,7 +230,7 @@ final class LayeringTest {
             .because("a loop of its own forgets the limit, the interrupt or Ctrl-C; Shell.poll and Poll.until don't");
 
     @ArchTest
-    static final ArchRule nothingInNodeKnowsHowItStarts = noClasses()
+    static final ArchRule nodeSubpackagesDoNotDependOnStartupCode = noClasses()
             .that()
             .resideInAPackage("kvctl.node.*..")
             .should()
@@ -248,7 +249,7 @@ final class LayeringTest {
             .allowEmptyShould(true);
 
     @ArchTest
-    static final ArchRule nothingInCliKnowsTheCommandTree = noClasses()
+    static final ArchRule cliSubpackagesDoNotDependOnCommandTree = noClasses()
             .that()
             .resideInAPackage("kvctl.cli.*..")
             .should()
@@ -279,13 +280,13 @@ final class LayeringTest {
             .because("each group of packages must be understandable without the groups above it");
 
     @ArchTest
-    static final ArchRule packagesOfCliHaveNoCycles = slices().matching("kvctl.cli.(**)")
+    static final ArchRule cliPackagesHaveNoCycles = slices().matching("kvctl.cli.(**)")
             .should()
             .beFreeOfCycles()
             .because("packages that depend on each other cannot be read or changed separately");
 
     @ArchTest
-    static final ArchRule raftDoesNotKnowProtocol = noClasses()
+    static final ArchRule raftDoesNotDependOnClientProtocol = noClasses()
             .that()
             .resideInAnyPackage("kvctl.raft..", "kvctl.sim..")
             .should()
@@ -295,7 +296,7 @@ final class LayeringTest {
             .allowEmptyShould(true);
 
     @ArchTest
-    static final ArchRule protocolDoesNotKnowRaft = noClasses()
+    static final ArchRule clientProtocolDoesNotDependOnRaft = noClasses()
             .that()
             .resideInAnyPackage("kvctl.protocol..", "kvctl.client..", "kvctl.check..")
             .should()
@@ -310,20 +311,20 @@ final class LayeringTest {
      * history.
      */
     @ArchTest
-    static final ArchRule checkerJudgesWhatItIsGivenAndNothingElse = noClasses()
+    static final ArchRule checkerIsDeterministicAndIndependentOfClient = noClasses()
             .that(resideInAPackage("kvctl.check..")
                     .and(DescribedPredicate.describe(
                             "no recorder", each -> !each.getName().matches("kvctl.check.(Recorder|TxnWorkload)\\b.*"))))
             .should()
-            .dependOnClassesThat(effects()
+            .dependOnClassesThat(sideEffectClasses()
                     .or(resideInAnyPackage("kvctl.client..", "kvctl.protocol..")
                             .and(not(JavaClass.Predicates.belongToAnyOf(Txn.class)))))
             .orShould()
-            .accessTargetWhere(are(timeOrChance()))
+            .accessTargetWhere(are(nondeterministicAccess()))
             .because("a verdict must be the same whoever asks for it, and for histories of other systems too");
 
     @ArchTest
-    static final ArchRule storageKnowsOnlyRaft = noClasses()
+    static final ArchRule storageDependsOnlyOnRaft = noClasses()
             .that()
             .resideInAPackage("kvctl.storage..")
             .should()
@@ -333,7 +334,7 @@ final class LayeringTest {
             .allowEmptyShould(true);
 
     @ArchTest
-    static final ArchRule oneShotClientReachesNothingHeavy = noClasses()
+    static final ArchRule clientDoesNotDependOnSlowLoadingLibraries = noClasses()
             .that()
             .resideInAPackage("kvctl.client..")
             .should()
@@ -362,16 +363,16 @@ final class LayeringTest {
                     + " the default to Locale.ROOT");
 
     @ArchTest
-    static final ArchRule packagesHaveNoCycles = slices().matching("kvctl.(*)..")
+    static final ArchRule topLevelPackagesHaveNoCycles = slices().matching("kvctl.(*)..")
             .should()
             .beFreeOfCycles()
             .because("a layer that needs the one above it is no layer")
             .allowEmptyShould(true);
 
-    private static ArchRule onlyIn(String home, String library, String reason) {
+    private static ArchRule restrictLibraryTo(String allowedPackage, String library, String reason) {
         return noClasses()
                 .that()
-                .resideOutsideOfPackage(home)
+                .resideOutsideOfPackage(allowedPackage)
                 .should()
                 .dependOnClassesThat()
                 .resideInAPackage(library)
@@ -379,7 +380,7 @@ final class LayeringTest {
                 .allowEmptyShould(true);
     }
 
-    private static DescribedPredicate<JavaClass> effects() {
+    private static DescribedPredicate<JavaClass> sideEffectClasses() {
         return resideInAnyPackage(
                         "java.net..",
                         "java.nio.file..",
@@ -411,7 +412,7 @@ final class LayeringTest {
                 .as("sockets, files, threads, locks or loggers");
     }
 
-    private static DescribedPredicate<JavaAccess<?>> timeOrChance() {
+    private static DescribedPredicate<JavaAccess<?>> nondeterministicAccess() {
         Map<String, Set<String>> banned = Map.ofEntries(
                 Map.entry(
                         "java.lang.System",
@@ -432,20 +433,20 @@ final class LayeringTest {
                 Map.entry("java.time.LocalDate", Set.of("now")),
                 Map.entry("java.time.LocalDateTime", Set.of("now")),
                 Map.entry("java.time.ZonedDateTime", Set.of("now")));
-        DescribedPredicate<AccessTarget> listed = DescribedPredicate.describe(
+        DescribedPredicate<AccessTarget> isBanned = DescribedPredicate.describe(
                 "in the list",
                 to -> banned.getOrDefault(to.getOwner().getName(), Set.of()).contains(to.getName())
                         || Set.of("parallel", "parallelStream").contains(to.getName()));
         return DescribedPredicate.describe(
                 "clocks, dice, the environment or parallel streams",
-                access -> target(listed).test(access) || unseeded(access));
+                access -> target(isBanned).test(access) || isUnseededRandom(access));
     }
 
     /**
      * Returns whether the call creates a random number generator without a seed, or shuffles a list without being given
      * a generator.
      */
-    private static boolean unseeded(JavaAccess<?> access) {
+    private static boolean isUnseededRandom(JavaAccess<?> access) {
         String call = access.getTarget().getFullName();
         return call.equals("java.util.Random.<init>()")
                 || call.equals("java.util.SplittableRandom.<init>()")

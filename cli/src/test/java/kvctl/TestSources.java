@@ -14,20 +14,20 @@ import java.util.stream.Stream;
  * module, although built last, does not have the other modules' test classes on its class path.
  */
 public final class TestSources {
-    static final Path ROOT = Path.of("..");
+    static final Path PROJECT_ROOT = Path.of("..");
 
     /**
      * Matches the annotations that mark a test method. {@code ForEachSeed} is the custom annotation of the simulation tests.
      */
-    private static final Pattern TEST =
+    private static final Pattern TEST_ANNOTATION =
             Pattern.compile("^ +@(Test|ParameterizedTest|TestFactory|Seeds)\\b", Pattern.MULTILINE);
 
-    private static final String NOT_IN_EVERY_BUILD = "@(Disabled|Tag\\(\"(long|full)\"\\))";
-    private static final Pattern OFF = Pattern.compile(NOT_IN_EVERY_BUILD);
-    private static final Pattern CLASS_IS_OFF = Pattern.compile("^" + NOT_IN_EVERY_BUILD, Pattern.MULTILINE);
+    private static final String SKIP_ANNOTATION_REGEX = "@(Disabled|Tag\\(\"(long|full)\"\\))";
+    private static final Pattern SKIPPED_METHOD = Pattern.compile(SKIP_ANNOTATION_REGEX);
+    private static final Pattern SKIPPED_CLASS = Pattern.compile("^" + SKIP_ANNOTATION_REGEX, Pattern.MULTILINE);
 
-    private static final Pattern PACKAGE = Pattern.compile("^package ([\\w.]+);", Pattern.MULTILINE);
-    private static final Pattern NAME = Pattern.compile("^ +(?:[\\w<>]+ )+(\\w+)\\(", Pattern.MULTILINE);
+    private static final Pattern PACKAGE_DECLARATION = Pattern.compile("^package ([\\w.]+);", Pattern.MULTILINE);
+    private static final Pattern METHOD_DECLARATION = Pattern.compile("^ +(?:[\\w<>]+ )+(\\w+)\\(", Pattern.MULTILINE);
 
     /**
      * A test method that was found in a source file.
@@ -46,25 +46,25 @@ public final class TestSources {
 
     private TestSources() {}
 
-    public static List<TestMethod> read() throws IOException {
+    public static List<TestMethod> findAllTests() throws IOException {
         List<TestMethod> found = new ArrayList<>();
-        for (Path file : files("src/test/java")) {
+        for (Path file : listJavaFiles("src/test/java")) {
             String className = file.getFileName().toString().replace(".java", "");
-            found.addAll(in(className, Files.readString(file)));
+            found.addAll(parseTests(className, Files.readString(file)));
         }
         return found;
     }
 
     /** Returns the Java source files of all modules, including tests. */
-    static List<Path> all() throws IOException {
-        return files("src");
+    static List<Path> listAllSourceFiles() throws IOException {
+        return listJavaFiles("src");
     }
 
-    private static List<Path> files(String folder) throws IOException {
-        try (Stream<Path> modules = Files.list(ROOT)) {
+    private static List<Path> listJavaFiles(String directory) throws IOException {
+        try (Stream<Path> modules = Files.list(PROJECT_ROOT)) {
             List<Path> files = new ArrayList<>();
             for (Path module : modules.sorted().toList()) {
-                Path sources = module.resolve(folder);
+                Path sources = module.resolve(directory);
                 if (Files.isDirectory(sources)) {
                     try (Stream<Path> all = Files.walk(sources)) {
                         all.filter(path -> path.toString().endsWith(".java"))
@@ -81,20 +81,20 @@ public final class TestSources {
      * Returns the test methods in one source file that run in every build, which excludes disabled tests and those
      * tagged {@code long} or {@code full}.
      */
-    static List<TestMethod> in(String className, String source) {
+    static List<TestMethod> parseTests(String className, String source) {
         List<TestMethod> found = new ArrayList<>();
-        Matcher declared = PACKAGE.matcher(source);
+        Matcher declared = PACKAGE_DECLARATION.matcher(source);
         String packageName = declared.find() ? declared.group(1) : "";
-        Matcher test = TEST.matcher(source);
-        boolean isClassOff = CLASS_IS_OFF.matcher(source).find();
-        while (!isClassOff && test.find()) {
-            Matcher name = NAME.matcher(source);
+        Matcher test = TEST_ANNOTATION.matcher(source);
+        boolean isClassSkipped = SKIPPED_CLASS.matcher(source).find();
+        while (!isClassSkipped && test.find()) {
+            Matcher name = METHOD_DECLARATION.matcher(source);
             if (!name.find(test.end())) {
                 continue;
             }
             String annotated = source.substring(Math.max(0, source.lastIndexOf("\n\n", test.start())), name.end());
-            if (!OFF.matcher(annotated).find()) {
-                String javadoc = javadocAtTheEndOf(source.substring(0, test.start()));
+            if (!SKIPPED_METHOD.matcher(annotated).find()) {
+                String javadoc = extractTrailingJavadoc(source.substring(0, test.start()));
                 found.add(new TestMethod(packageName, className, name.group(1), javadoc));
             }
         }
@@ -105,7 +105,7 @@ public final class TestSources {
      * Returns the Javadoc comment at the end of {@code source}, ignoring any annotations that follow it, or an empty
      * string if there is none.
      */
-    private static String javadocAtTheEndOf(String source) {
+    private static String extractTrailingJavadoc(String source) {
         String above = source.stripTrailing();
         while (above.substring(above.lastIndexOf('\n') + 1).strip().startsWith("@")) {
             above = above.substring(0, above.lastIndexOf('\n')).stripTrailing();

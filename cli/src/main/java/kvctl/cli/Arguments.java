@@ -16,34 +16,36 @@ final class Arguments {
      * character that the charset cannot represent, which under {@code LANG=C} is every non-ASCII character. If that may
      * have happened, the raw bytes are read from {@code /proc/self/cmdline}, where available.
      */
-    static String[] exact(String[] args) {
+    static String[] recoverOriginal(String[] args) {
         String charset = System.getProperty("sun.jnu.encoding", "UTF-8");
-        boolean trusted = charset.equalsIgnoreCase("UTF-8");
+        boolean isLossless = charset.equalsIgnoreCase("UTF-8");
         for (String arg : args) {
-            trusted &= arg.indexOf('\ufffd') < 0;
+            isLossless &= arg.indexOf('\ufffd') < 0;
         }
-        if (trusted) {
+        if (isLossless) {
             return args;
         }
         try {
-            List<String> words = split(Files.readAllBytes(Path.of("/proc/self/cmdline")));
-            int first = words.size() - args.length;
-            return first < 0 ? args : words.subList(first, words.size()).toArray(String[]::new);
+            List<String> processArgs = splitAtNulBytes(Files.readAllBytes(Path.of("/proc/self/cmdline")));
+            int first = processArgs.size() - args.length;
+            return first < 0
+                    ? args
+                    : processArgs.subList(first, processArgs.size()).toArray(String[]::new);
         } catch (IOException e) {
             return args;
         }
     }
 
     /** Splits the contents of {@code /proc/self/cmdline} into arguments, each of which is terminated by a NUL byte. */
-    static List<String> split(byte[] commandLine) {
-        List<String> words = new ArrayList<>();
+    static List<String> splitAtNulBytes(byte[] commandLine) {
+        List<String> args = new ArrayList<>();
         int start = 0;
         for (int i = 0; i < commandLine.length; i++) {
             if (commandLine[i] == 0) {
-                words.add(Bytes.toText(java.util.Arrays.copyOfRange(commandLine, start, i)));
+                args.add(Bytes.toText(java.util.Arrays.copyOfRange(commandLine, start, i)));
                 start = i + 1;
             }
         }
-        return words;
+        return args;
     }
 }

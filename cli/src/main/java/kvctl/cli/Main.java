@@ -2,14 +2,14 @@ package kvctl.cli;
 
 import java.util.Locale;
 import java.util.concurrent.Callable;
-import kvctl.cli.command.data.Get;
-import kvctl.cli.command.data.Incr;
+import kvctl.cli.command.data.GetCommand;
+import kvctl.cli.command.data.IncrCommand;
 import kvctl.cli.command.node.NodeRunCommand;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Tty;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.Write;
+import kvctl.cli.core.shell.WriteRequest;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -24,7 +24,7 @@ public final class Main {
             System.err.println("kvctl runs on Linux and macOS; on Windows run it in WSL 2.");
             Runtime.getRuntime().halt(ExitCode.CONFIG.code());
         }
-        int code = run(Console.system(), Arguments.exact(args));
+        int code = run(Console.system(), Arguments.recoverOriginal(args));
         // Halt without waiting for background threads: everything that needs an orderly shutdown is already closed.
         Runtime.getRuntime().halt(code);
     }
@@ -37,29 +37,30 @@ public final class Main {
         try {
             Settings settings;
             try {
-                settings = Settings.of(console.env());
+                settings = Settings.fromEnvironment(console.env());
             } catch (UserException e) {
-                console.note(e.getMessage() + "\nhint: " + e.hint());
+                console.printErr(e.getMessage() + "\nhint: " + e.hint());
                 return e.code().code();
             }
             try (Shell shell = new Shell(console, settings)) {
-                if (console.isProcess()) {
-                    Runtime.getRuntime().addShutdownHook(new Exit(shell));
+                if (console.ownsProcess()) {
+                    Runtime.getRuntime().addShutdownHook(new InterruptedWriteHook(shell));
                 }
-                boolean isNode = args.length > 2 && args[0].equals("node") && args[1].equals("run");
-                Callable<Integer> plain = isNode ? NodeRunCommand.plain(shell, args) : plain(shell, args);
-                if (plain == null) {
-                    return new Commands(shell).runArguments(args);
+                boolean isNodeRun = args.length > 2 && args[0].equals("node") && args[1].equals("run");
+                Callable<Integer> fastPath =
+                        isNodeRun ? NodeRunCommand.tryFastParse(shell, args) : parseFastPath(shell, args);
+                if (fastPath == null) {
+                    return new CommandDispatcher(shell).runProcessArguments(args);
                 }
-                shell.base(isNode ? settings : settings.forData());
-                nameSelector();
-                return run(shell, plain);
+                shell.setBaseSettings(isNodeRun ? settings : settings.withDataOnlyAccess());
+                presetSelectorProvider();
+                return run(shell, fastPath);
             }
-        } catch (Console.Closed e) {
+        } catch (Console.BrokenPipeException e) {
             // A broken pipe, as in "scan | head", is not an error: the reader already has all the output that it wants.
             return ExitCode.OK.code();
         } catch (UserException e) { // Flushing the remaining output failed.
-            console.note(e.getMessage());
+            console.printErr(e.getMessage());
             return e.code().code();
         }
     }
@@ -71,19 +72,19 @@ public final class Main {
      *
      * @return the command to run, or null if the command line needs the full parser
      */
-    private static Callable<Integer> plain(Shell shell, String[] args) {
-        for (String word : args) {
-            if (word.startsWith("-") || !word.isEmpty() && Tokenizer.ODD_DASHES.indexOf(word.charAt(0)) >= 0) {
+    private static Callable<Integer> parseFastPath(Shell shell, String[] args) {
+        for (String arg : args) {
+            if (arg.startsWith("-") || !arg.isEmpty() && Tokenizer.TYPOGRAPHIC_DASHES.indexOf(arg.charAt(0)) >= 0) {
                 return null;
             }
         }
         if (args.length == 2 && args[0].equals("get")) {
-            return new Get(shell).with(args[1]);
+            return new GetCommand(shell).withKey(args[1]);
         }
-        if (args.length == 2 && args[0].equals("incr") && !shell.isOfPrograms()) {
-            return new Incr(shell).with(args[1]);
+        if (args.length == 2 && args[0].equals("incr") && !shell.targetsExternalProgram()) {
+            return new IncrCommand(shell).withKey(args[1]);
         }
-        Write write = Write.typed(shell, args);
+        WriteRequest write = WriteRequest.tryParsePlain(shell, args);
         return write == null ? null : () -> write.run(shell);
     }
 
@@ -91,11 +92,11 @@ public final class Main {
      * Selects the epoll NIO selector provider explicitly. Otherwise the JVM scans the whole jar for other providers,
      * which takes longer than the request itself.
      */
-    private static void nameSelector() {
-        String usual = "sun.nio.ch.EPollSelectorProvider";
+    private static void presetSelectorProvider() {
+        String epollProvider = "sun.nio.ch.EPollSelectorProvider";
         try {
-            Class.forName(usual, false, null);
-            System.setProperty("java.nio.channels.spi.SelectorProvider", usual);
+            Class.forName(epollProvider, false, null);
+            System.setProperty("java.nio.channels.spi.SelectorProvider", epollProvider);
         } catch (ClassNotFoundException e) {
             return; // Epoll exists only on Linux. Elsewhere, accept the slower default lookup.
         }
@@ -113,19 +114,19 @@ public final class Main {
      * A shutdown hook that warns the user, if Ctrl-C or another signal interrupts an in-flight write, that the write
      * may still be applied.
      */
-    private static final class Exit extends Thread {
+    private static final class InterruptedWriteHook extends Thread {
         private final Shell shell;
 
-        Exit(Shell shell) {
+        InterruptedWriteHook(Shell shell) {
             super("kvctl-exit");
             this.shell = shell;
         }
 
         @Override
         public void run() {
-            String what = shell.underWay();
-            if (what != null) {
-                shell.console().note(what + " was interrupted: outcome unknown, it may still be applied.");
+            String inFlightWrite = shell.inFlightWrite();
+            if (inFlightWrite != null) {
+                shell.console().printErr(inFlightWrite + " was interrupted: outcome unknown, it may still be applied.");
             }
         }
     }

@@ -8,8 +8,8 @@ import java.util.Set;
 import java.util.function.Predicate;
 import kvctl.cli.command.repl.MetaCommands;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.CommandTable;
-import kvctl.cli.core.syntax.Words;
 import picocli.CommandLine.Model.CommandSpec;
 
 /**
@@ -21,13 +21,13 @@ final class Suggestions {
      * Command names from other tools that have no kvctl equivalent, or more than one. They never get a spelling
      * suggestion.
      */
-    private static final List<String> NOTHING_HERE =
+    private static final List<String> NAMES_WITHOUT_EQUIVALENT =
             List.of("clear", "head", "heap", "lease", "mode", "more", "parse", "snapshot", "step");
 
-    private static final List<String> NOTHING_IN_CLUSTER =
+    private static final List<String> CLUSTER_NAMES_WITHOUT_EQUIVALENT =
             List.of("clear", "purge", "delete", "rm", "remove", "destroy");
 
-    private static final Set<String> HARMFUL_OPTIONS =
+    private static final Set<String> DANGEROUS_OPTIONS =
             Set.of("--all", "--apply", "--insecure", "--no-keep-quorum", "--prefix", "--purge", "--yes");
 
     private Suggestions() {}
@@ -36,33 +36,37 @@ final class Suggestions {
      * Returns {@code " Did you mean 'x'?"} for an unknown command, or an empty string if there is no suitable
      * suggestion.
      */
-    static String command(Shell shell, CommandSpec below, String word) {
-        String typed = narrow(word).toLowerCase(Locale.ROOT).replaceFirst("^[$%>#*\u2022]+", "");
-        boolean isRoot = below.parent() == null;
+    static String suggestCommand(Shell shell, CommandSpec parent, String input) {
+        String typed = normalizeFullWidth(input).toLowerCase(Locale.ROOT).replaceFirst("^[$%>#*\u2022]+", "");
+        boolean isRoot = parent.parent() == null;
         if (isRoot && shell.isRepl() && !typed.equals("set") && MetaCommands.NAMES.contains("\\" + typed)) {
-            return question(List.of("\\" + typed));
+            return formatDidYouMean(List.of("\\" + typed));
         }
-        List<String> known = new ArrayList<>(below.subcommands().keySet());
+        List<String> candidates = new ArrayList<>(parent.subcommands().keySet());
         if (isRoot && shell.isRepl()) {
-            known.addAll(List.of("history", "clear"));
+            candidates.addAll(List.of("history", "clear"));
         }
-        boolean isCluster = below.name().equals("cluster");
-        boolean isForeign = (isCluster ? NOTHING_IN_CLUSTER : NOTHING_HERE).contains(typed);
+        boolean isCluster = parent.name().equals("cluster");
+        boolean isFromOtherTool =
+                (isCluster ? CLUSTER_NAMES_WITHOUT_EQUIVALENT : NAMES_WITHOUT_EQUIVALENT).contains(typed);
         List<String> translated = new ArrayList<>();
-        for (CommandTable.Row row : CommandTable.rows()) {
-            if ((isCluster ? row.elsewhereBelow() : row.elsewhere()).contains(typed)) {
-                isForeign = true;
-                String ours = isCluster ? row.name().substring("cluster ".length()) : row.name();
-                if (isRoot || known.contains(ours)) {
-                    translated.add(ours);
+        for (CommandTable.CommandInfo row : CommandTable.commands()) {
+            if ((isCluster ? row.subcommandSynonyms() : row.synonyms()).contains(typed)) {
+                isFromOtherTool = true;
+                String equivalent = isCluster ? row.name().substring("cluster ".length()) : row.name();
+                if (isRoot || candidates.contains(equivalent)) {
+                    translated.add(equivalent);
                 }
             }
         }
-        return question(isForeign ? translated : near(typed, known, name -> !isHarmless(below, isRoot, name)));
+        return formatDidYouMean(
+                isFromOtherTool
+                        ? translated
+                        : findClosestMatch(typed, candidates, name -> !isReadOnly(parent, isRoot, name)));
     }
 
-    private static boolean isHarmless(CommandSpec below, boolean isRoot, String name) {
-        CommandTable.Row row = isRoot ? CommandTable.of(name) : CommandTable.of(below.name(), name);
+    private static boolean isReadOnly(CommandSpec parent, boolean isRoot, String name) {
+        CommandTable.CommandInfo row = isRoot ? CommandTable.lookup(name) : CommandTable.lookup(parent.name(), name);
         return row != null && row.effect() == CommandTable.Effect.READS;
     }
 
@@ -70,33 +74,33 @@ final class Suggestions {
      * Returns {@code " Did you mean '--x'?"} for an unknown option, or an empty string if there is no suitable
      * suggestion.
      */
-    static String option(String typed, List<String> known) {
-        return question(near(narrow(typed), known, HARMFUL_OPTIONS::contains));
+    static String suggestOption(String typed, List<String> candidates) {
+        return formatDidYouMean(findClosestMatch(normalizeFullWidth(typed), candidates, DANGEROUS_OPTIONS::contains));
     }
 
     /** Converts full-width letters, which Chinese and Japanese keyboards can produce, to their ASCII equivalents. */
-    private static String narrow(String typed) {
+    private static String normalizeFullWidth(String typed) {
         return Normalizer.normalize(typed, Normalizer.Form.NFKC);
     }
 
-    private static List<String> near(String typed, List<String> known, Predicate<String> isHarmful) {
+    private static List<String> findClosestMatch(String typed, List<String> candidates, Predicate<String> isHarmful) {
         String best = null;
-        int least = Integer.MAX_VALUE;
-        for (String name : known) {
-            int distance = Words.distance(typed, name);
+        int bestRank = Integer.MAX_VALUE;
+        for (String name : candidates) {
+            int distance = CliText.editDistance(typed, name);
             boolean harmful = isHarmful.test(name);
-            boolean sameBeginning = typed.regionMatches(0, name, 0, name.startsWith("--") ? 3 : 1);
-            boolean near = harmful ? distance <= 1 && sameBeginning : distance <= Math.max(1, typed.length() / 3);
+            boolean samePrefix = typed.regionMatches(0, name, 0, name.startsWith("--") ? 3 : 1);
+            boolean isSimilar = harmful ? distance <= 1 && samePrefix : distance <= Math.max(1, typed.length() / 3);
             int rank = 2 * distance + (harmful ? 1 : 0);
-            if (near && rank < least) {
+            if (isSimilar && rank < bestRank) {
                 best = name;
-                least = rank;
+                bestRank = rank;
             }
         }
         return best == null ? List.of() : List.of(best);
     }
 
-    private static String question(List<String> meant) {
-        return meant.isEmpty() ? "" : " Did you mean '" + String.join("' or '", meant) + "'?";
+    private static String formatDidYouMean(List<String> suggestions) {
+        return suggestions.isEmpty() ? "" : " Did you mean '" + String.join("' or '", suggestions) + "'?";
     }
 }

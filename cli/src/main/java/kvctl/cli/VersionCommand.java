@@ -20,15 +20,15 @@ final class VersionCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        return print(shell);
+        return printVersion(shell);
     }
 
-    static int print(Shell shell) {
+    static int printVersion(Shell shell) {
         String java = System.getProperty("java.version");
         String commit = Build.CURRENT.commit();
         if (shell.settings().format().isJson()) {
             shell.console()
-                    .line(new Json()
+                    .println(new Json()
                             .open('{')
                             .name("schema")
                             .text("kvctl/version/1")
@@ -42,7 +42,7 @@ final class VersionCommand implements Callable<Integer> {
                             .toString());
         } else {
             shell.console()
-                    .line("kvctl " + Build.CURRENT.version() + " (Java " + java + ")"
+                    .println("kvctl " + Build.CURRENT.version() + " (Java " + java + ")"
                             + (commit.isEmpty() ? "" : ", commit " + commit));
         }
         return 0;

@@ -40,7 +40,7 @@ public interface Cluster extends Time {
      *     also affect the client; null for none
      * @param timeoutMs the timeout of each request
      */
-    KvClient client(String place, long timeoutMs);
+    KvClient client(String colocatedNode, long timeoutMs);
 
     // --- faults and processes ---
 

@@ -17,63 +17,65 @@ import kvctl.text.UserException;
  * individually, and the links that it cuts are verified with probe messages.
  */
 final class ClusterFaults {
-    private static final long ASK_MS = 10_000;
+    private static final long REQUEST_TIMEOUT_MS = 10_000;
 
     /**
      * The time after which a fault expires, so that it does not stay active if this process is killed before healing
      * it.
      */
-    private static final long FAULT_MS = TimeUnit.MINUTES.toMillis(10);
+    private static final long FAULT_TTL_MS = TimeUnit.MINUTES.toMillis(10);
 
     private final KvClient client;
     private final ShardMap map;
     private final Time time;
-    private final RunningFaults nodes;
-    private int lastFault;
+    private final RunningFaults runningFaults;
+    private int lastFaultNumber;
 
     ClusterFaults(KvClient client, ShardMap map, Time time) {
         this.client = client;
         this.map = map;
         this.time = time;
-        this.nodes = new RunningFaults(map, this::ask, this::pause);
+        this.runningFaults = new RunningFaults(map, this::sendRequests, this::sleep);
     }
 
-    Cluster.ActiveFault make(FaultSpec fault, long seed) {
-        Made made = new Made(nextId());
-        Set<String> silent = nodes.tell(made.id(), fault, FAULT_MS, seed);
-        int open = nodes.prove(fault, silent, time.nowNs()).open();
-        if (open > 0) {
-            made.heal();
-            throw new UserException(ExitCode.EXPECTATION, open + " cut links still let messages through.", null);
+    Cluster.ActiveFault inject(FaultSpec fault, long seed) {
+        InjectedFault injected = new InjectedFault(nextId());
+        Set<String> unresponsive = runningFaults.tell(injected.id(), fault, FAULT_TTL_MS, seed);
+        int openLinks = runningFaults.prove(fault, unresponsive, time.nowNs()).open();
+        if (openLinks > 0) {
+            injected.heal();
+            throw new UserException(ExitCode.EXPECTATION, openLinks + " cut links still let messages through.", null);
         }
-        return made;
+        return injected;
     }
 
     /**
      * Returns a new fault id in the format that {@code kvctl} uses, with a higher number than that of any active fault.
      */
     private String nextId() {
-        nodes.inForce().forEach(fault -> lastFault = Math.max(lastFault, RunningFaults.number(fault.id())));
-        return "f" + ++lastFault;
+        runningFaults
+                .inForce()
+                .forEach(fault -> lastFaultNumber = Math.max(lastFaultNumber, RunningFaults.number(fault.id())));
+        return "f" + ++lastFaultNumber;
     }
 
-    private List<Answer> ask(List<Question> questions) {
-        CompletableFuture<List<Answer>> answers = RunningFaults.answers(
-                questions, each -> client.faultsAsync(map.nodeId(each.node()), each.request(), ASK_MS));
-        time.join(answers);
-        return answers.join();
+    private List<Answer> sendRequests(List<Question> requests) {
+        CompletableFuture<List<Answer>> responses = RunningFaults.answers(
+                requests, each -> client.faultsAsync(map.nodeId(each.node()), each.request(), REQUEST_TIMEOUT_MS));
+        time.join(responses);
+        return responses.join();
     }
 
-    private void pause(long ms) {
-        CompletableFuture<Void> over = new CompletableFuture<>();
-        time.later(ms, () -> over.complete(null));
-        time.join(over);
+    private void sleep(long ms) {
+        CompletableFuture<Void> timer = new CompletableFuture<>();
+        time.later(ms, () -> timer.complete(null));
+        time.join(timer);
     }
 
-    private final class Made implements Cluster.ActiveFault {
+    private final class InjectedFault implements Cluster.ActiveFault {
         private final String id;
 
-        Made(String id) {
+        InjectedFault(String id) {
             this.id = id;
         }
 
@@ -89,11 +91,11 @@ final class ClusterFaults {
          */
         @Override
         public void heal() {
-            List<String> silent = nodes.heal(List.of(id));
-            if (!silent.isEmpty()) {
+            List<String> unresponsive = runningFaults.heal(List.of(id));
+            if (!unresponsive.isEmpty()) {
                 throw new UserException(
                         ExitCode.UNREACHABLE,
-                        String.join(", ", silent) + " did not respond, and may still have the fault " + id + ".",
+                        String.join(", ", unresponsive) + " did not respond, and may still have the fault " + id + ".",
                         "kvctl heal " + id);
             }
         }

@@ -23,8 +23,8 @@ public record FaultSpec(String text, List<Fault> rules) {
         private String text() {
             String one = String.join(",", some);
             String other = String.join(",", others);
-            String there = "'" + one + ">" + other + "'";
-            return one.equals(other) ? there : there + " '" + other + ">" + one + "'";
+            String forward = "'" + one + ">" + other + "'";
+            return one.equals(other) ? forward : forward + " '" + other + ">" + one + "'";
         }
     }
 
@@ -52,7 +52,7 @@ public record FaultSpec(String text, List<Fault> rules) {
                 }
             }
         }
-        String words = links.stream().map(Links::text).collect(Collectors.joining(" "));
-        return new FaultSpec((verb + " " + words + " " + amount).strip(), List.copyOf(rules));
+        String linkArgs = links.stream().map(Links::text).collect(Collectors.joining(" "));
+        return new FaultSpec((verb + " " + linkArgs + " " + amount).strip(), List.copyOf(rules));
     }
 }

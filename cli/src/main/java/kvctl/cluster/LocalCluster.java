@@ -25,8 +25,8 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.StoredTopology;
-import kvctl.cluster.process.Boot;
 import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.process.NodeStartup;
 import kvctl.cluster.process.ProcessFreezer;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.view.ClusterView;
@@ -47,22 +47,22 @@ import kvctl.text.UserException;
  * n2 and so on.
  */
 public final class LocalCluster implements AutoCloseable {
-    private static final String PREFIX = "kvctl-test-";
-    private static final String NAME = "test";
+    private static final String TEMP_DIR_PREFIX = "kvctl-test-";
+    private static final String CLUSTER_NAME = "test";
     /** JVM options that limit JIT compilation, because test nodes exit before most of it would pay off. */
-    private static final List<String> SHORT_LIVED =
+    private static final List<String> SHORT_LIVED_JVM_ARGS =
             List.of("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=10");
 
-    private static final int TRIES = 3;
-    private static final long START_MS = 120_000;
-    private static final long REQUEST_MS = 30_000;
-    private static final long STEP_MS = 20;
+    private static final int MAX_START_ATTEMPTS = 3;
+    private static final long WAIT_TIMEOUT_MS = 120_000;
+    private static final long REQUEST_TIMEOUT_MS = 30_000;
+    private static final long POLL_INTERVAL_MS = 20;
 
     private final Path home;
     private final ClusterDir dir;
     private final Topology topology;
-    private final ProcessManager fleet;
-    private final Thread atExit = new Thread(this::remove, "kvctl-test-end");
+    private final ProcessManager processManager;
+    private final Thread shutdownHook = new Thread(this::destroy, "kvctl-test-end");
     private final List<Cluster.ActiveFault> faults = new ArrayList<>();
 
     /** The paused nodes. Each resumes if this JVM is killed, so that it can notice that and exit. */
@@ -75,44 +75,46 @@ public final class LocalCluster implements AutoCloseable {
     private LocalCluster(Path home, Topology topology) throws IOException {
         this.home = home;
         this.topology = topology;
-        this.dir = ClusterDir.of(home, NAME);
-        this.fleet = new ProcessManager(dir);
-        Runtime.getRuntime().addShutdownHook(atExit);
+        this.dir = ClusterDir.of(home, CLUSTER_NAME);
+        this.processManager = new ProcessManager(dir);
+        Runtime.getRuntime().addShutdownHook(shutdownHook);
         StoredTopology.write(dir, topology);
         dir.makeToken();
-        dir.write(StoredTopology.endpoints(topology, System.currentTimeMillis()));
-        dir.write(new Launch(Optional.of(ProcessRef.self()), SHORT_LIVED, false));
+        dir.write(StoredTopology.toEndpoints(topology, System.currentTimeMillis()));
+        dir.write(new Launch(Optional.of(ProcessRef.self()), SHORT_LIVED_JVM_ARGS, false));
         try {
-            boot(topology.nodes());
+            startNodes(topology.nodes());
         } catch (IOException | RuntimeException e) {
-            remove();
-            Runtime.getRuntime().removeShutdownHook(atExit);
+            destroy();
+            Runtime.getRuntime().removeShutdownHook(shutdownHook);
             throw e;
         }
         this.client = client();
-        this.running = new RunningCluster(topology.shardMap(), credentials(), this::connect, new Processes());
+        this.running = new RunningCluster(topology.shardMap(), credentials(), this::connect, new LocalProcesses());
     }
 
     /** Implements {@link Cluster#start}. */
     static LocalCluster start(int nodes) {
-        removeOld();
+        deleteStaleDirectories();
         for (int attempt = 1; ; attempt++) {
             try {
-                Topology topology = topology(nodes);
-                return new LocalCluster(Files.createTempDirectory(PREFIX), topology);
+                Topology topology = createTopology(nodes);
+                return new LocalCluster(Files.createTempDirectory(TEMP_DIR_PREFIX), topology);
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             } catch (UserException e) {
-                if (attempt == TRIES) { // Another process may have taken a port that was free.
+                if (attempt == MAX_START_ATTEMPTS) { // Another process may have taken a port that was free.
                     throw e;
                 }
             }
         }
     }
 
-    private static Topology topology(int nodes) throws IOException {
-        String all = IntStream.rangeClosed(1, nodes).mapToObj(id -> "n" + id).collect(Collectors.joining(", "));
-        StringBuilder text = new StringBuilder("cluster: " + NAME + "\ngroups: { g1: [" + all + "] }\nnodes:\n");
+    private static Topology createTopology(int nodes) throws IOException {
+        String nodeNames =
+                IntStream.rangeClosed(1, nodes).mapToObj(id -> "n" + id).collect(Collectors.joining(", "));
+        StringBuilder text =
+                new StringBuilder("cluster: " + CLUSTER_NAME + "\ngroups: { g1: [" + nodeNames + "] }\nnodes:\n");
         List<ServerSocket> sockets = new ArrayList<>();
         try {
             for (int id = 1; id <= nodes; id++) {
@@ -125,32 +127,32 @@ public final class LocalCluster implements AutoCloseable {
                 socket.close();
             }
         }
-        return Topology.parse(NAME, text.toString());
+        return Topology.parse(CLUSTER_NAME, text.toString());
     }
 
     /** Deletes the directories of test clusters whose JVM was killed before it could clean up. */
-    private static void removeOld() {
-        try (Stream<Path> found = Files.list(Path.of(System.getProperty("java.io.tmpdir")))) {
-            found.filter(home -> home.getFileName().toString().startsWith(PREFIX))
-                    .filter(home -> ClusterDir.of(home, NAME)
+    private static void deleteStaleDirectories() {
+        try (Stream<Path> paths = Files.list(Path.of(System.getProperty("java.io.tmpdir")))) {
+            paths.filter(home -> home.getFileName().toString().startsWith(TEMP_DIR_PREFIX))
+                    .filter(home -> ClusterDir.of(home, CLUSTER_NAME)
                             .launch()
                             .flatMap(Launch::launcher)
                             .filter(launcher -> launcher.life() == ProcessRef.Life.GONE)
                             .isPresent())
-                    .forEach(home -> act(() -> ClusterDir.deleteTree(home)));
+                    .forEach(home -> runUninterruptibly(() -> ClusterDir.deleteTree(home)));
         } catch (IOException | UncheckedIOException e) {
             return; // The directory belongs to another user or is being deleted concurrently.
         }
     }
 
-    private void boot(List<Topology.Node> nodes) throws IOException {
-        Boot boot = new Boot(
-                dir, topology, new NodeLauncher(dir, dir.launch().orElseThrow(), System.getenv()), new Silence());
-        boot.start(nodes);
-        boot.await(START_MS, () -> false);
+    private void startNodes(List<Topology.Node> nodes) throws IOException {
+        NodeStartup startup = new NodeStartup(
+                dir, topology, new NodeLauncher(dir, dir.launch().orElseThrow(), System.getenv()), new NoOpProgress());
+        startup.start(nodes);
+        startup.awaitReady(WAIT_TIMEOUT_MS, () -> false);
     }
 
-    private static final class Silence implements Boot.Progress {
+    private static final class NoOpProgress implements NodeStartup.Progress {
         private final long startNs = System.nanoTime();
 
         @Override
@@ -159,17 +161,17 @@ public final class LocalCluster implements AutoCloseable {
         }
 
         @Override
-        public void say(String who, String step) {
+        public void onStep(String who, String step) {
             // Startup progress is not displayed.
         }
 
         @Override
-        public void tell(String text) {
+        public void onMessage(String text) {
             // A failed startup is reported by an exception instead.
         }
     }
 
-    private final class Processes implements RunningCluster.Processes {
+    private final class LocalProcesses implements RunningCluster.Processes {
         @Override
         public void kill(Collection<String> nodes) {
             killNodes(List.copyOf(nodes));
@@ -177,7 +179,8 @@ public final class LocalCluster implements AutoCloseable {
 
         @Override
         public void start(Collection<String> nodes) {
-            act(() -> boot(nodes.stream().map(topology::node).toList()));
+            runUninterruptibly(
+                    () -> startNodes(nodes.stream().map(topology::node).toList()));
         }
     }
 
@@ -193,7 +196,7 @@ public final class LocalCluster implements AutoCloseable {
 
     /** Creates a client that knows the addresses of all nodes. The caller must close it. */
     public KvClient client() {
-        return connect(0, REQUEST_MS);
+        return connect(0, REQUEST_TIMEOUT_MS);
     }
 
     /**
@@ -201,15 +204,15 @@ public final class LocalCluster implements AutoCloseable {
      * other node. The caller must close it.
      */
     public KvClient clientBeside(String node) {
-        return connect(id(node), REQUEST_MS);
+        return connect(nodeId(node), REQUEST_TIMEOUT_MS);
     }
 
-    private KvClient connect(int place, long timeoutMs) {
+    private KvClient connect(int colocatedNodeId, long timeoutMs) {
         return KvClient.builder()
-                .at(place)
+                .at(colocatedNodeId)
                 .credentials(credentials())
                 .endpoints(addresses())
-                .clusterId(NAME)
+                .clusterId(CLUSTER_NAME)
                 .requestTimeoutMs(timeoutMs)
                 .build();
     }
@@ -218,7 +221,7 @@ public final class LocalCluster implements AutoCloseable {
         return dir.credentials(dir.endpoints());
     }
 
-    private int id(String node) {
+    private int nodeId(String node) {
         return topology.node(node).id();
     }
 
@@ -233,27 +236,27 @@ public final class LocalCluster implements AutoCloseable {
      * is elected.
      */
     public String leaderOf(String key) {
-        return await("a leader for '" + key + "'", view -> {
+        return awaitCondition("a leader for '" + key + "'", view -> {
             ShardMap map = view.map();
             int shard = Shards.forKey(key.getBytes(StandardCharsets.UTF_8), map.shardGroups().length);
             ClusterView.Node leader = view.leader(map.shardGroups()[shard]);
-            return leader == null ? null : leader.place().name();
+            return leader == null ? null : leader.info().name();
         });
     }
 
     /** Waits until every node responds and every group has a leader that all of its replicas follow. */
     public void awaitHealthy() {
-        await("a healthy cluster", view -> view.isHealthy() ? view : null);
+        awaitCondition("a healthy cluster", view -> view.isHealthy() ? view : null);
     }
 
-    private <T> T await(String what, Function<ClusterView, T> found) {
+    private <T> T awaitCondition(String description, Function<ClusterView, T> condition) {
         T result = Poll.until(
-                START_MS,
-                STEP_MS,
-                () -> found.apply(client.await(ClusterView.ask(client, topology.shardMap()))),
+                WAIT_TIMEOUT_MS,
+                POLL_INTERVAL_MS,
+                () -> condition.apply(client.await(ClusterView.fetch(client, topology.shardMap()))),
                 Objects::nonNull);
         if (result == null) {
-            throw new UserException(ExitCode.UNREACHABLE, "There was not " + what + " in time.", null);
+            throw new UserException(ExitCode.UNREACHABLE, "There was not " + description + " in time.", null);
         }
         return result;
     }
@@ -265,7 +268,7 @@ public final class LocalCluster implements AutoCloseable {
      * survive in the operating system's page cache. Nodes that are already down are skipped.
      */
     public void kill(String... nodes) {
-        running.kill(named(nodes));
+        running.kill(validateNodeNames(nodes));
     }
 
     /**
@@ -274,7 +277,7 @@ public final class LocalCluster implements AutoCloseable {
      */
     public void restart(String... nodes) {
         kill(nodes);
-        running.start(named(nodes));
+        running.start(validateNodeNames(nodes));
     }
 
     /**
@@ -286,7 +289,7 @@ public final class LocalCluster implements AutoCloseable {
         for (String node : requireAlive("pause", nodes)) {
             if (!paused.containsKey(node)) {
                 ProcessRef process = dir.run(node).orElseThrow().process();
-                act(() -> paused.put(node, new ProcessFreezer(List.of(process))));
+                runUninterruptibly(() -> paused.put(node, new ProcessFreezer(List.of(process))));
             }
         }
     }
@@ -297,27 +300,27 @@ public final class LocalCluster implements AutoCloseable {
      * @throws UserException if one of the nodes is down; none is resumed then
      */
     public void resume(String... nodes) {
-        endPauses(requireAlive("resume", nodes));
+        releaseFreezers(requireAlive("resume", nodes));
     }
 
     private void killNodes(List<String> nodes) {
-        act(() -> fleet.kill(nodes));
-        endPauses(nodes);
+        runUninterruptibly(() -> processManager.kill(nodes));
+        releaseFreezers(nodes);
     }
 
-    private void endPauses(List<String> nodes) {
+    private void releaseFreezers(List<String> nodes) {
         for (String node : nodes) {
-            ProcessFreezer pause = paused.remove(node);
-            if (pause != null) {
-                act(pause::close);
+            ProcessFreezer freezer = paused.remove(node);
+            if (freezer != null) {
+                runUninterruptibly(freezer::close);
             }
         }
     }
 
     private List<String> requireAlive(String verb, String... nodes) {
-        List<String> names = named(nodes);
+        List<String> names = validateNodeNames(nodes);
         for (String node : names) {
-            if (!fleet.state(node).alive()) {
+            if (!processManager.state(node).alive()) {
                 throw new UserException(
                         ExitCode.CONFLICT, "Cannot " + verb + " " + node + ": it is down. Restart it first.", null);
             }
@@ -325,7 +328,7 @@ public final class LocalCluster implements AutoCloseable {
         return names;
     }
 
-    private List<String> named(String... nodes) {
+    private List<String> validateNodeNames(String... nodes) {
         if (closed) {
             throw new IllegalStateException("The cluster is closed.");
         }
@@ -337,16 +340,16 @@ public final class LocalCluster implements AutoCloseable {
 
     /** Cuts the network link between two nodes in both directions. */
     public void cut(String one, String other) {
-        cut(new FaultSpec.Links(named(one), named(other)));
+        cut(new FaultSpec.Links(validateNodeNames(one), validateNodeNames(other)));
     }
 
     /** Isolates each of the given nodes by cutting its links to all other nodes. */
     public void isolate(String... nodes) {
-        cut(new FaultSpec.Links(named(nodes), nodes()));
+        cut(new FaultSpec.Links(validateNodeNames(nodes), nodes()));
     }
 
     private void cut(FaultSpec.Links links) {
-        faults.add(running.make(FaultSpec.of("cut", List.of(links), "", Fault.Cut::new, this::id), 0));
+        faults.add(running.make(FaultSpec.of("cut", List.of(links), "", Fault.Cut::new, this::nodeId), 0));
     }
 
     /** Restores all links that were cut by {@link #cut(String, String)} or {@link #isolate}. */
@@ -362,16 +365,16 @@ public final class LocalCluster implements AutoCloseable {
         closed = true;
         running.close();
         client.close();
-        remove();
-        Runtime.getRuntime().removeShutdownHook(atExit);
+        destroy();
+        Runtime.getRuntime().removeShutdownHook(shutdownHook);
     }
 
-    private void remove() {
+    private void destroy() {
         killNodes(nodes());
-        act(() -> ClusterDir.deleteTree(home));
+        runUninterruptibly(() -> ClusterDir.deleteTree(home));
     }
 
-    private interface Deed {
+    private interface IoAction {
         void run() throws IOException;
     }
 
@@ -379,10 +382,10 @@ public final class LocalCluster implements AutoCloseable {
      * Runs an action to completion even on an interrupted thread, such as that of a test that timed out. The thread's
      * interrupt status is preserved.
      */
-    private static void act(Deed deed) {
+    private static void runUninterruptibly(IoAction action) {
         boolean wasInterrupted = Thread.interrupted();
         try {
-            deed.run();
+            action.run();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } finally {

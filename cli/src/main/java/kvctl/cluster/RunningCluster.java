@@ -11,13 +11,13 @@ import kvctl.protocol.ShardMap;
 
 /** A {@link Cluster} whose nodes are real processes, on this machine or on others. */
 public final class RunningCluster extends Time.Real implements Cluster, AutoCloseable {
-    private static final long CLIENT_MS = 10_000;
+    private static final long ADMIN_TIMEOUT_MS = 10_000;
 
     private final ShardMap map;
     private final Credentials credentials;
     private final Connector connector;
     private final Processes processes;
-    private final KvClient orders;
+    private final KvClient adminClient;
     private final ClusterFaults faults;
 
     /** A factory for clients of the cluster. */
@@ -27,7 +27,7 @@ public final class RunningCluster extends Time.Real implements Cluster, AutoClos
          *
          * @param colocatedNodeId the id of the node that the client is treated as co-located with, or 0 for none
          */
-        KvClient connect(int place, long timeoutMs);
+        KvClient connect(int colocatedNodeId, long timeoutMs);
     }
 
     /** Kills and starts the cluster's node processes on this machine. */
@@ -42,8 +42,8 @@ public final class RunningCluster extends Time.Real implements Cluster, AutoClos
         this.credentials = credentials;
         this.connector = connector;
         this.processes = processes;
-        this.orders = connector.connect(0, CLIENT_MS);
-        this.faults = new ClusterFaults(orders, map, this);
+        this.adminClient = connector.connect(0, ADMIN_TIMEOUT_MS);
+        this.faults = new ClusterFaults(adminClient, map, this);
     }
 
     @Override
@@ -53,21 +53,21 @@ public final class RunningCluster extends Time.Real implements Cluster, AutoClos
 
     @Override
     public Survey look(Collection<String> nodes, long ms) {
-        List<Endpoints.Node> asked = map.nodes().stream()
+        List<Endpoints.Node> targets = map.nodes().stream()
                 .filter(node -> nodes.contains(node.name()))
                 .map(node -> new Endpoints.Node(node.nodeId(), node.name(), node.host(), node.port()))
                 .toList();
-        return Survey.of(credentials, map.clusterId(), asked, ms);
+        return Survey.of(credentials, map.clusterId(), targets, ms);
     }
 
     @Override
-    public KvClient client(String place, long timeoutMs) {
-        return connector.connect(place == null ? 0 : map.nodeId(place), timeoutMs);
+    public KvClient client(String colocatedNode, long timeoutMs) {
+        return connector.connect(colocatedNode == null ? 0 : map.nodeId(colocatedNode), timeoutMs);
     }
 
     @Override
     public ActiveFault make(FaultSpec fault, long seed) {
-        return faults.make(fault, seed);
+        return faults.inject(fault, seed);
     }
 
     @Override
@@ -82,6 +82,6 @@ public final class RunningCluster extends Time.Real implements Cluster, AutoClos
 
     @Override
     public void close() {
-        orders.close();
+        adminClient.close();
     }
 }

@@ -30,9 +30,9 @@ public final class RunningFaults {
      * How long to wait for a probe before concluding that it was dropped. On a single machine, a probe takes about a
      * millisecond.
      */
-    private static final long PROBE_MS = 250;
+    private static final long PROBE_TIMEOUT_MS = 250;
 
-    private static final long PROBE_STEP_MS = 25;
+    private static final long PROBE_POLL_INTERVAL_MS = 25;
 
     private final ShardMap map;
     private final Asker asker;
@@ -91,14 +91,14 @@ public final class RunningFaults {
      */
     public static CompletableFuture<List<Answer>> answers(
             List<Question> questions, Function<Question, CompletableFuture<Response>> send) {
-        List<CompletableFuture<Answer>> asked = new ArrayList<>();
+        List<CompletableFuture<Answer>> futures = new ArrayList<>();
         for (Question question : questions) {
-            asked.add(send.apply(question)
+            futures.add(send.apply(question)
                     .handle((response, error) ->
                             new Answer(question.node(), response, error == null ? null : KvClient.failure(error))));
         }
-        return CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new))
-                .thenApply(done -> asked.stream().map(CompletableFuture::join).toList());
+        return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> futures.stream().map(CompletableFuture::join).toList());
     }
 
     /**
@@ -109,12 +109,12 @@ public final class RunningFaults {
         return id.matches("f[0-9]{1,8}") ? Integer.parseInt(id.substring(1)) : 0;
     }
 
-    int id(String node) {
+    int nodeId(String node) {
         return map.nodeId(node);
     }
 
     /** Returns the nodes that a rule involves: both endpoints of a link rule, or the single node of a node rule. */
-    private List<String> ends(Fault rule) {
+    private List<String> involvedNodes(Fault rule) {
         return rule instanceof Fault.OfLink link
                 ? List.of(map.nodeName(link.from()), map.nodeName(link.to()))
                 : List.of(map.nodeName(((Fault.OfNode) rule).node()));
@@ -123,7 +123,7 @@ public final class RunningFaults {
     /** Returns the names of all nodes that the fault involves. */
     public Set<String> concerned(FaultSpec fault) {
         Set<String> nodes = new TreeSet<>();
-        fault.rules().forEach(rule -> nodes.addAll(ends(rule)));
+        fault.rules().forEach(rule -> nodes.addAll(involvedNodes(rule)));
         return nodes;
     }
 
@@ -158,30 +158,30 @@ public final class RunningFaults {
         String text = fault.text().substring(0, Math.min(fault.text().length(), Limits.MAX_FAULT_DESCRIPTION_LENGTH));
         List<Question> questions = new ArrayList<>();
         for (ShardMap.Node node : map.nodes()) {
-            List<Fault> own = fault.rules().stream()
+            List<Fault> nodeRules = fault.rules().stream()
                     .filter(rule -> rule.concerns(node.nodeId()))
                     .toList();
-            if (!own.isEmpty()) {
-                questions.add(new Question(node.name(), new Request.InjectFault(id, text, own, forMs, seed)));
+            if (!nodeRules.isEmpty()) {
+                questions.add(new Question(node.name(), new Request.InjectFault(id, text, nodeRules, forMs, seed)));
             }
         }
-        Set<String> silent = new TreeSet<>();
+        Set<String> unresponsive = new TreeSet<>();
         for (Answer answer : asker.ask(questions)) {
             if (answer.isSilent()) {
-                silent.add(answer.node());
+                unresponsive.add(answer.node());
             } else if (answer.problem() != null) {
                 heal(List.of(id));
                 throw new UserException(ExitCode.UNSAFE, answer.problem().getMessage(), null, answer.problem());
             }
         }
-        if (fault.rules().stream().anyMatch(rule -> silent.containsAll(ends(rule)))) {
+        if (fault.rules().stream().anyMatch(rule -> unresponsive.containsAll(involvedNodes(rule)))) {
             heal(List.of(id));
             throw new UserException(
                     ExitCode.UNREACHABLE,
-                    String.join(", ", silent) + " does not respond, so nothing was done.",
+                    String.join(", ", unresponsive) + " does not respond, so nothing was done.",
                     "kvctl cluster status");
         }
-        return silent;
+        return unresponsive;
     }
 
     /**
@@ -209,39 +209,39 @@ public final class RunningFaults {
      * @param nowNs the current time, from which the probes are numbered so that they are not confused with those of
      *     another verification
      */
-    public Proof prove(FaultSpec fault, Set<String> silent, long nowNs) {
+    public Proof prove(FaultSpec fault, Set<String> unresponsive, long nowNs) {
         List<Fault.Cut> cuts = fault.rules().stream()
                 .filter(rule -> rule instanceof Fault.Cut)
                 .map(rule -> (Fault.Cut) rule)
-                .filter(cut -> ends(cut).stream().noneMatch(silent::contains))
+                .filter(cut -> involvedNodes(cut).stream().noneMatch(unresponsive::contains))
                 .toList();
         if (cuts.isEmpty()) {
             return new Proof(0, 0);
         }
-        long first = Math.floorMod(nowNs, 1L << 48);
+        long firstProbeNumber = Math.floorMod(nowNs, 1L << 48);
         List<Question> probes = new ArrayList<>();
         for (int i = 0; i < cuts.size(); i++) {
             Fault.Cut cut = cuts.get(i);
-            probes.add(new Question(map.nodeName(cut.from()), new Request.SendProbe(cut.to(), first + i)));
+            probes.add(new Question(map.nodeName(cut.from()), new Request.SendProbe(cut.to(), firstProbeNumber + i)));
         }
         asker.ask(probes);
-        List<Question> arrivals = cuts.stream()
+        List<Question> arrivalQueries = cuts.stream()
                 .map(cut -> map.nodeName(cut.to()))
                 .distinct()
                 .map(node -> new Question(node, new Request.GetProbes()))
                 .toList();
-        Set<Long> through = new HashSet<>();
-        for (long waited = 0; waited < PROBE_MS && through.isEmpty(); waited += PROBE_STEP_MS) {
-            pause.accept(PROBE_STEP_MS);
-            for (Answer answer : asker.ask(arrivals)) {
+        Set<Long> delivered = new HashSet<>();
+        for (long waited = 0; waited < PROBE_TIMEOUT_MS && delivered.isEmpty(); waited += PROBE_POLL_INTERVAL_MS) {
+            pause.accept(PROBE_POLL_INTERVAL_MS);
+            for (Answer answer : asker.ask(arrivalQueries)) {
                 if (answer.response() instanceof Response.ProbesReply reply) {
                     reply.probes().stream()
                             .map(Response.Probe::number)
-                            .filter(number -> number >= first && number < first + cuts.size())
-                            .forEach(through::add);
+                            .filter(number -> number >= firstProbeNumber && number < firstProbeNumber + cuts.size())
+                            .forEach(delivered::add);
                 }
             }
         }
-        return new Proof(cuts.size(), through.size());
+        return new Proof(cuts.size(), delivered.size());
     }
 }

@@ -22,7 +22,7 @@ public final class SlowMotion {
 
     public static final int FACTOR_MOST = 1000;
 
-    private static final int DELAY_MS = 150;
+    private static final int MESSAGE_DELAY_MS = 150;
     private static final int PERMILLE = 1000;
 
     private SlowMotion() {}
@@ -32,12 +32,14 @@ public final class SlowMotion {
      *
      * @throws UserException if the argument is not a valid factor
      */
-    public static int factor(String word) {
-        String number = word.equals("off") ? "1" : word.equals("on") ? "10" : word.replaceFirst("[x×]$", "");
+    public static int factor(String argument) {
+        String number =
+                argument.equals("off") ? "1" : argument.equals("on") ? "10" : argument.replaceFirst("[x×]$", "");
         int factor = number.matches("[0-9]{1,4}") ? Integer.parseInt(number) : 0;
         if (factor < 1 || factor > FACTOR_MOST) {
             throw UserException.usage(
-                    "The factor must be a whole number from 1 to 1000, or off, not '" + word + "'.", "kvctl slow 10");
+                    "The factor must be a whole number from 1 to 1000, or off, not '" + argument + "'.",
+                    "kvctl slow 10");
         }
         return factor;
     }
@@ -46,12 +48,12 @@ public final class SlowMotion {
     public static int factor(Collection<FaultStatus> faults) {
         return faults.stream()
                 .filter(fault -> fault.id().equals(ID))
-                .mapToInt(fault -> factorOf(fault.description()))
+                .mapToInt(fault -> parseFactor(fault.description()))
                 .max()
                 .orElse(1);
     }
 
-    private static int factorOf(String description) {
+    private static int parseFactor(String description) {
         return description.matches(ID + " [1-9][0-9]{0,3}")
                 ? Integer.parseInt(description.substring(ID.length() + 1))
                 : 1;
@@ -69,7 +71,7 @@ public final class SlowMotion {
         }
         List<Integer> nodeIds = faults.askAll(new Request.ListFaults()).stream()
                 .filter(answer -> !answer.isSilent())
-                .map(answer -> faults.id(answer.node()))
+                .map(answer -> faults.nodeId(answer.node()))
                 .toList();
         faults.tell(ID, new FaultSpec(ID + " " + factor, rules(nodeIds, factor)), 0, 0);
     }
@@ -78,13 +80,15 @@ public final class SlowMotion {
     public static List<Fault> rules(List<Integer> nodeIds, int factor) {
         List<Fault> rules = new ArrayList<>();
         for (int from : nodeIds) {
-            int first = Math.max(Fault.RATE_MIN, PERMILLE / factor);
-            rules.add(new Fault.ClockRate(from, first));
-            if (first > PERMILLE / factor) {
+            int rate = Math.max(Fault.RATE_MIN, PERMILLE / factor);
+            rules.add(new Fault.ClockRate(from, rate));
+            if (rate > PERMILLE / factor) {
                 // The rate is below the minimum for a single rule, so add a second rule: clock rates multiply.
-                rules.add(new Fault.ClockRate(from, PERMILLE * PERMILLE / factor / first));
+                rules.add(new Fault.ClockRate(from, PERMILLE * PERMILLE / factor / rate));
             }
-            nodeIds.stream().filter(to -> to != from).forEach(to -> rules.add(new Fault.Delay(from, to, DELAY_MS, 0)));
+            nodeIds.stream()
+                    .filter(to -> to != from)
+                    .forEach(to -> rules.add(new Fault.Delay(from, to, MESSAGE_DELAY_MS, 0)));
         }
         return rules;
     }

@@ -9,9 +9,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import kvctl.cli.core.shell.HelpPrinter;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.Usage;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.text.ExitCode;
 import org.junit.jupiter.api.Test;
@@ -28,26 +28,26 @@ import picocli.CommandLine.Model.PositionalParamSpec;
  */
 final class CommandsPageTest {
     private static final Path PAGE = Path.of("commands.md");
-    private static final String WRITE = "kvctl.write";
+    private static final String REGENERATE_PROPERTY = "kvctl.write";
 
     private final StringBuilder page = new StringBuilder();
 
     @Test
-    void thePageSaysWhatTheCommandsSay() throws IOException {
-        write();
-        if (Boolean.getBoolean(WRITE)) {
+    void commandReferenceMatchesHelpTexts() throws IOException {
+        generatePage();
+        if (Boolean.getBoolean(REGENERATE_PROPERTY)) {
             Files.writeString(PAGE, page);
         }
         assertThat(Files.readString(PAGE))
                 .as("cli/commands.md is written from the help texts of the commands. To write it again:\n"
                         + "mvn -pl cli -am test -Dtest=CommandsPageTest -Dsurefire.failIfNoSpecifiedTests=false -D"
-                        + WRITE + "=true\n")
+                        + REGENERATE_PROPERTY + "=true\n")
                 .isEqualTo(page.toString());
     }
 
-    private void write() {
-        Shell shell = new Shell(new TestConsole().console(), Settings.of(Map.of()));
-        CommandLine root = new Commands(shell).tree();
+    private void generatePage() {
+        Shell shell = new Shell(new TestConsole().console(), Settings.fromEnvironment(Map.of()));
+        CommandLine root = new CommandDispatcher(shell).commandTree();
         page.append("""
                 <!-- Written by CommandsPageTest from the help texts of the commands: change those. -->
                 # Commands
@@ -56,23 +56,25 @@ final class CommandsPageTest {
                 | | |
                 |---|---|
                 """);
-        for (CommandTable.Group group : CommandTable.groups()) {
+        for (CommandTable.HelpGroup group : CommandTable.groups()) {
             List<String> links = new ArrayList<>();
             group.commands().forEach(name -> links.add("[" + name + "](#" + name + ")"));
-            row("[" + group.name() + "](#" + anchor(title(group)) + ")", String.join(" ", links));
+            appendTableRow(
+                    "[" + group.name() + "](#" + headingAnchor(groupHeading(group)) + ")", String.join(" ", links));
         }
-        row("all", "[options of all commands](#options-of-all-commands), [exit codes](#exit-codes)");
-        for (CommandTable.Group group : CommandTable.groups()) {
-            page.append("\n## ").append(title(group)).append('\n');
+        appendTableRow("all", "[options of all commands](#options-of-all-commands), [exit codes](#exit-codes)");
+        for (CommandTable.HelpGroup group : CommandTable.groups()) {
+            page.append("\n## ").append(groupHeading(group)).append('\n');
             group.commands()
-                    .forEach(name -> command(root.getSubcommands().get(name).getCommandSpec()));
+                    .forEach(name ->
+                            appendCommandSection(root.getSubcommands().get(name).getCommandSpec()));
         }
         page.append("\n## Options of all commands\n");
-        options(root.getCommandSpec(), true);
+        appendOptionsTable(root.getCommandSpec(), true);
         page.append("\n## Exit codes\n| | | |\n|---|---|---|\n");
         for (ExitCode code : ExitCode.values()) {
             page.append("| ").append(code.code()).append(' ');
-            row(code.name(), code.meaning());
+            appendTableRow(code.name(), code.meaning());
         }
         page.append("""
 
@@ -81,69 +83,69 @@ final class CommandsPageTest {
                 """);
     }
 
-    private static String title(CommandTable.Group group) {
+    private static String groupHeading(CommandTable.HelpGroup group) {
         return group.name().substring(0, 1).toUpperCase(Locale.ROOT)
                 + group.name().substring(1) + ": " + group.purpose();
     }
 
     /** Returns the link anchor that GitHub generates for a Markdown heading. */
-    private static String anchor(String heading) {
+    private static String headingAnchor(String heading) {
         return heading.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9 -]", "").replace(' ', '-');
     }
 
-    private void command(CommandSpec command) {
-        Usage.arrange(command);
+    private void appendCommandSection(CommandSpec command) {
+        HelpPrinter.arrangeSections(command);
         command.usageMessage().width(1_000);
         Help help = command.commandLine().getHelp();
         page.append("\n### ")
                 .append(command.qualifiedName().substring("kvctl ".length()))
                 .append('\n');
         page.append(String.join(" ", command.usageMessage().header())).append('\n');
-        String more = text(help.description()).strip();
-        if (!more.isEmpty()) {
-            page.append('\n').append(more).append('\n');
+        String description = escapeMarkdown(help.description()).strip();
+        if (!description.isEmpty()) {
+            page.append('\n').append(description).append('\n');
         }
         if (command.userObject() instanceof java.util.concurrent.Callable) {
-            boolean hasOptions = command.options().stream().anyMatch(CommandsPageTest::isOwn);
+            boolean hasOptions = command.options().stream().anyMatch(CommandsPageTest::isVisibleAndNotInherited);
             String synopsis = help.synopsis(0).strip();
             page.append("\n```\n")
                     .append(hasOptions ? synopsis : synopsis.replace(" [OPTIONS]", ""))
                     .append("\n```\n");
         }
-        options(command, false);
-        command.subcommands().values().forEach(each -> command(each.getCommandSpec()));
+        appendOptionsTable(command, false);
+        command.subcommands().values().forEach(each -> appendCommandSection(each.getCommandSpec()));
     }
 
     /** Appends a Markdown table of a command's positional parameters, followed by its options. */
-    private void options(CommandSpec command, boolean isRoot) {
+    private void appendOptionsTable(CommandSpec command, boolean isRoot) {
         List<String[]> rows = new ArrayList<>();
         for (PositionalParamSpec each : command.positionalParameters()) {
             rows.add(new String[] {each.paramLabel(), String.join(" ", each.description())});
         }
         for (OptionSpec each : command.options()) {
-            if (isRoot && !each.hidden() || isOwn(each)) {
+            if (isRoot && !each.hidden() || isVisibleAndNotInherited(each)) {
                 String value = each.arity().max() > 0 ? " " + each.paramLabel() : "";
                 rows.add(
                         new String[] {String.join("`, `", each.names()) + value, String.join(" ", each.description())});
             }
         }
         page.append(rows.isEmpty() ? "" : "\n| | |\n|---|---|\n");
-        rows.forEach(each -> row("`" + each[0] + "`", each[1]));
+        rows.forEach(each -> appendTableRow("`" + each[0] + "`", each[1]));
     }
 
-    private static boolean isOwn(OptionSpec option) {
+    private static boolean isVisibleAndNotInherited(OptionSpec option) {
         return !option.inherited() && !option.hidden();
     }
 
-    private void row(String left, String right) {
+    private void appendTableRow(String left, String right) {
         page.append("| ")
                 .append(left.replace("|", "\\|"))
                 .append(" | ")
-                .append(text(right))
+                .append(escapeMarkdown(right))
                 .append(" |\n");
     }
 
-    private static String text(String of) {
-        return Ansi.OFF.string(of).replace("|", "\\|").replace("<", "&lt;").replace("*", "\\*");
+    private static String escapeMarkdown(String text) {
+        return Ansi.OFF.string(text).replace("|", "\\|").replace("<", "&lt;").replace("*", "\\*");
     }
 }

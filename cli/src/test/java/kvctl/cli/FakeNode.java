@@ -51,14 +51,14 @@ public final class FakeNode implements AutoCloseable {
     private static final long TERM = 3;
 
     /** How the fake node responds to key-value requests. */
-    public enum Mood {
+    public enum Mode {
         OK,
         /** Rejects key-value requests because the group has no leader. */
         LEADERLESS,
         /** Receives writes but never applies them or responds. */
-        SILENT,
+        UNRESPONSIVE,
         /** Behaves like an old release that does not support the version request. */
-        OLD
+        OLD_RELEASE
     }
 
     private final ServerSocket server;
@@ -67,13 +67,13 @@ public final class FakeNode implements AutoCloseable {
     private final KvMachine machine;
     private final List<Socket> sockets = new ArrayList<>();
     private final Thread acceptor;
-    private volatile Mood mood = Mood.OK;
-    private volatile FakeShards shards;
+    private volatile Mode mode = Mode.OK;
+    private volatile FakeShardedCluster shards;
     private final Set<String> writtenKeys = ConcurrentHashMap.newKeySet();
-    private volatile long faultsMs = -1;
-    private volatile int version = Hello.SHOWS_ENTRIES - 1;
+    private volatile long faultResponseDelayMs = -1;
+    private volatile int protocolVersion = Hello.SHOWS_ENTRIES - 1;
     private long nowMs;
-    private long writesTaken;
+    private long acceptedWriteCount;
 
     public FakeNode() {
         try {
@@ -88,7 +88,7 @@ public final class FakeNode implements AutoCloseable {
                 new TreeSet<>(List.of(0, 1, 2, 3)),
                 new RecentEvents(1 << 16),
                 () -> nowMs);
-        acceptor = daemon(this::accept);
+        acceptor = startDaemonThread(this::acceptConnections);
     }
 
     public String address() {
@@ -96,35 +96,35 @@ public final class FakeNode implements AutoCloseable {
     }
 
     /** Returns the number of writes that the node has accepted, including those that it did not respond to. */
-    synchronized long writesTaken() {
-        return writesTaken;
+    synchronized long acceptedWriteCount() {
+        return acceptedWriteCount;
     }
 
     /**
      * Makes this node simulate a cluster with a controller and shard migrations, and returns the object through which
      * the test controls them.
      */
-    public FakeShards withShards() {
-        shards = new FakeShards(server.getLocalPort());
+    public FakeShardedCluster enableSharding() {
+        shards = new FakeShardedCluster(server.getLocalPort());
         return shards;
     }
 
     /** Makes this node report a protocol version that supports transactions, watches and TTLs. */
-    public FakeNode withTime() {
-        version = Hello.KEEPS_TIME;
+    public FakeNode enableTxnAndTtl() {
+        protocolVersion = Hello.KEEPS_TIME;
         return this;
     }
 
     /** Advances the node's manual clock by {@code ms} milliseconds and expires the keys whose TTL has elapsed. */
-    public synchronized void pass(long ms) {
+    public synchronized void advanceClock(long ms) {
         nowMs += ms;
         machine.clocks()
                 .shardsDueForTick()
-                .forEach(shard -> apply(machine.clocks().encodeTick(shard, Limits.MAX_PAGE_ROWS)));
+                .forEach(shard -> commitAndApply(machine.clocks().encodeTick(shard, Limits.MAX_PAGE_ROWS)));
     }
 
-    public void mood(Mood newMood) {
-        mood = newMood;
+    public void setMode(Mode newMode) {
+        mode = newMode;
     }
 
     /** Returns the keys of all writes that the node has received, including those that it did not respond to. */
@@ -133,18 +133,18 @@ public final class FakeNode implements AutoCloseable {
     }
 
     /** Enables support for fault requests, and delays each response to one by {@code ms} milliseconds. */
-    public void answerFaultsAfter(long ms) {
-        faultsMs = ms;
+    public void setFaultResponseDelay(long ms) {
+        faultResponseDelayMs = ms;
     }
 
-    private static Thread daemon(Runnable body) {
+    private static Thread startDaemonThread(Runnable body) {
         Thread thread = new Thread(body, "fake-node");
         thread.setDaemon(true);
         thread.start();
         return thread;
     }
 
-    private void accept() {
+    private void acceptConnections() {
         try {
             while (true) {
                 Socket socket = server.accept();
@@ -152,14 +152,14 @@ public final class FakeNode implements AutoCloseable {
                 synchronized (sockets) {
                     sockets.add(socket);
                 }
-                daemon(() -> serve(socket));
+                startDaemonThread(() -> serveConnection(socket));
             }
         } catch (IOException closed) {
             // The server socket was closed at the end of the test.
         }
     }
 
-    private void serve(Socket socket) {
+    private void serveConnection(Socket socket) {
         try (socket) {
             DataInputStream in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
             OutputStream out = socket.getOutputStream();
@@ -171,27 +171,29 @@ public final class FakeNode implements AutoCloseable {
                 int length = Frames.readBodyLength(header, 0, Limits.MAX_FRAME_BYTES);
                 byte[] frame = Arrays.copyOf(header, Frames.HEADER_BYTES + length);
                 in.readFully(frame, Frames.HEADER_BYTES, length);
-                Frame asked = Frames.read(frame, Frames.HEADER_BYTES, length);
-                if (mood == Mood.OLD && asked instanceof Frame.Ask ask && ask.request() instanceof Request.GetVersion) {
+                Frame received = Frames.read(frame, Frames.HEADER_BYTES, length);
+                if (mode == Mode.OLD_RELEASE
+                        && received instanceof Frame.Ask ask
+                        && ask.request() instanceof Request.GetVersion) {
                     return; // Close the connection, as a real node does when it receives an unknown request type.
                 }
-                boolean isOfFaults = asked instanceof Frame.Ask ask && ask.request() instanceof Request.OfFaults;
-                if (isOfFaults && faultsMs < 0
-                        || asked instanceof Frame.Ask ask
+                boolean isFaultRequest = received instanceof Frame.Ask ask && ask.request() instanceof Request.OfFaults;
+                if (isFaultRequest && faultResponseDelayMs < 0
+                        || received instanceof Frame.Ask ask
                                 && (ask.request() instanceof Request.GetSight
                                         || ask.request() instanceof Request.OfMachine
                                         || ask.request() instanceof Request.GetWay)) {
                     return; // Close the connection, like an older release that does not support these requests.
                 }
-                if (isOfFaults) {
-                    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(faultsMs));
+                if (isFaultRequest) {
+                    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(faultResponseDelayMs));
                 }
-                if (asked instanceof Frame.Ask ask && ask.request() instanceof Request.Write write) {
+                if (received instanceof Frame.Ask ask && ask.request() instanceof Request.Write write) {
                     writtenKeys.add(new String(write.key(), StandardCharsets.UTF_8));
                 }
-                Frame answer = answer(asked);
-                if (answer != null) {
-                    send(out, answer);
+                Frame response = handleRequest(received);
+                if (response != null) {
+                    send(out, response);
                 }
             }
         } catch (IOException | ProtocolException closed) {
@@ -199,24 +201,24 @@ public final class FakeNode implements AutoCloseable {
         }
     }
 
-    private static void send(OutputStream out, Frame answer) throws IOException {
+    private static void send(OutputStream out, Frame response) throws IOException {
         BytesWriter writer = new BytesWriter();
-        Frames.write(writer, answer);
+        Frames.write(writer, response);
         out.write(writer.array(), 0, writer.size());
     }
 
-    private Frame answer(Frame frame) {
+    private Frame handleRequest(Frame frame) {
         if (frame instanceof Hello) {
-            return new HelloReply.Accepted(version, "fake", 1, "solo", 1, map());
+            return new HelloReply.Accepted(protocolVersion, "fake", 1, "solo", 1, shardMap());
         }
         Frame.Ask ask = (Frame.Ask) frame;
-        Response response = answer(ask.request());
+        Response response = handleRequest(ask.request());
         return response == null ? null : new Frame.Answer(ask.correlationId(), response);
     }
 
-    private synchronized Response answer(Request request) {
+    private synchronized Response handleRequest(Request request) {
         if (request instanceof Request.GetMap) {
-            return new Response.MapReply(map());
+            return new Response.MapReply(shardMap());
         }
         if (request instanceof Request.GetStatus) {
             return new Response.StatusReply(shards == null ? status() : shards.status());
@@ -227,25 +229,25 @@ public final class FakeNode implements AutoCloseable {
         if (request instanceof Request.OfFaults) {
             return new Response.FaultsReply(List.of());
         }
-        Response ofShards = shards == null ? null : shards.answer(request);
-        if (ofShards != null) {
-            return ofShards == FakeShards.SILENCE ? null : ofShards;
+        Response shardsResponse = shards == null ? null : shards.handleRequest(request);
+        if (shardsResponse != null) {
+            return shardsResponse == FakeShardedCluster.NO_RESPONSE ? null : shardsResponse;
         }
-        if (mood == Mood.LEADERLESS) {
+        if (mode == Mode.LEADERLESS) {
             return new Response.Refused(Response.Code.NOT_LEADER, "no leader", 0);
         }
         if (request instanceof Request.ReadAs readAs) {
             Request read = readAs.read();
-            Response answer = answer(read);
-            boolean plain = readAs.freshness().level() == Freshness.Level.LINEARIZABLE;
-            return plain || answer instanceof Response.Refused
-                    ? answer
+            Response response = handleRequest(read);
+            boolean isLinearizable = readAs.freshness().level() == Freshness.Level.LINEARIZABLE;
+            return isLinearizable || response instanceof Response.Refused
+                    ? response
                     : new Response.Relaxed(
-                            readAs.freshness().level(), answer, TERM, 84, machine.shardVersion(shardOf(read)));
+                            readAs.freshness().level(), response, TERM, 84, machine.shardVersion(shardOf(read)));
         }
         if (request instanceof Request.AckBy ackBy) {
-            Response answer = answer(ackBy.write());
-            return ackBy.ack() == Ack.QUORUM ? answer : new Response.Accepted(TERM, GROUP, answer.index());
+            Response response = handleRequest(ackBy.write());
+            return ackBy.ack() == Ack.QUORUM ? response : new Response.Accepted(TERM, GROUP, response.index());
         }
         if (request instanceof Request.Get get) {
             return machine.get(shardOf(get), get);
@@ -261,24 +263,25 @@ public final class FakeNode implements AutoCloseable {
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(2));
             return machine.readEvents(watch, watch.afterVersion());
         }
-        writesTaken++;
+        acceptedWriteCount++;
         if (request instanceof Request.Transact transact) {
             int shard = shardOf(transact);
-            return apply(new TxnCommand(shard, transact.tag(), machine.clocks().issueTimestamp(shard), transact.txn())
-                    .encode());
+            return commitAndApply(
+                    new TxnCommand(shard, transact.tag(), machine.clocks().issueTimestamp(shard), transact.txn())
+                            .encode());
         }
-        return mood == Mood.SILENT ? null : write((Request.Write) request);
+        return mode == Mode.UNRESPONSIVE ? null : applyWrite((Request.Write) request);
     }
 
     private static int shardOf(Request request) {
         return request instanceof Request.Scan scan ? scan.shardId() : Shards.forKey(request.key(), SHARDS);
     }
 
-    private Response write(Request.Write write) {
-        return apply(KvMachine.encodeWrite(write, shardOf(write)));
+    private Response applyWrite(Request.Write write) {
+        return commitAndApply(KvMachine.encodeWrite(write, shardOf(write)));
     }
 
-    private Response apply(byte[] command) {
+    private Response commitAndApply(byte[] command) {
         List<Entry> entries = List.of(Entry.command(machine.lastApplied() + 1, TERM, command));
         storage.save(List.of(new Store.Save(GROUP, null, null, entries, null)));
         List<Object> replies = new ArrayList<>();
@@ -286,9 +289,9 @@ public final class FakeNode implements AutoCloseable {
         return (Response) replies.get(0);
     }
 
-    private ShardMap map() {
+    private ShardMap shardMap() {
         if (shards != null) {
-            return shards.map();
+            return shards.shardMap();
         }
         return new ShardMap(
                 1,
@@ -296,21 +299,21 @@ public final class FakeNode implements AutoCloseable {
                 "fake",
                 new int[] {1, 1, 1, 1},
                 new int[4],
-                List.of(new ShardMap.Group(1, "g1", List.of(1), mood == Mood.LEADERLESS ? 0 : 1)),
+                List.of(new ShardMap.Group(1, "g1", List.of(1), mode == Mode.LEADERLESS ? 0 : 1)),
                 List.of(new ShardMap.Node(1, "solo", "127.0.0.1", server.getLocalPort())),
                 ShardMap.Steering.FREE);
     }
 
-    public static final NodeStatus.Store STORE = new NodeStatus.Store(true, 2048, 61, 0, 1L << 40, 1 << 20);
+    public static final NodeStatus.Store STORE_STATUS = new NodeStatus.Store(true, 2048, 61, 0, 1L << 40, 1 << 20);
 
     private NodeStatus status() {
-        boolean leads = mood != Mood.LEADERLESS;
+        boolean isLeader = mode != Mode.LEADERLESS;
         NodeStatus.Replica replica = new NodeStatus.Replica(
                 1,
                 "g1",
-                leads ? "leader" : "candidate",
+                isLeader ? "leader" : "candidate",
                 3,
-                leads ? 1 : 0,
+                isLeader ? 1 : 0,
                 10,
                 10,
                 10,
@@ -318,7 +321,7 @@ public final class FakeNode implements AutoCloseable {
                 500,
                 machine.keyCount(),
                 List.of());
-        return new NodeStatus(1, "solo", 4711, 60_000, 1, 4096, 1 << 20, STORE, List.of(replica), List.of());
+        return new NodeStatus(1, "solo", 4711, 60_000, 1, 4096, 1 << 20, STORE_STATUS, List.of(replica), List.of());
     }
 
     @Override

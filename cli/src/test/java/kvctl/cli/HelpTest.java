@@ -21,16 +21,16 @@ final class HelpTest {
     private final TestConsole kv = new TestConsole();
 
     @Test
-    void helpFitsOnTheSmallestScreenAndNamesEveryCommand() {
+    void overviewFitsOn80x24ScreenAndListsEveryCommand() {
         assertThat(kv.run("help")).isZero();
         String help = kv.out();
         assertThat(kv.err()).isEmpty();
         assertThat(help.lines())
                 .hasSizeLessThan(24)
                 .allSatisfy(line -> assertThat(line).hasSizeLessThanOrEqualTo(80));
-        List<String> words = Arrays.asList(help.split("\\s+"));
+        List<String> tokens = Arrays.asList(help.split("\\s+"));
         CommandTable.groups()
-                .forEach(group -> assertThat(words).contains(group.name()).containsAll(group.commands()));
+                .forEach(group -> assertThat(tokens).contains(group.name()).containsAll(group.commands()));
         assertThat(kv.run("--help")).isZero();
         assertThat(kv.out()).isEqualTo(help);
         assertThat(kv.run("-h", "-o", "json")).isZero();
@@ -38,9 +38,9 @@ final class HelpTest {
     }
 
     @Test
-    void allOfItIsShownOnRequest() {
+    void helpAllListsEveryCommandWithItsSummary() {
         assertThat(kv.run("help", "--all")).isZero();
-        for (CommandTable.Group group : CommandTable.groups()) {
+        for (CommandTable.HelpGroup group : CommandTable.groups()) {
             assertThat(kv.out()).contains(": " + group.purpose() + "\n");
             group.commands().forEach(name -> assertThat(kv.out()).containsPattern("\n  " + name + " +[A-Z]"));
         }
@@ -58,11 +58,12 @@ final class HelpTest {
     }
 
     @Test
-    void wordsThatAreNoCommandsAreExplainedAsInTheGlossary() throws IOException {
+    void helpTopicsMatchGlossary() throws IOException {
         String glossary = Files.readString(Path.of("glossary.md")).replace("**", "");
-        Topic.WORDS.forEach((word, meaning) -> assertThat(glossary).contains("| " + word + " | " + meaning));
-        for (String word : List.of("group", "groups", "shard", "leaders", "replicas", "prompt")) {
-            assertThat(kv.run("help", word)).as(word).isZero();
+        HelpTopics.GLOSSARY_TERMS.forEach(
+                (term, meaning) -> assertThat(glossary).contains("| " + term + " | " + meaning));
+        for (String term : List.of("group", "groups", "shard", "leaders", "replicas", "prompt")) {
+            assertThat(kv.run("help", term)).as(term).isZero();
             assertThat(kv.out().lines()).hasSizeGreaterThan(1);
         }
         assertThat(kv.run("help", "nodes")).isZero();
@@ -75,8 +76,8 @@ final class HelpTest {
      * the full JIT compiler and heap.
      */
     @Test
-    void theLauncherKnowsWhatComputesForLong() throws IOException {
-        CommandTable.Group judge = CommandTable.groups().stream()
+    void launcherListsAllCpuIntensiveCommands() throws IOException {
+        CommandTable.HelpGroup judge = CommandTable.groups().stream()
                 .filter(group -> group.name().equals("judge"))
                 .findFirst()
                 .orElseThrow();
@@ -89,12 +90,12 @@ final class HelpTest {
      * (CDS) archive before the JVM starts.
      */
     @Test
-    void theLauncherKnowsWhatNeedsNoParser() throws IOException {
-        String verbs = CdsArchive.PLAIN.stream()
+    void launcherListsAllFastPathCommands() throws IOException {
+        String casePattern = CdsArchive.FAST_PATH_COMMANDS.stream()
                 .map(line -> "yes" + line.split(" ")[0])
                 .distinct()
                 .collect(Collectors.joining(" | "));
-        assertThat(Files.readString(Path.of("src/main/launcher/kvctl.sh"))).contains("  " + verbs + ")");
+        assertThat(Files.readString(Path.of("src/main/launcher/kvctl.sh"))).contains("  " + casePattern + ")");
     }
 
     /**
@@ -102,16 +103,16 @@ final class HelpTest {
      * parse.
      */
     @Test
-    void theTableNamesCommandsThatThereAre() {
-        Commands commands = new Commands(new Shell(kv.console(), Settings.of(Map.of())));
-        Map<String, CommandLine> tree = commands.tree().getSubcommands();
+    void commandTableMatchesCommandTree() {
+        CommandDispatcher commands = new CommandDispatcher(new Shell(kv.console(), Settings.fromEnvironment(Map.of())));
+        Map<String, CommandLine> tree = commands.commandTree().getSubcommands();
         assertThat(tree.keySet())
                 .containsExactlyElementsOf(CommandTable.groups().stream()
                         .flatMap(group -> group.commands().stream())
                         .toList());
-        for (CommandTable.First first : CommandTable.first()) {
-            assertThat(commands.check(first.typed().split(" ")))
-                    .as(first.typed())
+        for (CommandTable.StarterCommand first : CommandTable.starterCommands()) {
+            assertThat(commands.validate(first.commandLine().split(" ")))
+                    .as(first.commandLine())
                     .isZero();
         }
     }

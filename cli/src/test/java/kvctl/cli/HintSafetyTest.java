@@ -7,7 +7,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that the hint for an unknown option never leads to a write that the user did not intend. */
-final class HintSafetyTest extends AtFakeNode {
+final class HintSafetyTest extends FakeNodeTestBase {
     @ParameterizedTest
     @ValueSource(
             strings = {
@@ -31,7 +31,7 @@ final class HintSafetyTest extends AtFakeNode {
         kv.run("put", "keep", "me");
         assertThat(kv.run(line.split(" "))).isEqualTo(2);
         assertThat(kv.err()).doesNotContainPattern("kvctl (?!help).* -- ").doesNotContain("Did you mean");
-        assertRun(0, "me", "get", "keep");
+        assertOutput(0, "me", "get", "keep");
     }
 
     @ParameterizedTest

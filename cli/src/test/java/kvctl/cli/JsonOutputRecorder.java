@@ -14,31 +14,31 @@ import kvctl.ReleasedNames;
  */
 public final class JsonOutputRecorder {
     /** Runs one command line. */
-    public interface Runner {
-        SimulatedShell.Ran run(String line) throws Exception;
+    public interface CommandLineRunner {
+        SimulatedShell.CommandResult run(String line) throws Exception;
     }
 
     private final ReleasedNames names;
     private final Path directory;
-    private final Runner runner;
+    private final CommandLineRunner runner;
 
-    public JsonOutputRecorder(String fileName, Path directory, Runner runner) throws IOException {
+    public JsonOutputRecorder(String fileName, Path directory, CommandLineRunner runner) throws IOException {
         this.names = new ReleasedNames(fileName);
         this.directory = directory;
         this.runner = runner;
     }
 
     /** Runs setup commands without recording their output. */
-    public void prepare(String... lines) throws Exception {
+    public void runSetup(String... lines) throws Exception {
         for (String line : lines) {
             run(line).succeeds();
         }
     }
 
     /** Runs each command line with {@code -o json} and records the fields of its output. */
-    public void json(String... lines) throws Exception {
+    public void recordJson(String... lines) throws Exception {
         for (String line : lines) {
-            addJson(line, run(line + " -o json").succeeds().out());
+            addJsonFields(line, run(line + " -o json").succeeds().out());
         }
     }
 
@@ -46,33 +46,33 @@ public final class JsonOutputRecorder {
      * Runs a command line with {@code -o ndjson} and records its fields. Use this for commands whose NDJSON schema
      * differs from their JSON schema.
      */
-    public void ndjson(String line) throws Exception {
-        addJson(line, run(line + " -o ndjson").succeeds().out());
+    public void recordNdjson(String line) throws Exception {
+        addJsonFields(line, run(line + " -o ndjson").succeeds().out());
     }
 
     /**
      * Records the JSON fields of a command without checking its exit code, for commands whose exit code is a verdict
      * that may depend on the machine's load.
      */
-    public void verdict(String line) throws Exception {
-        SimulatedShell.Ran ran = run(line + " -o json");
-        assertThat(ran.out()).as("%s%n%s", line, ran.err()).isNotEmpty();
-        addJson(line, ran.out());
+    public void recordAnyExitCode(String line) throws Exception {
+        SimulatedShell.CommandResult result = run(line + " -o json");
+        assertThat(result.out()).as("%s%n%s", line, result.err()).isNotEmpty();
+        addJsonFields(line, result.out());
     }
 
     /**
      * Runs a command line that must fail with {@code exitCode}, and records the fields of the JSON error on standard
      * error.
      */
-    public void error(String line, int exitCode) throws Exception {
-        addJson(line, run("-o json " + line).fails(exitCode).err());
+    public void recordError(String line, int exitCode) throws Exception {
+        addJsonFields(line, run("-o json " + line).exitsWith(exitCode).err());
     }
 
     /**
      * Records the CSV header of each command line. This covers columns that the JSON output does not have, as well as
      * the fields of rows that appear only in rare states, because both formats take their names from the same columns.
      */
-    public void columns(String... lines) throws Exception {
+    public void recordCsvColumns(String... lines) throws Exception {
         for (String line : lines) {
             String header =
                     run(line + " -o csv").succeeds().out().lines().findFirst().orElse("");
@@ -85,15 +85,15 @@ public final class JsonOutputRecorder {
     }
 
     /** Records JSON output that the caller has obtained itself. */
-    public void addJson(String line, String json) {
+    public void addJsonFields(String line, String json) {
         names.addJsonFields(line, json);
     }
 
-    public void verify() throws IOException {
+    public void verifyReleasedFields() throws IOException {
         names.verify();
     }
 
-    private SimulatedShell.Ran run(String line) throws Exception {
+    private SimulatedShell.CommandResult run(String line) throws Exception {
         return runner.run(line.replaceAll("DIR(\\S*)", "'" + Matcher.quoteReplacement(directory.toString()) + "$1'"));
     }
 }

@@ -22,33 +22,33 @@ import org.junit.jupiter.params.provider.CsvSource;
  * scripts.
  */
 @Timeout(600)
-class LargeValuesIT extends AtFakeNode {
-    private static final int MAX = Limits.MAX_VALUE_BYTES;
+class LargeValuesIT extends FakeNodeTestBase {
+    private static final int MAX_VALUE_BYTES = Limits.MAX_VALUE_BYTES;
 
-    private record Outcome(int exitCode, long outputBytes, String errors) {}
+    private record ProcessResult(int exitCode, long outputBytes, String errors) {}
 
     /** The euro sign makes Java store any string that contains the value with two bytes per character. */
     @Test
     void controlCharactersArePrintedInEveryFormat() throws Exception {
-        assertPrintedInEveryFormat(("\0".repeat(MAX - 3) + "€").getBytes(UTF_8));
+        assertPrintedInEveryFormat(("\0".repeat(MAX_VALUE_BYTES - 3) + "€").getBytes(UTF_8));
     }
 
     @Test
     @Tag("long")
     void quotesArePrintedInEveryFormat() throws Exception {
-        assertPrintedInEveryFormat(("\"".repeat(MAX - 3) + "€").getBytes(UTF_8));
+        assertPrintedInEveryFormat(("\"".repeat(MAX_VALUE_BYTES - 3) + "€").getBytes(UTF_8));
     }
 
     @Test
     @Tag("long")
     void invalidUtf8IsPrintedInEveryFormat() throws Exception {
-        byte[] value = new byte[MAX];
+        byte[] value = new byte[MAX_VALUE_BYTES];
         Arrays.fill(value, (byte) 0xc2);
         assertPrintedInEveryFormat(value);
     }
 
     private void assertPrintedInEveryFormat(byte[] value) throws Exception {
-        node.withTime();
+        node.enableTxnAndTtl();
         kv.in = value;
         assertThat(kv.run("put", "big", "-")).isZero();
         List<String> lines = List.of(
@@ -59,25 +59,27 @@ class LargeValuesIT extends AtFakeNode {
                 "scan -o csv",
                 "scan -o tsv",
                 "watch big --from 0 --count 1 -o ndjson -q");
-        Outcome outcome = run(Files.write(dir.resolve("script"), lines));
-        assertThat(outcome.errors).isEmpty();
-        assertThat(outcome.exitCode).isZero();
-        assertThat(outcome.outputBytes).isGreaterThan((long) lines.size() * MAX);
+        ProcessResult result = runScript(Files.write(dir.resolve("script"), lines));
+        assertThat(result.errors).isEmpty();
+        assertThat(result.exitCode).isZero();
+        assertThat(result.outputBytes).isGreaterThan((long) lines.size() * MAX_VALUE_BYTES);
     }
 
     @Test
     @Tag("long")
     void fullyEscapedValueOfTheMaximumSizeFitsInAScriptLine() throws Exception {
-        assertThat(run(script("put big \"", "\\u0000", MAX, "\"\n"))).isEqualTo(new Outcome(0, 0, ""));
+        assertThat(runScript(writeScript("put big \"", "\\u0000", MAX_VALUE_BYTES, "\"\n")))
+                .isEqualTo(new ProcessResult(0, 0, ""));
         assertThat(kv.run("get", "big")).isZero();
-        assertThat(Arrays.equals(kv.outBytes.toByteArray(), new byte[MAX])).isTrue();
+        assertThat(Arrays.equals(kv.outBytes.toByteArray(), new byte[MAX_VALUE_BYTES]))
+                .isTrue();
     }
 
     @Test
     void overlongLineIsAUsageError() throws Exception {
-        Path script = script("# comment\n", "x".repeat(1 << 10), 64 << 10, "\n");
+        Path script = writeScript("# comment\n", "x".repeat(1 << 10), 64 << 10, "\n");
         String error = ":2:1: The line is too long: the limit for one command is 25 MiB. Is this file a script?\n";
-        assertThat(run(script)).isEqualTo(new Outcome(2, 0, script + error));
+        assertThat(runScript(script)).isEqualTo(new ProcessResult(2, 0, script + error));
     }
 
     @ParameterizedTest
@@ -89,12 +91,12 @@ class LargeValuesIT extends AtFakeNode {
             delete k | ' k k k' | 4000000 | a command can have 250000 words
             """)
     void otherOverlongCommandsAreUsageErrors(String start, String repeated, int count, String error) throws Exception {
-        Outcome outcome = run(script(start, repeated.translateEscapes(), count, "\n"));
-        assertThat(outcome.errors).contains(error).hasSizeLessThan(1000);
-        assertThat(outcome.exitCode).isEqualTo(2);
+        ProcessResult result = runScript(writeScript(start, repeated.translateEscapes(), count, "\n"));
+        assertThat(result.errors).contains(error).hasSizeLessThan(1000);
+        assertThat(result.exitCode).isEqualTo(2);
     }
 
-    private Path script(String start, String repeated, int count, String end) throws IOException {
+    private Path writeScript(String start, String repeated, int count, String end) throws IOException {
         Path script = dir.resolve("script");
         try (Writer out = Files.newBufferedWriter(script)) {
             out.write(start);
@@ -106,10 +108,10 @@ class LargeValuesIT extends AtFakeNode {
         return script;
     }
 
-    private Outcome run(Path script) throws Exception {
+    private ProcessResult runScript(Path script) throws Exception {
         Path errors = dir.resolve("errors");
-        ProcessBuilder builder =
-                new ProcessBuilder(Shipped.COMMAND.toString(), "-f", script.toString()).redirectError(errors.toFile());
+        ProcessBuilder builder = new ProcessBuilder(BuildArtifacts.COMMAND.toString(), "-f", script.toString())
+                .redirectError(errors.toFile());
         builder.environment().keySet().removeIf(name -> name.startsWith("KVCTL_"));
         builder.environment().putAll(kv.env);
         builder.environment()
@@ -119,7 +121,7 @@ class LargeValuesIT extends AtFakeNode {
         Process process = builder.start();
         try {
             long outputBytes = process.getInputStream().transferTo(OutputStream.nullOutputStream());
-            return new Outcome(process.waitFor(), outputBytes, Files.readString(errors));
+            return new ProcessResult(process.waitFor(), outputBytes, Files.readString(errors));
         } finally {
             process.destroyForcibly();
         }

@@ -24,7 +24,7 @@ final class MainSources {
                     String path = root.relativize(file).toString();
                     if (path.matches("[^-]+\\.java")
                             && content.matcher(Files.readString(file)).find()) {
-                        classes.add(load(path.replace(".java", "").replaceAll("[/\\\\]", ".")));
+                        classes.add(loadClass(path.replace(".java", "").replaceAll("[/\\\\]", ".")));
                     }
                 }
             }
@@ -32,7 +32,7 @@ final class MainSources {
         return classes;
     }
 
-    private static Class<?> load(String name) throws ClassNotFoundException {
+    private static Class<?> loadClass(String name) throws ClassNotFoundException {
         return Class.forName(name, false, MainSources.class.getClassLoader());
     }
 }

@@ -24,15 +24,15 @@ import org.junit.jupiter.api.io.TempDir;
 final class OneShotIT {
     private static final String JAVA =
             Path.of(System.getProperty("java.home"), "bin", "java").toString();
-    private static final String JAR = Shipped.JAR.toString();
+    private static final String JAR = BuildArtifacts.JAR.toString();
 
     /**
      * The limit on the number of JDK and kvctl classes that a one-shot command loads. Each class adds startup time, and
      * an accidental library dependency adds hundreds of classes. The measured count is 1,010 to 1,170.
      */
-    private static final int CLASSES_MOST = 1_250;
+    private static final int MAX_LOADED_CLASSES = 1_250;
 
-    private static final List<String> HEAVY = List.of(
+    private static final List<String> SLOW_LOADING_PREFIXES = List.of(
             "java.util.regex.",
             "java.lang.runtime.ObjectMethods", // Backs the generated equals, hashCode and toString of records.
             "java.util.ServiceLoader", // ServiceLoader scans the whole jar.
@@ -53,124 +53,131 @@ final class OneShotIT {
     Path dir;
 
     @AfterEach
-    void disconnect() throws IOException {
+    void closeNode() throws IOException {
         node.close();
     }
 
     @Test
-    void plainGetAndPutLoadLittle() throws Exception {
-        for (String typed : CdsArchive.PLAIN.subList(0, 3)) {
-            List<String> words = List.of(typed.split(" "));
+    void fastPathCommandsLoadFewClasses() throws Exception {
+        for (String commandLine : CdsArchive.FAST_PATH_COMMANDS.subList(0, 3)) {
+            List<String> args = List.of(commandLine.split(" "));
             Path log = dir.resolve("loaded");
-            Process process = start(List.of("-Xlog:class+load:file=" + log), words, "C.UTF-8");
-            assertThat(end(process)).as("%s: %s", words, said("err")).isZero();
+            Process process = startKvctl(List.of("-Xlog:class+load:file=" + log), args, "C.UTF-8");
+            assertThat(awaitExit(process)).as("%s: %s", args, readOutput("err")).isZero();
             List<String> loaded;
             try (Stream<String> lines = Files.lines(log)) {
                 loaded = lines.map(line -> line.replaceFirst("^.*] ", "").replaceFirst(" .*$", ""))
                         .toList();
             }
-            assertThat(loaded).as("classes of %s", words).hasSizeLessThan(CLASSES_MOST);
-            assertThat(loaded.stream().filter(name -> HEAVY.stream().anyMatch(name::startsWith)))
-                    .as("heavy classes of %s", words)
+            assertThat(loaded).as("classes of %s", args).hasSizeLessThan(MAX_LOADED_CLASSES);
+            assertThat(loaded.stream()
+                            .filter(name -> SLOW_LOADING_PREFIXES.stream().anyMatch(name::startsWith)))
+                    .as("heavy classes of %s", args)
                     .isEmpty();
         }
-        assertThat(said("out")).isEqualTo("12");
+        assertThat(readOutput("out")).isEqualTo("12");
     }
 
     @Test
-    void textIsUtf8WhateverTheLocaleSays() throws Exception {
-        assertThat(end(start(List.of(), List.of("put", "straße", "grün 東京"), "C")))
+    void textIsUtf8RegardlessOfLocale() throws Exception {
+        assertThat(awaitExit(startKvctl(List.of(), List.of("put", "straße", "grün 東京"), "C")))
                 .isZero();
-        assertThat(end(start(List.of(), List.of("get", "straße"), "POSIX"))).isZero();
-        assertThat(said("out")).isEqualTo("grün 東京");
+        assertThat(awaitExit(startKvctl(List.of(), List.of("get", "straße"), "POSIX")))
+                .isZero();
+        assertThat(readOutput("out")).isEqualTo("grün 東京");
     }
 
     @Test
-    void readerThatGoesAwayEndsTheScanQuietly() throws Exception {
+    void scanExitsQuietlyOnBrokenPipe() throws Exception {
         TestConsole kv = new TestConsole();
         kv.env.put("KVCTL_CLUSTER", node.address());
         for (int i = 0; i < 200; i++) {
             assertThat(kv.run("put", "k" + i, "v".repeat(2_000))).isZero();
         }
         String pipe = "{ '" + JAVA + "' -jar '" + JAR + "' scan; echo $? >'" + dir.resolve("code") + "'; } | head -1";
-        Process shell = builder(List.of("sh", "-c", pipe), "C.UTF-8").start();
-        assertThat(end(shell)).isZero();
-        assertThat(said("out")).isEqualTo("key\tversion\tvalue\n");
-        assertThat(said("err")).isEmpty();
+        Process shell =
+                createProcessBuilder(List.of("sh", "-c", pipe), "C.UTF-8").start();
+        assertThat(awaitExit(shell)).isZero();
+        assertThat(readOutput("out")).isEqualTo("key\tversion\tvalue\n");
+        assertThat(readOutput("err")).isEmpty();
         assertThat(Files.readString(dir.resolve("code")).strip()).isEqualTo("0");
     }
 
     @Test
-    void readerThatGoesAwayEndsTheHelpQuietly() throws Exception {
+    void helpExitsQuietlyOnBrokenPipe() throws Exception {
         String pipe = "'" + JAVA + "' -jar '" + JAR + "' put --help | true";
-        assertThat(end(builder(List.of("sh", "-c", pipe), "C.UTF-8").start())).isZero();
-        assertThat(said("err")).isEmpty();
+        assertThat(awaitExit(createProcessBuilder(List.of("sh", "-c", pipe), "C.UTF-8")
+                        .start()))
+                .isZero();
+        assertThat(readOutput("err")).isEmpty();
     }
 
     @Test
-    void signalsHaveTheirExitCodesAndTellThatAWriteMayHaveHappened() throws Exception {
-        node.mood(FakeNode.Mood.SILENT);
+    void signalDuringWriteSetsExitCodeAndWarnsOfUnknownOutcome() throws Exception {
+        node.setMode(FakeNode.Mode.UNRESPONSIVE);
         for (String signal : List.of("INT", "TERM")) {
-            long before = node.writesTaken();
-            Process process = start(List.of(), List.of("--timeout", "1m", "put", "a", "1"), "C.UTF-8");
+            long before = node.acceptedWriteCount();
+            Process process = startKvctl(List.of(), List.of("--timeout", "1m", "put", "a", "1"), "C.UTF-8");
             Awaitility.await()
                     .atMost(Duration.ofSeconds(60))
-                    .until(() -> node.writesTaken() > before || !process.isAlive());
+                    .until(() -> node.acceptedWriteCount() > before || !process.isAlive());
             assertThat(new ProcessBuilder("kill", "-" + signal, Long.toString(process.pid()))
                             .start()
                             .waitFor())
                     .isZero();
-            assertThat(end(process)).isEqualTo(signal.equals("INT") ? 130 : 143);
-            assertThat(said("err")).contains("put 'a' was interrupted: outcome unknown, it may still be applied.");
+            assertThat(awaitExit(process)).isEqualTo(signal.equals("INT") ? 130 : 143);
+            assertThat(readOutput("err"))
+                    .contains("put 'a' was interrupted: outcome unknown, it may still be applied.");
         }
     }
 
     @Test
     void outputDoesNotDependOnTheLocale() throws Exception {
         List<String> arabic = List.of("-Duser.language=ar", "-Duser.country=EG");
-        assertThat(end(start(arabic, List.of("help", "exit-codes"), "C.UTF-8"))).isZero();
-        assertThat(said("out")).contains("7  CONFLICT");
+        assertThat(awaitExit(startKvctl(arabic, List.of("help", "exit-codes"), "C.UTF-8")))
+                .isZero();
+        assertThat(readOutput("out")).contains("7  CONFLICT");
     }
 
     @Test
-    void aWatchPrintsAtOnceAndSaysOnCtrlCHowToGoOn() throws Exception {
-        node.withTime();
-        Process process = start(List.of(), List.of("watch", "a", "--no-header"), "C.UTF-8");
+    void watchFlushesEventsAndPrintsResumeCommandOnCtrlC() throws Exception {
+        node.enableTxnAndTtl();
+        Process process = startKvctl(List.of(), List.of("watch", "a", "--no-header"), "C.UTF-8");
         try {
             Awaitility.await()
                     .atMost(Duration.ofSeconds(60))
-                    .until(() -> said("err").startsWith("Watching"));
+                    .until(() -> readOutput("err").startsWith("Watching"));
             TestConsole kv = new TestConsole();
             kv.env.put("KVCTL_CLUSTER", node.address());
             assertThat(kv.run("put", "a", "x")).isZero();
             Awaitility.await()
                     .atMost(Duration.ofSeconds(60))
-                    .until(() -> said("out").equals("1\tput\ta\tx\t1\n"));
+                    .until(() -> readOutput("out").equals("1\tput\ta\tx\t1\n"));
             new ProcessBuilder("kill", "-INT", Long.toString(process.pid()))
                     .start()
                     .waitFor();
-            assertThat(end(process)).isEqualTo(130);
-            assertThat(said("err")).contains("To go on from here: kvctl ").endsWith(" watch --from 1 a\n");
+            assertThat(awaitExit(process)).isEqualTo(130);
+            assertThat(readOutput("err")).contains("To go on from here: kvctl ").endsWith(" watch --from 1 a\n");
         } finally {
             process.destroyForcibly();
         }
     }
 
-    private Process start(List<String> flags, List<String> words, String locale) throws IOException {
+    private Process startKvctl(List<String> jvmFlags, List<String> args, String locale) throws IOException {
         // A background process ignores SIGINT, and its children inherit that. Restore the default signal handling.
         List<String> command = new ArrayList<>(List.of("env", "--default-signal=INT"));
         command.addAll(List.of(JAVA, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"));
-        command.addAll(flags);
+        command.addAll(jvmFlags);
         command.addAll(List.of("-jar", JAR));
-        command.addAll(words);
-        ProcessBuilder builder = builder(command, locale);
-        if (!flags.isEmpty()) {
+        command.addAll(args);
+        ProcessBuilder builder = createProcessBuilder(command, locale);
+        if (!jvmFlags.isEmpty()) {
             builder.environment().remove("KVCTL_TIMEOUT"); // Parsing this variable would load extra classes.
         }
         return builder.start();
     }
 
-    private ProcessBuilder builder(List<String> command, String locale) {
+    private ProcessBuilder createProcessBuilder(List<String> command, String locale) {
         ProcessBuilder builder = new ProcessBuilder(command)
                 .redirectInput(Path.of("/dev/null").toFile())
                 .redirectOutput(dir.resolve("out").toFile())
@@ -183,7 +190,7 @@ final class OneShotIT {
         return builder;
     }
 
-    private static int end(Process process) throws InterruptedException {
+    private static int awaitExit(Process process) throws InterruptedException {
         try {
             assertThat(process.waitFor(90, SECONDS)).as("ends in time").isTrue();
             return process.exitValue();
@@ -192,7 +199,7 @@ final class OneShotIT {
         }
     }
 
-    private String said(String stream) throws IOException {
+    private String readOutput(String stream) throws IOException {
         return Files.readString(dir.resolve(stream), UTF_8);
     }
 }

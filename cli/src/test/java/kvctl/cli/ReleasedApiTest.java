@@ -32,27 +32,30 @@ final class ReleasedApiTest {
     @Test
     void releasedTypesKeepTheirMembers() throws Exception {
         api = new ReleasedNames("released-api.txt");
-        MainSources.classesContaining(API_PACKAGE).forEach(this::visit);
+        MainSources.classesContaining(API_PACKAGE).forEach(this::visitTypes);
         // These exceptions are unchecked, so they do not appear in any method signature.
-        visit(UserException.class, TopologyException.class);
+        visitTypes(UserException.class, TopologyException.class);
         api.verify();
     }
 
     /** Adds to the API listing every public kvctl class among the given types and their type arguments. */
-    private void visit(Type... types) {
+    private void visitTypes(Type... types) {
         for (Type type : types) {
             if (type instanceof ParameterizedType generic) {
-                visit(generic.getRawType());
-                visit(generic.getActualTypeArguments());
+                visitTypes(generic.getRawType());
+                visitTypes(generic.getActualTypeArguments());
             } else if (type instanceof WildcardType wildcard) {
-                visit(wildcard.getUpperBounds());
-                visit(wildcard.getLowerBounds());
+                visitTypes(wildcard.getUpperBounds());
+                visitTypes(wildcard.getLowerBounds());
             } else if (type instanceof GenericArrayType array) {
-                visit(array.getGenericComponentType());
+                visitTypes(array.getGenericComponentType());
             } else if (type instanceof Class<?> array && array.isArray()) {
-                visit(array.getComponentType());
-            } else if (type instanceof Class<?> plain && isOwn(plain) && isPublic(plain) && visited.add(plain)) {
-                api.add(plain.getName(), signatures(plain));
+                visitTypes(array.getComponentType());
+            } else if (type instanceof Class<?> rawClass
+                    && isKvctlClass(rawClass)
+                    && isPublic(rawClass)
+                    && visited.add(rawClass)) {
+                api.add(rawClass.getName(), collectSignatures(rawClass));
             }
         }
     }
@@ -61,13 +64,13 @@ final class ReleasedApiTest {
      * Returns the erased signatures of a type's public members, as client class files refer to them, and visits the
      * types that they mention.
      */
-    private Set<String> signatures(Class<?> type) {
+    private Set<String> collectSignatures(Class<?> type) {
         Set<String> signatures = new HashSet<>();
-        visit(type.getGenericSuperclass());
-        visit(type.getGenericInterfaces());
-        visit(type.getClasses());
+        visitTypes(type.getGenericSuperclass());
+        visitTypes(type.getGenericInterfaces());
+        visitTypes(type.getClasses());
         if (type.isSealed()) {
-            visit(type.getPermittedSubclasses());
+            visitTypes(type.getPermittedSubclasses());
         }
         if (type.getSuperclass() != null && type.getSuperclass() != Object.class && isPublic(type.getSuperclass())) {
             signatures.add("is " + type.getSuperclass().getTypeName());
@@ -76,25 +79,26 @@ final class ReleasedApiTest {
                 .filter(ReleasedApiTest::isPublic)
                 .forEach(each -> signatures.add("is " + each.getTypeName()));
         for (Field field : type.getFields()) {
-            visit(field.getGenericType());
+            visitTypes(field.getGenericType());
             signatures.add(field.getName() + " " + field.getType().getTypeName());
         }
         for (Constructor<?> constructor : type.getConstructors()) {
-            addExecutable(constructor, "new", "", signatures);
+            addMethodOrConstructor(constructor, "new", "", signatures);
         }
         for (Method method : type.getMethods()) {
-            if (isOwn(method.getDeclaringClass()) && !method.isBridge()) {
-                visit(method.getGenericReturnType());
+            if (isKvctlClass(method.getDeclaringClass()) && !method.isBridge()) {
+                visitTypes(method.getGenericReturnType());
                 String name = (Modifier.isStatic(method.getModifiers()) ? "static " : "") + method.getName();
-                addExecutable(method, name, " " + method.getReturnType().getTypeName(), signatures);
+                addMethodOrConstructor(
+                        method, name, " " + method.getReturnType().getTypeName(), signatures);
             }
         }
         return signatures;
     }
 
-    private void addExecutable(Executable executable, String name, String result, Set<String> signatures) {
-        visit(executable.getGenericParameterTypes());
-        visit(executable.getGenericExceptionTypes());
+    private void addMethodOrConstructor(Executable executable, String name, String result, Set<String> signatures) {
+        visitTypes(executable.getGenericParameterTypes());
+        visitTypes(executable.getGenericExceptionTypes());
         String call = Arrays.stream(executable.getParameterTypes())
                 .map(Class::getTypeName)
                 .collect(Collectors.joining(", ", name + "(", ")"));
@@ -104,7 +108,7 @@ final class ReleasedApiTest {
         }
     }
 
-    private static boolean isOwn(Class<?> type) {
+    private static boolean isKvctlClass(Class<?> type) {
         return type.getName().startsWith("kvctl.");
     }
 

@@ -18,8 +18,8 @@ final class ReleasedCommandsTest {
     @Test
     void releasedCommandsKeepTheirOptions() throws IOException {
         ReleasedNames commands = new ReleasedNames("released-commands.txt");
-        Shell shell = new Shell(new TestConsole().console(), Settings.of(Map.of()));
-        addCommand("kvctl", new Commands(shell).tree().getCommandSpec(), commands);
+        Shell shell = new Shell(new TestConsole().console(), Settings.fromEnvironment(Map.of()));
+        addCommand("kvctl", new CommandDispatcher(shell).commandTree().getCommandSpec(), commands);
         commands.add("kvctl repl", MetaCommands.NAMES);
         commands.verify();
     }

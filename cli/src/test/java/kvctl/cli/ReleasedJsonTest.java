@@ -20,14 +20,14 @@ import org.junit.jupiter.api.io.TempDir;
  * no cluster or that run on virtual time; {@code ReleasedJsonIT} covers those that need real processes.
  */
 final class ReleasedJsonTest {
-    private static final List<String> FILES = List.of(
+    private static final List<String> RELEASED_FIELD_FILES = List.of(
             "released-json-offline.txt",
             "released-json-simulated.txt",
             "released-json-processes.txt",
             "released-json-programs.txt");
 
     /** The released commands that have no JSON output to check, grouped by the reason for the exemption. */
-    private static final Map<String, List<String>> WITHOUT_JSON = Map.of(
+    private static final Map<String, List<String>> COMMANDS_WITHOUT_JSON = Map.of(
             "only has subcommands",
             List.of("checkpoint", "cluster", "explain", "migrate", "nemesis", "node", "replica", "topology"),
             "is interactive",
@@ -51,22 +51,24 @@ final class ReleasedJsonTest {
     Path directory;
 
     @Test
-    void everyReleasedCommandHasPinnedFieldsOrAReason() throws IOException {
+    void everyReleasedCommandHasRecordedJsonFieldsOrIsExempt() throws IOException {
         Set<String> commands =
                 new ReleasedNames("released-commands.txt").released().keySet();
         Set<String> unpinned = new TreeSet<>(commands);
-        WITHOUT_JSON.values().forEach(exempt -> exempt.forEach(command -> unpinned.remove("kvctl " + command)));
-        for (String file : FILES) {
+        COMMANDS_WITHOUT_JSON
+                .values()
+                .forEach(exempt -> exempt.forEach(command -> unpinned.remove("kvctl " + command)));
+        for (String file : RELEASED_FIELD_FILES) {
             new ReleasedNames(file).released().forEach((line, fields) -> {
                 if (!fields.isEmpty()) {
-                    unpinned.remove(commandOf(line, commands));
+                    unpinned.remove(findInvokedCommand(line, commands));
                 }
             });
         }
         assertThat(unpinned).isEmpty();
     }
 
-    private static String commandOf(String line, Set<String> commands) {
+    private static String findInvokedCommand(String line, Set<String> commands) {
         return commands.stream()
                 .filter(command -> ("kvctl " + line + " ").startsWith(command + " "))
                 .max(Comparator.comparingInt(String::length))
@@ -74,83 +76,86 @@ final class ReleasedJsonTest {
     }
 
     @Test
-    void commandsWithoutAClusterKeepTheirFields() throws Exception {
+    void offlineCommandsKeepTheirJsonFields() throws Exception {
         TestConsole console = new TestConsole();
         console.env.put("KVCTL_HOME", directory.toString());
         JsonOutputRecorder output = new JsonOutputRecorder("released-json-offline.txt", directory, line -> {
-            int code = console.run(Tokenizer.split(line).words());
-            return new SimulatedShell.Ran(line, code, console.out(), console.err());
+            int code = console.run(Tokenizer.tokenize(line).args());
+            return new SimulatedShell.CommandResult(line, code, console.out(), console.err());
         });
         Files.writeString(directory.resolve("history.jsonl"), """
                 {"process":1,"kind":"put","key":"a","argument":"1","startNs":1,"endNs":2,"outcome":"done"}
                 """);
         Files.writeString(directory.resolve("bench.json"), "{\"schema\":\"kvctl/bench/1\",\"ops\":1,\"ops_per_s\":1}");
 
-        output.json("bench compare DIR/bench.json DIR/bench.json");
-        output.json("version", "verify --list", "demo", "lesson", "check DIR/history.jsonl");
-        output.json("simulate --seed 1 --nodes 3 --groups 1");
-        output.columns("simulate --seed 1 --nodes 3 --groups 1");
-        output.ndjson("simulate --seed 1 --nodes 3 --groups 1 --coverage");
-        output.error("-e 'client nowhere'", 2);
-        output.verify();
+        output.recordJson("bench compare DIR/bench.json DIR/bench.json");
+        output.recordJson("version", "verify --list", "demo", "lesson", "check DIR/history.jsonl");
+        output.recordJson("simulate --seed 1 --nodes 3 --groups 1");
+        output.recordCsvColumns("simulate --seed 1 --nodes 3 --groups 1");
+        output.recordNdjson("simulate --seed 1 --nodes 3 --groups 1 --coverage");
+        output.recordError("-e 'client nowhere'", 2);
+        output.verifyReleasedFields();
     }
 
     @Test
-    void commandsOnASimulatedClusterKeepTheirFields() throws Exception {
+    void commandsOnSimulatedClusterKeepTheirJsonFields() throws Exception {
         try (SimulatedShell shell = new SimulatedShell(3, 4, directory)) {
             JsonOutputRecorder output = new JsonOutputRecorder("released-json-simulated.txt", directory, shell::run);
-            recordWrites(output);
-            recordReads(output);
-            recordFiles(output);
-            recordStatus(output);
-            recordFaults(output);
-            recordReconfigurations(output);
-            output.verify();
+            recordWriteCommands(output);
+            recordReadCommands(output);
+            recordImportExportAndBench(output);
+            recordStatusCommands(output);
+            recordFaultCommands(output);
+            recordReconfigurationCommands(output);
+            output.verifyReleasedFields();
         }
     }
 
-    private static void recordWrites(JsonOutputRecorder output) throws Exception {
-        output.json("cas city 0 Agra", "put city Pune --ack leader", "append city !", "delete city", "delete a b");
-        output.json("put \"\\xff\" \"\\xff\"", "put city Delhi --ttl 1h", "incr count", "txn incr count");
-        output.json("ttl count 1h", "persist count", "delete --prefix none: --yes");
+    private static void recordWriteCommands(JsonOutputRecorder output) throws Exception {
+        output.recordJson(
+                "cas city 0 Agra", "put city Pune --ack leader", "append city !", "delete city", "delete a b");
+        output.recordJson("put \"\\xff\" \"\\xff\"", "put city Delhi --ttl 1h", "incr count", "txn incr count");
+        output.recordJson("ttl count 1h", "persist count", "delete --prefix none: --yes");
     }
 
-    private static void recordReads(JsonOutputRecorder output) throws Exception {
-        output.json("get city", "get city --read stale", "get \"\\xff\"", "get city count --read stale", "ttl city");
-        output.json("scan", "scan --limit 1 --read stale", "scan --keys-only", "scan --count --read stale", "keys");
-        output.json("watch city --from 0 --count 1");
+    private static void recordReadCommands(JsonOutputRecorder output) throws Exception {
+        output.recordJson(
+                "get city", "get city --read stale", "get \"\\xff\"", "get city count --read stale", "ttl city");
+        output.recordJson(
+                "scan", "scan --limit 1 --read stale", "scan --keys-only", "scan --count --read stale", "keys");
+        output.recordJson("watch city --from 0 --count 1");
     }
 
-    private void recordFiles(JsonOutputRecorder output) throws Exception {
+    private void recordImportExportAndBench(JsonOutputRecorder output) throws Exception {
         Files.writeString(directory.resolve("keys.csv"), "key,value\nriver,Ganga\n");
-        output.json("import DIR/keys.csv", "export");
-        output.json("bench --ops 20 --warmup 0");
+        output.recordJson("import DIR/keys.csv", "export");
+        output.recordJson("bench --ops 20 --warmup 0");
     }
 
-    private static void recordStatus(JsonOutputRecorder output) throws Exception {
-        output.json("status", "shards", "locate city", "query");
-        output.columns("status");
-        output.prepare("kill n4");
-        output.json("status");
-        output.prepare("start n4", "wait healthy");
+    private static void recordStatusCommands(JsonOutputRecorder output) throws Exception {
+        output.recordJson("status", "shards", "locate city", "query");
+        output.recordCsvColumns("status");
+        output.runSetup("kill n4");
+        output.recordJson("status");
+        output.runSetup("start n4", "wait healthy");
     }
 
-    private static void recordFaults(JsonOutputRecorder output) throws Exception {
-        output.json("cut n1-n4", "clog n2-n4", "isolate n4", "partition n4", "delay n1-n4 1ms", "drop n1-n4 1%");
-        output.json("duplicate n1-n4 1%", "reorder n1-n4 1%", "disk n4 slow 1ms");
-        output.json("clock n4 rate 1.01", "faults", "heal");
-        output.json("transfer g1 n2", "campaign g1 n1");
-        output.prepare("wait healthy");
+    private static void recordFaultCommands(JsonOutputRecorder output) throws Exception {
+        output.recordJson("cut n1-n4", "clog n2-n4", "isolate n4", "partition n4", "delay n1-n4 1ms", "drop n1-n4 1%");
+        output.recordJson("duplicate n1-n4 1%", "reorder n1-n4 1%", "disk n4 slow 1ms");
+        output.recordJson("clock n4 rate 1.01", "faults", "heal");
+        output.recordJson("transfer g1 n2", "campaign g1 n1");
+        output.runSetup("wait healthy");
     }
 
-    private static void recordReconfigurations(JsonOutputRecorder output) throws Exception {
-        output.json("replica add g1 n4 --plan", "replica add g1 n4 --wait", "replica remove g1 n4 --yes --wait");
-        output.json("replica move g1 n3 n4 --wait", "rebalance --without n4 --wait");
-        output.json("join g2 n1 n2 n3 --plan", "explain join g2 n1 n2 n3");
-        output.prepare("wait migrated");
-        output.json("migrate throttle 1MiB/s", "migrate pause", "leave g2 --no-wait", "migrations");
-        output.json("migrate resume");
-        output.prepare("wait migrated");
-        output.json("join g3 n1 n2 n3 --wait", "move 0 g3 --wait");
+    private static void recordReconfigurationCommands(JsonOutputRecorder output) throws Exception {
+        output.recordJson("replica add g1 n4 --plan", "replica add g1 n4 --wait", "replica remove g1 n4 --yes --wait");
+        output.recordJson("replica move g1 n3 n4 --wait", "rebalance --without n4 --wait");
+        output.recordJson("join g2 n1 n2 n3 --plan", "explain join g2 n1 n2 n3");
+        output.runSetup("wait migrated");
+        output.recordJson("migrate throttle 1MiB/s", "migrate pause", "leave g2 --no-wait", "migrations");
+        output.recordJson("migrate resume");
+        output.runSetup("wait migrated");
+        output.recordJson("join g3 n1 n2 n3 --wait", "move 0 g3 --wait");
     }
 }

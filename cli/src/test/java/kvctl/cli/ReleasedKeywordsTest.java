@@ -17,32 +17,34 @@ import org.junit.jupiter.api.Test;
  */
 final class ReleasedKeywordsTest {
     @Test
-    void enumsKeepTheConstantsThatAreKeywords() throws Exception {
+    void enumConstantsUsedAsKeywordsAreNotRenamed() throws Exception {
         List<List<String>> enums = new ArrayList<>();
-        MainSources.classesContaining(Pattern.compile("\\benum [A-Z]")).forEach(type -> addEnums(type, enums));
+        MainSources.classesContaining(Pattern.compile("\\benum [A-Z]"))
+                .forEach(type -> collectEnumConstants(type, enums));
         ReleasedNames keywords = new ReleasedNames("released-keywords.txt");
         keywords.released()
                 .forEach((heading, released) -> keywords.add(
                         heading,
                         Collections.max(
                                 enums,
-                                Comparator.comparingLong((List<String> constants) -> countShared(constants, released))
+                                Comparator.comparingLong(
+                                                (List<String> constants) -> countReleasedConstants(constants, released))
                                         .thenComparing(List::size, Comparator.reverseOrder()))));
         keywords.verify();
     }
 
-    private static void addEnums(Class<?> type, List<List<String>> enums) {
+    private static void collectEnumConstants(Class<?> type, List<List<String>> enums) {
         if (type.isEnum()) {
             enums.add(Arrays.stream(type.getEnumConstants())
                     .map(constant -> ((Enum<?>) constant).name())
                     .toList());
         }
         for (Class<?> nested : type.getDeclaredClasses()) {
-            addEnums(nested, enums);
+            collectEnumConstants(nested, enums);
         }
     }
 
-    private static long countShared(List<String> constants, Set<String> released) {
+    private static long countReleasedConstants(List<String> constants, Set<String> released) {
         return constants.stream().filter(released::contains).count();
     }
 }

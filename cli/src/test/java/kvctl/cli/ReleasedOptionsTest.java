@@ -25,16 +25,16 @@ final class ReleasedOptionsTest {
     private SimulatedShell kvctl;
 
     @BeforeEach
-    void up() {
+    void startCluster() {
         kvctl = new SimulatedShell(3, 4, home);
     }
 
     @AfterEach
-    void down() {
+    void stopCluster() {
         kvctl.close();
     }
 
-    private String out(String line) {
+    private String runAndGetOutput(String line) {
         return kvctl.run(line).succeeds().out();
     }
 
@@ -49,13 +49,13 @@ final class ReleasedOptionsTest {
                 "reorder n1-n2 10%",
                 "partition 'n1'"
             })
-    void aFaultEndsByItselfAfterItsTime(String fault) {
-        out(fault + " --for 2s");
+    void faultIsRemovedAfterItsDuration(String fault) {
+        runAndGetOutput(fault + " --for 2s");
 
-        out("sleep 1s");
-        assertThat(out("faults --no-header")).contains(fault);
-        out("sleep 1100ms");
-        assertThat(out("faults --no-header")).isEmpty();
+        runAndGetOutput("sleep 1s");
+        assertThat(runAndGetOutput("faults --no-header")).contains(fault);
+        runAndGetOutput("sleep 1100ms");
+        assertThat(runAndGetOutput("faults --no-header")).isEmpty();
     }
 
     @ParameterizedTest
@@ -69,26 +69,27 @@ final class ReleasedOptionsTest {
                 "disk leader:g1 full",
                 "clock leader:g1 rate 0.01"
             })
-    void aFaultFollowsTheLeaderThatItDeposes(String fault) {
-        SimulatedShell.Ran ran = kvctl.run(fault + " --follow --for 5s").succeeds();
+    void followFaultMovesToNewLeaderAfterDeposingOldOne(String fault) {
+        SimulatedShell.CommandResult result =
+                kvctl.run(fault + " --follow --for 5s").succeeds();
 
-        assertThat(ran.err()).contains("f1 is now ");
-        assertThat(out("faults --no-header")).isEmpty();
+        assertThat(result.err()).contains("f1 is now ");
+        assertThat(runAndGetOutput("faults --no-header")).isEmpty();
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"duplicate leader:g1>all 50%", "reorder leader:g1>all 10%"})
-    void aFaultFollowsTheLeaderThatIsKilled(String fault) {
-        out("transfer g1 n1");
+    void followFaultMovesToNewLeaderAfterOldOneIsKilled(String fault) {
+        runAndGetOutput("transfer g1 n1");
         kvctl.cluster().later(500, () -> kvctl.cluster().kill(List.of("n1")));
 
         assertThat(kvctl.run(fault + " --follow --for 5s").succeeds().err()).containsPattern("f1 is now \\w+ 'n[23]>");
     }
 
     @Test
-    void aPartitionOfOneWayHasHalfOfTheCuts() {
-        assertThat(out("partition n1 --one-way -o json")).contains("\"rules\":3");
-        assertThat(out("partition n1 -o json")).contains("\"rules\":6");
+    void oneWayPartitionCutsHalfAsManyLinks() {
+        assertThat(runAndGetOutput("partition n1 --one-way -o json")).contains("\"rules\":3");
+        assertThat(runAndGetOutput("partition n1 -o json")).contains("\"rules\":6");
     }
 
     @ParameterizedTest
@@ -98,61 +99,62 @@ final class ReleasedOptionsTest {
         "replica move g1 n3 n4, n1 n2 n4",
         "rebalance --without n3, n1 n2 n4"
     })
-    void aChangeIsPlannedRefusedAndMade(String change, String nodes) {
-        String before = out("query");
+    void replicaChangeSupportsPlanExpectAndNoWaitOptions(String change, String nodes) {
+        String before = runAndGetOutput("query");
 
-        out(change + " --plan");
-        kvctl.run(change + " --expect 7").fails(7);
-        assertThat(out("query")).isEqualTo(before);
+        runAndGetOutput(change + " --plan");
+        kvctl.run(change + " --expect 7").exitsWith(7);
+        assertThat(runAndGetOutput("query")).isEqualTo(before);
 
-        out(change + " --expect 1 --no-wait");
-        out("wait migrated");
-        assertThat(out("query")).contains("g1\t1\t" + nodes + "\t");
+        runAndGetOutput(change + " --expect 1 --no-wait");
+        runAndGetOutput("wait migrated");
+        assertThat(runAndGetOutput("query")).contains("g1\t1\t" + nodes + "\t");
     }
 
     @Test
-    void aRebalanceIsWaitedFor() {
-        out("rebalance --without n3 --wait");
+    void rebalanceWithWaitBlocksUntilComplete() {
+        runAndGetOutput("rebalance --without n3 --wait");
 
-        out("wait migrated --timeout 20ms");
-        assertThat(out("query")).doesNotContain("n3");
+        runAndGetOutput("wait migrated --timeout 20ms");
+        assertThat(runAndGetOutput("query")).doesNotContain("n3");
     }
 
     @Test
-    void aGroupLeavesOnlyTheConfigurationThatWasExpected() {
-        String number = out("join g2 n1 n2 n3 --wait").replaceFirst("(?s)^configuration (\\d+).*", "$1");
-        String joined = out("query");
+    void leaveRequiresExpectedConfigurationNumberToMatch() {
+        String configNumber =
+                runAndGetOutput("join g2 n1 n2 n3 --wait").replaceFirst("(?s)^configuration (\\d+).*", "$1");
+        String joined = runAndGetOutput("query");
 
-        out("leave g2 --plan");
-        kvctl.run("leave g2 --expect 1").fails(7);
-        assertThat(out("query")).isEqualTo(joined);
+        runAndGetOutput("leave g2 --plan");
+        kvctl.run("leave g2 --expect 1").exitsWith(7);
+        assertThat(runAndGetOutput("query")).isEqualTo(joined);
 
-        out("leave g2 --wait --expect " + number);
-        assertThat(out("query")).doesNotContain("g2");
+        runAndGetOutput("leave g2 --wait --expect " + configNumber);
+        assertThat(runAndGetOutput("query")).doesNotContain("g2");
     }
 
     @Test
-    void valuesComeFromFiles() throws IOException {
+    void casAndAppendReadValueFromFile() throws IOException {
         Path file = Files.writeString(home.resolve("value"), "ab");
 
-        out("cas city 0 --from-file " + file);
-        out("append city --from-file " + file);
+        runAndGetOutput("cas city 0 --from-file " + file);
+        runAndGetOutput("append city --from-file " + file);
 
-        assertThat(out("get city")).isEqualTo("abab");
+        assertThat(runAndGetOutput("get city")).isEqualTo("abab");
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"cas city 1 Agra", "delete city"})
-    void aWriteWhoseOutcomeIsUnknownIsRepeatedWithItsId(String write) {
-        out("put city Delhi");
-        out("delay all 200ms");
-        String said = kvctl.run(write + " --timeout 100ms").fails(6).err();
-        out("heal");
-        out("sleep 1s");
-        out("put city Pune");
+    void writeRetriedWithSameRequestIdIsNotAppliedTwice(String write) {
+        runAndGetOutput("put city Delhi");
+        runAndGetOutput("delay all 200ms");
+        String stderr = kvctl.run(write + " --timeout 100ms").exitsWith(6).err();
+        runAndGetOutput("heal");
+        runAndGetOutput("sleep 1s");
+        runAndGetOutput("put city Pune");
 
-        out(write + " --request-id " + said.replaceFirst("(?s).*\\(request ([^)]+)\\).*", "$1"));
+        runAndGetOutput(write + " --request-id " + stderr.replaceFirst("(?s).*\\(request ([^)]+)\\).*", "$1"));
 
-        assertThat(out("get city")).isEqualTo("Pune");
+        assertThat(runAndGetOutput("get city")).isEqualTo("Pune");
     }
 }

@@ -23,28 +23,29 @@ import picocli.CommandLine;
  * by this class.
  */
 public final class SimulatedShell implements AutoCloseable {
-    private static final List<String> OF_PROCESSES = List.of("kill", "start", "restart", "pause", "resume");
+    private static final List<String> PROCESS_COMMANDS = List.of("kill", "start", "restart", "pause", "resume");
 
     /** Commands and options that cannot run on virtual time, because they start threads or open real sockets. */
-    private static final List<String> OF_REAL_TIME = List.of(
+    private static final List<String> REAL_TIME_ARGUMENTS = List.of(
             "check", "demo", "doctor", "lesson", "nemesis", "repl", "top", "ui", "verify", "--rate", "--report");
 
-    private static final CommandLine TREE =
-            new Commands(new Shell(new TestConsole().console(), Settings.of(Map.of()))).tree();
+    private static final CommandLine COMMAND_TREE = new CommandDispatcher(
+                    new Shell(new TestConsole().console(), Settings.fromEnvironment(Map.of())))
+            .commandTree();
 
     private final TestConsole kv = new TestConsole();
     private final SimulatedCluster cluster;
-    private final RandomGenerator dice;
+    private final RandomGenerator random;
     private final Shell shell;
-    private final Commands commands;
+    private final CommandDispatcher commands;
 
     /** The exit code and output of one command line. */
-    public record Ran(String line, int code, String out, String err) {
-        public Ran succeeds() {
-            return fails(0);
+    public record CommandResult(String line, int code, String out, String err) {
+        public CommandResult succeeds() {
+            return exitsWith(0);
         }
 
-        public Ran fails(int expected) {
+        public CommandResult exitsWith(int expected) {
             assertThat(code).as("%s%n%s%n%s", line, out, err).isEqualTo(expected);
             return this;
         }
@@ -57,46 +58,48 @@ public final class SimulatedShell implements AutoCloseable {
      */
     public SimulatedShell(long seed, int nodes, Path home) {
         cluster = new SimulatedCluster(seed, nodes, 3);
-        dice = new SplittableRandom(seed);
+        random = new SplittableRandom(seed);
         kv.env.put("KVCTL_HOME", home.toString());
         ShardMap.Node first = cluster.map().nodes().get(0);
-        shell = new Shell(kv.console(), Settings.of(kv.env).withCluster(first.host() + ":" + first.port()), cluster);
-        commands = new Commands(shell);
+        shell = new Shell(
+                kv.console(), Settings.fromEnvironment(kv.env).withCluster(first.host() + ":" + first.port()), cluster);
+        commands = new CommandDispatcher(shell);
     }
 
     public SimulatedCluster cluster() {
         return cluster;
     }
 
-    public Ran run(String line) {
-        List<String> words = List.of(Tokenizer.split(line).words());
-        assertThat(words).as("words that work on virtual time").doesNotContainAnyElementsOf(OF_REAL_TIME);
+    public CommandResult run(String line) {
+        List<String> args = List.of(Tokenizer.tokenize(line).args());
+        assertThat(args).as("words that work on virtual time").doesNotContainAnyElementsOf(REAL_TIME_ARGUMENTS);
         kv.outBytes.reset();
         kv.errBytes.reset();
         int code = 0;
-        if (OF_PROCESSES.contains(words.get(0))) {
-            doToProcesses(words.get(0), words.subList(1, words.size()));
+        if (PROCESS_COMMANDS.contains(args.get(0))) {
+            emulateProcessCommand(args.get(0), args.subList(1, args.size()));
         } else {
-            code = commands.run(seeded(words));
+            code = commands.run(addSeedIfMissing(args));
         }
         shell.console().flush();
-        return new Ran(line, code, kv.out(), kv.err());
+        return new CommandResult(line, code, kv.out(), kv.err());
     }
 
     /** Appends a deterministic {@code --seed} option if the command would otherwise choose a random seed. */
-    private String[] seeded(List<String> words) {
-        List<String> all = new ArrayList<>(words);
-        boolean draws = TREE.getSubcommands().get(words.get(0)).getCommandSpec().findOption("--seed") != null;
-        if (draws && !words.contains("--seed")) {
-            all.addAll(List.of("--seed", Integer.toString(dice.nextInt(1_000))));
+    private String[] addSeedIfMissing(List<String> args) {
+        List<String> all = new ArrayList<>(args);
+        boolean acceptsSeed =
+                COMMAND_TREE.getSubcommands().get(args.get(0)).getCommandSpec().findOption("--seed") != null;
+        if (acceptsSeed && !args.contains("--seed")) {
+            all.addAll(List.of("--seed", Integer.toString(random.nextInt(1_000))));
         }
         return all.toArray(String[]::new);
     }
 
-    private void doToProcesses(String verb, List<String> chosen) {
-        shell.begin();
-        List<String> nodes = new NodeSelector(new NodeResolver(shell), dice).select(chosen);
-        switch (verb) {
+    private void emulateProcessCommand(String command, List<String> selectors) {
+        shell.resetSettings();
+        List<String> nodes = new NodeSelector(new NodeResolver(shell), random).select(selectors);
+        switch (command) {
             case "kill" -> cluster.kill(nodes);
             case "start" -> cluster.start(nodes);
             case "pause" -> cluster.pause(nodes);

@@ -14,7 +14,7 @@ public final class TestConsole {
     // Use a generous timeout, because the test machine may be under load.
     public final Map<String, String> env = new HashMap<>(Map.of("KVCTL_TIMEOUT", "30s"));
     public byte[] in = new byte[0];
-    public Console.Terminals terminals = Console.Terminals.NONE;
+    public Console.TtyFlags terminals = Console.TtyFlags.NONE;
 
     /** Clears the captured output, runs a command line as {@code main} does, and returns its exit code. */
     public int run(String... args) {
@@ -27,7 +27,7 @@ public final class TestConsole {
      * Runs {@code status} to establish the connection, and then runs the command line. Use this to test short timeouts,
      * so that connection setup does not count against the timeout.
      */
-    public int runConnected(String line) {
+    public int connectAndRun(String line) {
         return run("-e", "status", "-e", line);
     }
 
@@ -35,18 +35,18 @@ public final class TestConsole {
         return new Console(new ByteArrayInputStream(in), outBytes, errBytes, terminals, env);
     }
 
-    public void input(String text) {
+    public void setInput(String text) {
         in = text.getBytes(StandardCharsets.UTF_8);
     }
 
     /** Simulates a terminal on all three standard streams, with colours disabled. */
-    public void onTerminal() {
-        terminals = new Console.Terminals(true, true, true);
+    public void simulateTerminal() {
+        terminals = new Console.TtyFlags(true, true, true);
         env.put("NO_COLOR", "1");
     }
 
-    public void piped() {
-        terminals = Console.Terminals.NONE;
+    public void simulatePipes() {
+        terminals = Console.TtyFlags.NONE;
     }
 
     public String out() {

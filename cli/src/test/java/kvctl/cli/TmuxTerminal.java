@@ -17,7 +17,7 @@ import org.awaitility.Awaitility;
 
 /** A real terminal running a shell, for end-to-end tests. It uses tmux to send keystrokes and to capture the screen. */
 public final class TmuxTerminal {
-    public static final Duration PATIENCE = Duration.ofSeconds(120);
+    public static final Duration TIMEOUT = Duration.ofSeconds(120);
 
     private final Path home;
     private final String socket;
@@ -28,12 +28,12 @@ public final class TmuxTerminal {
      * @param home the {@code KVCTL_HOME} directory of the session
      */
     public TmuxTerminal(Path home, int columns, int lines) throws Exception {
-        assertThat(exists("tmux"))
+        assertThat(isInstalled("tmux"))
                 .as("tmux is installed (install.sh --test does it)")
                 .isTrue();
         this.home = home;
         this.socket = "kvctl-it-" + ProcessHandle.current().pid() + "-" + Integer.toHexString(home.hashCode());
-        tmux(
+        runTmux(
                 "-f",
                 "/dev/null",
                 "new-session",
@@ -44,7 +44,7 @@ public final class TmuxTerminal {
                 Integer.toString(columns),
                 "-y",
                 Integer.toString(lines),
-                "env KVCTL_HOME='" + home + "' XDG_CACHE_HOME='" + Shipped.cache()
+                "env KVCTL_HOME='" + home + "' XDG_CACHE_HOME='" + BuildArtifacts.cdsCacheDir()
                         + "' KVCTL_CLUSTER= KVCTL_TIMEOUT=60s TERM=xterm-256color PS1='shell> ' sh");
     }
 
@@ -52,20 +52,20 @@ public final class TmuxTerminal {
      * Types a line and presses Enter. Callers should wait for the prompt first, so that a running command does not
      * consume the input.
      */
-    public void type(String line) throws Exception {
-        keys(line);
-        key("Enter");
+    public void typeLine(String line) throws Exception {
+        typeText(line);
+        pressKey("Enter");
     }
 
-    public void keys(String text) throws Exception {
-        tmux("send-keys", "-t", "r", "-l", text);
+    public void typeText(String text) throws Exception {
+        runTmux("send-keys", "-t", "r", "-l", text);
     }
 
     /** Pastes text as a terminal does, using bracketed paste and sending each line feed as a carriage return. */
     public void paste(String text) throws Exception {
         Path file = Files.writeString(Files.createTempFile(home, "paste", ".txt"), text);
-        tmux("load-buffer", file.toString());
-        tmux("paste-buffer", "-p", "-t", "r");
+        runTmux("load-buffer", file.toString());
+        runTmux("paste-buffer", "-p", "-t", "r");
     }
 
     /**
@@ -73,56 +73,56 @@ public final class TmuxTerminal {
      *
      * @param name the tmux name of the key, such as {@code C-c}
      */
-    public void key(String name) throws Exception {
-        tmux("send-keys", "-t", "r", name);
+    public void pressKey(String name) throws Exception {
+        runTmux("send-keys", "-t", "r", name);
     }
 
-    public void see(String text) {
+    public void awaitText(String text) {
         Awaitility.await()
-                .atMost(PATIENCE)
-                .untilAsserted(() -> assertThat(screen()).contains(text));
+                .atMost(TIMEOUT)
+                .untilAsserted(() -> assertThat(captureScreen()).contains(text));
     }
 
     /**
      * Waits until the screen ends with the given text. Use this to match the current prompt rather than one on an
      * earlier line.
      */
-    public void seeLast(String text) {
+    public void awaitTextAtEnd(String text) {
         Awaitility.await()
-                .atMost(PATIENCE)
-                .untilAsserted(() -> assertThat(screen().strip()).endsWith(text));
+                .atMost(TIMEOUT)
+                .untilAsserted(() -> assertThat(captureScreen().strip()).endsWith(text));
     }
 
     /** Returns the zero-based column of the cursor. */
-    public int column() throws Exception {
-        return Integer.parseInt(tell("cursor_x"));
+    public int cursorColumn() throws Exception {
+        return Integer.parseInt(queryVariable("cursor_x"));
     }
 
     /** Returns the value of a tmux format variable for this terminal, such as {@code cursor_x}. */
-    public String tell(String name) throws Exception {
-        return tmux("display-message", "-t", "r", "-p", "#{" + name + "}").strip();
+    public String queryVariable(String name) throws Exception {
+        return runTmux("display-message", "-t", "r", "-p", "#{" + name + "}").strip();
     }
 
-    public String screen() throws Exception {
-        return tmux("capture-pane", "-t", "r", "-p");
+    public String captureScreen() throws Exception {
+        return runTmux("capture-pane", "-t", "r", "-p");
     }
 
-    public String tmux(String... words) throws Exception {
+    public String runTmux(String... args) throws Exception {
         List<String> command = new ArrayList<>(List.of("tmux", "-L", socket));
-        command.addAll(List.of(words));
+        command.addAll(List.of(args));
         Path out = Files.createTempFile(home, "tmux", ".out");
         Process process = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(out.toFile())
                 .start();
-        assertThat(process.waitFor(PATIENCE.toSeconds(), SECONDS)).isTrue();
-        String said = Files.readString(out, UTF_8);
+        assertThat(process.waitFor(TIMEOUT.toSeconds(), SECONDS)).isTrue();
+        String output = Files.readString(out, UTF_8);
         Files.delete(out);
-        assertThat(process.exitValue()).as(said).isZero();
-        return said;
+        assertThat(process.exitValue()).as(output).isZero();
+        return output;
     }
 
-    private static boolean exists(String program) throws Exception {
+    private static boolean isInstalled(String program) throws Exception {
         return new ProcessBuilder("sh", "-c", "command -v " + program + " >/dev/null")
                         .start()
                         .waitFor()
@@ -133,7 +133,7 @@ public final class TmuxTerminal {
      * Returns the first of three consecutive free ports, from a range below the ports of other tests. Parallel test
      * JVMs use separate ranges, because a port is not bound until some time after it was found to be free.
      */
-    public static int freePort() throws IOException {
+    public static int findFreePortRange() throws IOException {
         int range = 4_000 + (Integer.getInteger("kvctl.fork", 1) - 1) % 2 * 3_000;
         while (true) {
             int base = ThreadLocalRandom.current().nextInt(range, range + 3_000 - 3);

@@ -30,68 +30,68 @@ final class VersionGuaranteesTest {
         kvctl.close();
     }
 
-    private long version(String command) {
+    private long runAndGetVersion(String command) {
         String json = kvctl.run(command + " -o json").succeeds().out();
         return Long.parseLong(json.replaceFirst("(?s).*\"version\":(\\d+).*", "$1"));
     }
 
-    private SimulatedShell.Ran watch(String what, long from) {
-        return kvctl.run("watch " + what + " --from " + from + " --count 1 --for 1s");
+    private SimulatedShell.CommandResult watch(String target, long from) {
+        return kvctl.run("watch " + target + " --from " + from + " --count 1 --for 1s");
     }
 
     @Test
-    void T6_restoringMissingKeysRevokesOldTokensAndEndsWatches() {
-        long revived = version("cas {r}lock 0 ann --ttl 10m");
-        long held = version("put {r}held carl");
+    void T6_restoringMissingKeysRevokesOldTokensAndCancelsWatches() {
+        long oldToken = runAndGetVersion("cas {r}lock 0 ann --ttl 10m");
+        long held = runAndGetVersion("put {r}held carl");
         kvctl.run("backup " + backup).succeeds();
-        long position = version("delete {r}lock");
+        long position = runAndGetVersion("delete {r}lock");
 
         kvctl.run("restore --missing " + backup).succeeds();
 
-        assertThat(version("get {r}lock")).isGreaterThan(position).isLessThan(1L << 53);
-        kvctl.run("txn if {r}lock version " + revived + " then put {r}text stale")
-                .fails(7);
+        assertThat(runAndGetVersion("get {r}lock")).isGreaterThan(position).isLessThan(1L << 53);
+        kvctl.run("txn if {r}lock version " + oldToken + " then put {r}text stale")
+                .exitsWith(7);
         kvctl.run("txn if {r}held version " + held + " then put {r}text fine").succeeds();
-        watch("{r}lock", position).fails(7);
-        assertThat(watch("--prefix {r}", position).fails(7).err())
+        watch("{r}lock", position).exitsWith(7);
+        assertThat(watch("--prefix {r}", position).exitsWith(7).err())
                 .contains("Start a new watch first, and then read the keys again.");
     }
 
     @Test
-    void T6_eachNewClusterContinuesAboveTheVersionsOfTheLostOne() {
+    void T6_restoredClusterIssuesHigherVersionsThanLostCluster() {
         kvctl.run("put lock ann").succeeds();
         kvctl.run("backup " + backup).succeeds();
         for (int seed = 2; seed <= 3; seed++) {
             kvctl.run("put lock bob").succeeds();
-            long lastToken = version("put lock carl");
-            long inEmptyShard = version("put other x");
+            long lastToken = runAndGetVersion("put lock carl");
+            long inEmptyShard = runAndGetVersion("put other x");
             kvctl.close();
             kvctl = new SimulatedShell(seed, 3, home);
 
             kvctl.run("restore " + backup).succeeds();
 
-            assertThat(version("get lock")).isGreaterThan(lastToken);
-            assertThat(version("put other x")).isGreaterThan(inEmptyShard);
-            watch("lock", lastToken).fails(7);
+            assertThat(runAndGetVersion("get lock")).isGreaterThan(lastToken);
+            assertThat(runAndGetVersion("put other x")).isGreaterThan(inEmptyShard);
+            watch("lock", lastToken).exitsWith(7);
         }
     }
 
     @Test
-    void aRefusedRestoreChangesNothing() {
+    void rejectedRestoreChangesNothing() {
         for (int i = 0; i < 5; i++) {
             kvctl.run("put busy " + i).succeeds();
         }
         kvctl.run("backup " + backup).succeeds();
-        long position = version("put {q}a 1");
+        long position = runAndGetVersion("put {q}a 1");
 
-        assertThat(kvctl.run("restore " + backup).fails(7).err()).contains("This cluster has 2 keys");
+        assertThat(kvctl.run("restore " + backup).exitsWith(7).err()).contains("This cluster has 2 keys");
 
-        assertThat(version("put {q}b 2")).isEqualTo(position + 1);
+        assertThat(runAndGetVersion("put {q}b 2")).isEqualTo(position + 1);
         assertThat(watch("--prefix {q}", position).succeeds().out()).contains("{q}b");
     }
 
     @Test
-    void aRestoreThatFailsOnFullDisksSaysThatWatchesMayHaveEnded() {
+    void restoreFailingOnFullDisksWarnsOfCancelledWatches() {
         kvctl.run("put city Delhi").succeeds();
         kvctl.run("backup " + backup).succeeds();
         kvctl.run("disk all full").succeeds();
@@ -102,30 +102,30 @@ final class VersionGuaranteesTest {
     }
 
     @Test
-    void aWatchCanStartFromTheCurrentVersionOfAKeyWhoseEventsAreGone() {
-        long quiet = version("put {q}quiet x");
-        long outdated = version("put {q}changed x");
+    void watchCanStartAtCurrentKeyVersionAfterEventsAreDiscarded() {
+        long quiet = runAndGetVersion("put {q}quiet x");
+        long outdated = runAndGetVersion("put {q}changed x");
         kvctl.run("put {q}changed y").succeeds();
         kvctl.run("backup " + backup).succeeds();
         // This restore discards all watch events but does not change any key.
         kvctl.run("restore --missing " + backup).succeeds();
 
         watch("{q}quiet", quiet).succeeds();
-        watch("{q}changed", outdated).fails(7);
-        watch("{q}absent", 0).fails(7);
-        watch("--prefix {q}quiet", quiet).fails(7);
+        watch("{q}changed", outdated).exitsWith(7);
+        watch("{q}absent", 0).exitsWith(7);
+        watch("--prefix {q}quiet", quiet).exitsWith(7);
         kvctl.run("put {q}quiet y").succeeds();
-        watch("{q}quiet", quiet).fails(7);
+        watch("{q}quiet", quiet).exitsWith(7);
     }
 
     @Test
-    void aReusedRequestIdIsRefused() {
+    void requestIdReusedForDifferentWriteIsRejected() {
         String id = " --request-id 19a2b3c4d5e-7c1e9a0b12345678-1";
-        long version = version("put n 1" + id);
+        long version = runAndGetVersion("put n 1" + id);
         for (String other : new String[] {"put n 2", "put n 2 --ack leader", "incr n 5", "delete n"}) {
-            assertThat(kvctl.run(other + id).fails(2).err()).contains("already used for another write");
+            assertThat(kvctl.run(other + id).exitsWith(2).err()).contains("already used for another write");
         }
-        assertThat(version("put n 1" + id)).isEqualTo(version);
+        assertThat(runAndGetVersion("put n 1" + id)).isEqualTo(version);
         assertThat(kvctl.run("get n").out()).startsWith("1");
     }
 }

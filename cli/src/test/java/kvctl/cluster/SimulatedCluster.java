@@ -31,11 +31,11 @@ public final class SimulatedCluster implements Cluster {
      */
     private static final int[] SNAPSHOT_ENTRIES = {200, 8, 50};
 
-    private static final long LIMIT_MS = 120_000;
+    private static final long WAIT_TIMEOUT_MS = 120_000;
 
     private final KvCluster cluster;
     private final ShardMap map;
-    private final KvCluster.Client looking;
+    private final KvCluster.Client adminClient;
     private final ClusterFaults faults;
 
     /**
@@ -45,20 +45,26 @@ public final class SimulatedCluster implements Cluster {
      *     first three nodes
      */
     public SimulatedCluster(long seed, int nodes, int members) {
-        List<Integer> first = IntStream.rangeClosed(1, members).boxed().toList();
+        List<Integer> memberIds = IntStream.rangeClosed(1, members).boxed().toList();
         int entries = SNAPSHOT_ENTRIES[(int) Math.floorMod(seed, (long) SNAPSHOT_ENTRIES.length)];
         // Test cases and scripts rely on the timeouts of real nodes.
-        Topology.Settings usual = Topology.Settings.DEFAULT;
+        Topology.Settings defaults = Topology.Settings.DEFAULT;
         Topology.Settings settings = new Topology.Settings(
-                usual.heapBytes(), entries, usual.snapshotBytes(), usual.heartbeatMs(), usual.electionMs(), true);
+                defaults.heapBytes(),
+                entries,
+                defaults.snapshotBytes(),
+                defaults.heartbeatMs(),
+                defaults.electionMs(),
+                true);
         Topology topology =
-                ShardSwarm.topology(SHARDS, nodes, settings, List.of(new Topology.Group(1, "g1", first)), false);
+                ShardSwarm.topology(SHARDS, nodes, settings, List.of(new Topology.Group(1, "g1", memberIds)), false);
         cluster = new KvCluster(new Simulation(seed), topology, false);
         map = topology.shardMap();
-        looking = cluster.newClient();
-        faults = new ClusterFaults(looking.kv(), map, this);
+        adminClient = cluster.newClient();
+        faults = new ClusterFaults(adminClient.kv(), map, this);
         cluster.enableFaultCommands().startAll();
-        cluster.await("leaders", () -> cluster.leader(1) != 0 && cluster.leader(ShardMap.CONTROLLER) != 0, LIMIT_MS);
+        cluster.await(
+                "leaders", () -> cluster.leader(1) != 0 && cluster.leader(ShardMap.CONTROLLER) != 0, WAIT_TIMEOUT_MS);
     }
 
     @Override
@@ -68,24 +74,24 @@ public final class SimulatedCluster implements Cluster {
 
     @Override
     public Survey look(Collection<String> nodes, long ms) {
-        Map<String, CompletableFuture<NodeStatus>> asked = new LinkedHashMap<>();
+        Map<String, CompletableFuture<NodeStatus>> futures = new LinkedHashMap<>();
         map.nodes().stream()
                 .filter(node -> nodes.contains(node.name()))
-                .forEach(node -> asked.put(node.name(), looking.kv().statusAsync(node.nodeId(), ms)));
-        asked.values().forEach(answer -> await(answer, 2 * ms));
+                .forEach(node -> futures.put(node.name(), adminClient.kv().statusAsync(node.nodeId(), ms)));
+        futures.values().forEach(future -> await(future, 2 * ms));
         Map<String, NodeStatus> answers = new LinkedHashMap<>();
-        asked.forEach((node, answer) -> {
-            if (answer.isDone() && !answer.isCompletedExceptionally()) {
-                answers.put(node, answer.join());
+        futures.forEach((node, future) -> {
+            if (future.isDone() && !future.isCompletedExceptionally()) {
+                answers.put(node, future.join());
             }
         });
         return new Survey(answers, answers.isEmpty() ? null : cluster.shardMap());
     }
 
     @Override
-    public KvClient client(String place, long timeoutMs) {
+    public KvClient client(String colocatedNode, long timeoutMs) {
         return cluster.withClientTimeout(timeoutMs)
-                .newColocatedClient(place == null ? 0 : map.nodeId(place))
+                .newColocatedClient(colocatedNode == null ? 0 : map.nodeId(colocatedNode))
                 .kv();
     }
 
@@ -97,12 +103,12 @@ public final class SimulatedCluster implements Cluster {
     }
 
     @Override
-    public boolean await(CompletableFuture<?> end, long ms) {
+    public boolean await(CompletableFuture<?> future, long ms) {
         if (ms == Time.FOREVER_MS) {
-            cluster.await("answer", end::isDone, LIMIT_MS);
+            cluster.await("answer", future::isDone, WAIT_TIMEOUT_MS);
             return true;
         }
-        return cluster.runUntil(end::isDone, ms);
+        return cluster.runUntil(future::isDone, ms);
     }
 
     @Override
@@ -114,7 +120,7 @@ public final class SimulatedCluster implements Cluster {
 
     @Override
     public ActiveFault make(FaultSpec fault, long seed) {
-        return faults.make(fault, seed);
+        return faults.inject(fault, seed);
     }
 
     @Override
@@ -143,12 +149,12 @@ public final class SimulatedCluster implements Cluster {
     // --- final checks ---
 
     /** Waits until no operations are in flight and then compares all replicas. All faults must have been healed. */
-    public void awaitQuiet() {
-        cluster.awaitQuiescenceAndVerify(LIMIT_MS);
+    public void awaitQuiescence() {
+        cluster.awaitQuiescenceAndVerify(WAIT_TIMEOUT_MS);
     }
 
     /** Returns a hash of all events in the simulation so far. */
-    public long hash() {
+    public long traceHash() {
         return cluster.simulation().trace().hash();
     }
 }

@@ -49,16 +49,16 @@ final class AlertsIT {
     private String address;
 
     @BeforeEach
-    void needsPrometheus() {
+    void assumePrometheusInstalled() {
         for (String program : List.of("prometheus", "promtool")) {
-            boolean isThere = Stream.of(System.getenv("PATH").split(File.pathSeparator, -1))
-                    .anyMatch(folder -> Files.isExecutable(Path.of(folder, program)));
-            assumeTrue(isThere, program + " is not installed");
+            boolean isInstalled = Stream.of(System.getenv("PATH").split(File.pathSeparator, -1))
+                    .anyMatch(directory -> Files.isExecutable(Path.of(directory, program)));
+            assumeTrue(isInstalled, program + " is not installed");
         }
     }
 
     @AfterEach
-    void leaveNothing() throws Exception {
+    void tearDown() throws Exception {
         if (prometheus != null) {
             prometheus.destroyForcibly().waitFor();
         }
@@ -68,30 +68,30 @@ final class AlertsIT {
     }
 
     @Test
-    void theRulesPassTheirOwnTests() throws Exception {
-        assertThat(promtool(
+    void alertRulesPassPromtoolTests() throws Exception {
+        assertThat(runPromtool(
                         "", "test", "rules", EXAMPLES.resolve("alerts-test.yml").toString()))
                 .contains("SUCCESS");
     }
 
     @Test
-    void alertsFireWhenTheRoomTheLeaderAndTheDisksAreTakenAway() throws Exception {
+    void alertsFireOnFullDiskLeaderLossAndDataLoss() throws Exception {
         kvctl = new Kvctl(temp.resolve("home"));
-        kvctl.up("--name", "demo", "--groups", "1");
+        kvctl.startCluster("--name", "demo", "--groups", "1");
         startPrometheus();
         awaitFiring("BackupIsOld");
         kvctl.run("-e", "put city Delhi", "-e", "get city", "-e", "backup " + temp.resolve("demo.backup"))
                 .succeeds();
-        awaitQuiet();
-        assertThat(promtool(get("127.0.0.1:" + kvctl.basePort(), "/metrics"), "check", "metrics"))
+        awaitAlertsResolved();
+        assertThat(runPromtool(httpGet("127.0.0.1:" + kvctl.basePort(), "/metrics"), "check", "metrics"))
                 .isEmpty();
-        everyPanelHasData();
+        assertEveryPanelHasData();
 
         kvctl.run("disk", "n1", "full").succeeds();
         awaitFiring("NodeIsFull", "FaultIsActive");
         assertThat(kvctl.run("doctor").fails(10).out()).contains("n1 is full");
         kvctl.run("heal").succeeds();
-        awaitQuiet();
+        awaitAlertsResolved();
 
         kvctl.run("-e", "transfer g1 n1", "-e", "kill n1").succeeds();
         awaitFiring("NodeIsDown", "PeerIsOutOfReach", "GroupCannotLoseANode");
@@ -99,16 +99,16 @@ final class AlertsIT {
         awaitFiring("GroupHasNoLeader", "GroupHasNoMajority");
 
         for (String node : List.of("n1", "n2")) {
-            Path data = kvctl.cluster("demo").dataDir(node);
+            Path data = kvctl.clusterDir("demo").dataDir(node);
             ClusterDir.deleteTree(data);
             Files.delete(data.resolveSibling("origin"));
             Files.delete(data.resolveSibling("origin.copy"));
         }
         kvctl.run("start", "n1", "n2", "--wait", "0").succeeds();
-        soon(() -> assertThat(firing())
+        assertEventually(() -> assertThat(firingAlerts())
                 .contains("DiskIsLost", "GroupHasNoMajority")
                 .doesNotContain("NodeIsDown"));
-        soon(() -> assertThat(kvctl.run("doctor").fails(10).out()).contains("lost most of their disks"));
+        assertEventually(() -> assertThat(kvctl.run("doctor").fails(10).out()).contains("lost most of their disks"));
 
         kvctl.run("kill", "all").succeeds();
         awaitFiring("GroupIsSilent");
@@ -142,24 +142,24 @@ final class AlertsIT {
      * Asserts that every dashboard query returns data. Certificate queries only have to succeed, because this cluster
      * has no certificates.
      */
-    private void everyPanelHasData() throws IOException {
+    private void assertEveryPanelHasData() throws IOException {
         List<String> queries = PANEL_QUERY
                 .matcher(Files.readString(EXAMPLES.resolve("dashboard.json")))
                 .results()
-                .map(found -> found.group(1)
+                .map(match -> match.group(1)
                         .replace("\\\"", "\"")
                         .replace("$job", "kvctl")
                         .replace("$__rate_interval", "1m"))
                 .toList();
         assertThat(queries).hasSizeGreaterThan(15);
         for (String query : queries) {
-            soon(() -> assertThat(query(query))
+            assertEventually(() -> assertThat(queryPrometheus(query))
                     .as(query)
                     .contains(query.contains("certificate") ? "\"success\"" : "\"value\""));
         }
     }
 
-    private static void soon(ThrowingRunnable assertion) {
+    private static void assertEventually(ThrowingRunnable assertion) {
         await().atMost(Duration.ofMinutes(2))
                 .pollInterval(Duration.ofMillis(300))
                 .ignoreExceptionsInstanceOf(IOException.class)
@@ -167,43 +167,44 @@ final class AlertsIT {
     }
 
     private void awaitFiring(String... alerts) {
-        soon(() -> assertThat(firing()).contains(alerts));
+        assertEventually(() -> assertThat(firingAlerts()).contains(alerts));
     }
 
     /**
      * Waits until no alert is firing, except those for process pauses, leader changes and the free disk space trend.
      * These depend on the machine that runs the test and stay active for minutes.
      */
-    private void awaitQuiet() {
-        soon(() -> assertThat(firing()).isSubsetOf("NodePauses", "LeadersKeepChanging", "NodeHasLittleRoom"));
+    private void awaitAlertsResolved() {
+        assertEventually(
+                () -> assertThat(firingAlerts()).isSubsetOf("NodePauses", "LeadersKeepChanging", "NodeHasLittleRoom"));
     }
 
-    private List<String> firing() throws IOException, InterruptedException {
-        return ALERT.matcher(query("ALERTS{alertstate=\"firing\"}"))
+    private List<String> firingAlerts() throws IOException, InterruptedException {
+        return ALERT.matcher(queryPrometheus("ALERTS{alertstate=\"firing\"}"))
                 .results()
-                .map(found -> found.group(1))
+                .map(match -> match.group(1))
                 .toList();
     }
 
-    private String query(String query) throws IOException, InterruptedException {
-        return get(address, "/api/v1/query?query=" + URLEncoder.encode(query, UTF_8));
+    private String queryPrometheus(String query) throws IOException, InterruptedException {
+        return httpGet(address, "/api/v1/query?query=" + URLEncoder.encode(query, UTF_8));
     }
 
-    private static String get(String from, String path) throws IOException, InterruptedException {
-        HttpRequest request =
-                HttpRequest.newBuilder(URI.create("http://" + from + path)).build();
+    private static String httpGet(String hostAndPort, String path) throws IOException, InterruptedException {
+        HttpRequest request = HttpRequest.newBuilder(URI.create("http://" + hostAndPort + path))
+                .build();
         return HTTP.send(request, HttpResponse.BodyHandlers.ofString()).body();
     }
 
     /** Runs {@code promtool}, asserts that it succeeds and returns its output. */
-    private String promtool(String input, String... words) throws IOException, InterruptedException {
+    private String runPromtool(String input, String... args) throws IOException, InterruptedException {
         Process process = new ProcessBuilder(
-                        Stream.concat(Stream.of("promtool"), Stream.of(words)).toList())
+                        Stream.concat(Stream.of("promtool"), Stream.of(args)).toList())
                 .redirectInput(Files.writeString(temp.resolve("input"), input).toFile())
                 .redirectErrorStream(true)
                 .start();
-        String said = new String(process.getInputStream().readAllBytes(), UTF_8);
-        assertThat(process.waitFor()).as(said).isZero();
-        return said;
+        String output = new String(process.getInputStream().readAllBytes(), UTF_8);
+        assertThat(process.waitFor()).as(output).isZero();
+        return output;
     }
 }

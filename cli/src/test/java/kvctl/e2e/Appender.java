@@ -17,65 +17,65 @@ import kvctl.client.Result;
 final class Appender {
     private final KvClient client;
     private final String key;
-    private final Executor afterAPause;
-    private final CompletableFuture<Integer> end = new CompletableFuture<>();
+    private final Executor delayedExecutor;
+    private final CompletableFuture<Integer> completion = new CompletableFuture<>();
     private volatile boolean stopped;
-    private int acknowledged;
-    private long lastNanos;
-    private long longestNanos;
+    private int acknowledgedCount;
+    private long lastAckNanos;
+    private long longestGapNanos;
 
     private Appender(KvClient client, String key, long pauseMs) {
         this.client = client;
         this.key = key;
-        this.afterAPause = CompletableFuture.delayedExecutor(pauseMs, TimeUnit.MILLISECONDS);
+        this.delayedExecutor = CompletableFuture.delayedExecutor(pauseMs, TimeUnit.MILLISECONDS);
     }
 
     /** Starts appending to {@code key}, which must not exist yet. */
     static Appender start(KvClient client, String key, long pauseMs) {
         Appender appender = new Appender(client, key, pauseMs);
-        appender.lastNanos = System.nanoTime();
+        appender.lastAckNanos = System.nanoTime();
         appender.append(1);
         return appender;
     }
 
     private void append(int number) {
-        client.appendAsync(key.getBytes(UTF_8), (number + ";").getBytes(UTF_8)).whenComplete((result, thrown) -> {
-            if (thrown != null) {
-                end.completeExceptionally(thrown);
+        client.appendAsync(key.getBytes(UTF_8), (number + ";").getBytes(UTF_8)).whenComplete((result, error) -> {
+            if (error != null) {
+                completion.completeExceptionally(error);
                 return;
             }
-            acknowledged(number);
+            recordAck(number);
             if (stopped) {
-                end.complete(number);
+                completion.complete(number);
             } else {
-                afterAPause.execute(() -> append(number + 1));
+                delayedExecutor.execute(() -> append(number + 1));
             }
         });
     }
 
-    private synchronized void acknowledged(int number) {
+    private synchronized void recordAck(int number) {
         long now = System.nanoTime();
-        longestNanos = Math.max(longestNanos, now - lastNanos);
-        lastNanos = now;
-        acknowledged = number;
+        longestGapNanos = Math.max(longestGapNanos, now - lastAckNanos);
+        lastAckNanos = now;
+        acknowledgedCount = number;
     }
 
     String key() {
         return key;
     }
 
-    synchronized int acknowledged() {
-        return acknowledged;
+    synchronized int acknowledgedCount() {
+        return acknowledgedCount;
     }
 
     /** Returns the longest time between two acknowledgements, including the pause between appends. */
     synchronized long longestGapMs() {
-        return TimeUnit.NANOSECONDS.toMillis(longestNanos);
+        return TimeUnit.NANOSECONDS.toMillis(longestGapNanos);
     }
 
     /** Returns whether an append has failed. */
-    boolean failed() {
-        return end.isCompletedExceptionally();
+    boolean hasFailed() {
+        return completion.isCompletedExceptionally();
     }
 
     /**
@@ -84,7 +84,7 @@ final class Appender {
      */
     void stopAndVerify() {
         stopped = true;
-        int last = client.await(end);
+        int last = client.await(completion);
         StringBuilder expected = new StringBuilder();
         for (int number = 1; number <= last; number++) {
             expected.append(number).append(';');

@@ -41,9 +41,9 @@ final class BackupIT {
     private static Kvctl kvctl;
 
     @BeforeAll
-    static void up() throws Exception {
+    static void startCluster() throws Exception {
         kvctl = new Kvctl(temp.resolve("home"));
-        kvctl.up("--name", "three", "--groups", "3");
+        kvctl.startCluster("--name", "three", "--groups", "3");
         kvctl.run("bench", "--fill", "--keys", KEYS, "--prefix", "k:", "--clients", "64")
                 .succeeds();
         kvctl.run("-e", "put k:7 seven", "-e", "put ending x --ttl 2h").succeeds();
@@ -52,20 +52,20 @@ final class BackupIT {
     }
 
     @AfterAll
-    static void leaveNothing() throws Exception {
+    static void tearDown() throws Exception {
         kvctl.cleanUp();
     }
 
     @Order(2)
     @Test
-    void allKeysComeBackInAnotherTopology() throws Exception {
+    void restoresAllKeysIntoDifferentTopology() throws Exception {
         kvctl.run("-e", "start all", "-e", "wait healthy").succeeds();
         String file = temp.resolve("all.backup").toString();
-        String saved = keysAndValues();
-        long gone = version("gone");
-        try (KvClient client = Kvctl.client(kvctl.basePort())) {
+        String saved = scanKeysAndValues();
+        long deletedKeyVersion = putAndGetVersion("gone");
+        try (KvClient client = Kvctl.newClient(kvctl.basePort())) {
             Appender writer = Appender.start(client, "log", 5);
-            await().atMost(1, TimeUnit.MINUTES).until(() -> writer.acknowledged() >= 3);
+            await().atMost(1, TimeUnit.MINUTES).until(() -> writer.acknowledgedCount() >= 3);
             assertThat(kvctl.run("-q", "backup", file).succeeds().out()).isEmpty();
             assertThat(kvctl.run("-q", "backup", file, "-o", "json").succeeds().out())
                     .startsWith("{\"schema\":\"kvctl/backup/1\"");
@@ -74,38 +74,38 @@ final class BackupIT {
         assertThat(kvctl.run("cluster", "verify").succeeds().err()).contains("All replicas are equal: ");
 
         kvctl.run("cluster", "down").succeeds();
-        Path one = Files.writeString(temp.resolve("one.yaml"), """
+        Path singleNodeTopology = Files.writeString(temp.resolve("one.yaml"), """
                 cluster: one
                 shards: 5
                 base_port: %d
                 nodes: { a: }
                 groups: { only: [a] }
                 """.formatted(kvctl.basePort()));
-        kvctl.up("-f", one.toString());
+        kvctl.startCluster("-f", singleNodeTopology.toString());
         byte[] bytes = Files.readAllBytes(Path.of(file));
         bytes[bytes.length / 2] ^= 1;
-        Path damaged = Files.write(temp.resolve("damaged.backup"), bytes);
-        assertThat(kvctl.run("restore", damaged.toString()).fails(8).err())
-                .startsWith(damaged + " is damaged in part ")
+        Path corrupt = Files.write(temp.resolve("damaged.backup"), bytes);
+        assertThat(kvctl.run("restore", corrupt.toString()).fails(8).err())
+                .startsWith(corrupt + " is damaged in part ")
                 .contains("Nothing was restored.");
         assertThat(kvctl.run("scan", "--count").succeeds().out()).isEqualTo("0\n");
 
         kvctl.run("restore", file).succeeds();
-        assertThat(keysAndValues()).isEqualTo(saved);
+        assertThat(scanKeysAndValues()).isEqualTo(saved);
         assertThat(new String(kvctl.run("get", "log").succeeds().out().getBytes(UTF_8), UTF_8))
                 .startsWith("1;2;3;");
-        assertThat(version("gone")).isGreaterThan(gone);
+        assertThat(putAndGetVersion("gone")).isGreaterThan(deletedKeyVersion);
         assertThat(Long.parseLong(kvctl.run("ttl", "ending").succeeds().out().strip()))
                 .isBetween(3_600L, 7_199L);
         assertThat(kvctl.run("restore", file).fails(7).err()).contains("a restore needs an empty one");
         kvctl.run("delete", "log").succeeds();
         kvctl.run("restore", file, "--missing").succeeds();
         kvctl.run("get", "log").succeeds();
-        assertThat(keysAndValues()).isEqualTo(saved);
+        assertThat(scanKeysAndValues()).isEqualTo(saved);
     }
 
     /** Returns the output of a scan without its version column, because restored keys get new versions. */
-    private static String keysAndValues() throws Exception {
+    private static String scanKeysAndValues() throws Exception {
         return kvctl.run("scan", "k:").succeeds().out().replaceAll("(?m)^(k:[^\t]*)\t\\d+\t", "$1\t");
     }
 
@@ -116,19 +116,19 @@ final class BackupIT {
     @Order(1)
     @Tag("long")
     @Test
-    void aReplicaThatDiffersIsNamedAndRepairedFromTheOthers() throws Exception {
-        change("n3", "k:7", true);
-        Kvctl.Ran differs = kvctl.run("cluster", "verify").fails(11);
-        assertThat(differs.out().lines().skip(1))
+    void divergentReplicaIsReportedAndRepairedFromPeers() throws Exception {
+        overwriteStoredRow("n3", "k:7", true);
+        Kvctl.CommandResult mismatch = kvctl.run("cluster", "verify").fails(11);
+        assertThat(mismatch.out().lines().skip(1))
                 .hasSize(3)
                 .allMatch(line -> line.contains("\tk:7\tn"))
                 .anyMatch(line -> line.matches("g\\d\t\\d+\tk:7\tn3\t1\t7"));
-        assertThat(differs.err()).contains("The replicas of 1 keys differ.");
+        assertThat(mismatch.err()).contains("The replicas of 1 keys differ.");
         assertThat(kvctl.run("cluster", "repair", "n3").succeeds().out()).contains("env.damaged-1");
         // If a replica cannot reach its leader at that moment, verification reads it a little later.
         kvctl.run("-e", "isolate n2 --for 3s", "-e", "cluster verify").succeeds();
 
-        change("n2", "k:7", false);
+        overwriteStoredRow("n2", "k:7", false);
         assertThat(kvctl.run("cluster", "verify").fails(4).err())
                 .contains("Not compared: n2 ", "kvctl cluster repair n2 makes it copy");
         // Repair likewise waits for a node that is still starting, because the repaired node may have no other replica
@@ -140,16 +140,16 @@ final class BackupIT {
     }
 
     /** Stops the node, overwrites the key's row directly in its storage, and starts the node again. */
-    private void change(String node, String key, boolean sound) throws Exception {
+    private void overwriteStoredRow(String node, String key, boolean validChecksum) throws Exception {
         kvctl.awaitApplied("three", node);
         kvctl.run("stop", node).succeeds();
         int groupId = Integer.parseInt(
                 kvctl.run("locate", key, "--no-header").succeeds().out().replaceFirst("(?s).*\\bg(\\d)\\b.*", "$1"));
-        byte[] plain = key.getBytes(UTF_8);
-        int shard = Shards.forKey(plain, 16);
-        byte[] rowKey = ByteBuffer.allocate(2 + plain.length)
+        byte[] keyBytes = key.getBytes(UTF_8);
+        int shard = Shards.forKey(keyBytes, 16);
+        byte[] rowKey = ByteBuffer.allocate(2 + keyBytes.length)
                 .putShort((short) shard)
-                .put(plain)
+                .put(keyBytes)
                 .array();
         byte[] row = ByteBuffer.allocate(12 + 7)
                 .putInt(0)
@@ -157,18 +157,18 @@ final class BackupIT {
                 .put("another".getBytes(UTF_8))
                 .array();
         StorageIdentity identity = new StorageIdentity("three", node, node.charAt(1) - '0');
-        try (Storage storage = Storage.open(kvctl.cluster("three").dataDir(node), identity, StorageConfig.DEFAULT)) {
+        try (Storage storage = Storage.open(kvctl.clusterDir("three").dataDir(node), identity, StorageConfig.DEFAULT)) {
             storage.restore(groupId);
             GroupTables tables = storage.tables(groupId);
             assertThat(tables.table("kv").get(rowKey)).isNotNull();
             storage.applyAtomically(() ->
-                    tables.table("kv").put(rowKey, sound ? new RowChecksum().writeChecksum(rowKey, row) : row));
+                    tables.table("kv").put(rowKey, validChecksum ? new RowChecksum().writeChecksum(rowKey, row) : row));
         }
         kvctl.run("start", node).succeeds();
     }
 
     /** Writes the key and returns the version that the write was assigned. */
-    private long version(String key) throws IOException, InterruptedException {
+    private long putAndGetVersion(String key) throws IOException, InterruptedException {
         String json = kvctl.run("put", key, "x", "-o", "json").succeeds().out();
         return Long.parseLong(json.replaceFirst("(?s).*\"version\":(\\d+).*", "$1"));
     }

@@ -10,7 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
-import kvctl.cli.Shipped;
+import kvctl.cli.BuildArtifacts;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -29,24 +29,24 @@ final class BenchIT {
     private Kvctl kvctl;
 
     @BeforeAll
-    void up(@TempDir Path dir) throws Exception {
+    void acquireCluster(@TempDir Path dir) throws Exception {
         temp = dir;
-        kvctl = SharedCluster.take();
+        kvctl = SharedCluster.acquire();
     }
 
     @AfterAll
-    void giveBack() throws Exception {
-        SharedCluster.giveBack();
+    void releaseCluster() throws Exception {
+        SharedCluster.release();
     }
 
     @Test
-    void aSignalEndsItWithWhatWasMeasured() throws Exception {
-        Kvctl.Running bench = kvctl.start(
+    void sigtermStopsBenchmarkAndPrintsPartialResults() throws Exception {
+        Kvctl.RunningCommand bench = kvctl.start(
                 "bench", "--duration", "1h", "--warmup", "0", "--prefix", "end:", "-o", "json", "--mix", "0/100");
-        await().atMost(60, SECONDS).until(() -> !keys("end:").isEmpty());
-        interrupt(bench);
-        Kvctl.Ran ran = bench.end().fails(143);
-        JsonNode json = JSON.readTree(ran.out());
+        await().atMost(60, SECONDS).until(() -> !scanKeys("end:").isEmpty());
+        sendSigterm(bench);
+        Kvctl.CommandResult result = bench.awaitExit().fails(143);
+        JsonNode json = JSON.readTree(result.out());
         assertThat(json.get("writes").asLong())
                 .isPositive()
                 .isEqualTo(json.get("ops").asLong());
@@ -55,15 +55,15 @@ final class BenchIT {
     }
 
     @Test
-    void aSignalEndsItWhileNoMajorityAnswers() throws Exception {
-        Kvctl.Running bench = kvctl.start(
+    void sigtermStopsBenchmarkWhileQuorumIsLost() throws Exception {
+        Kvctl.RunningCommand bench = kvctl.start(
                 "bench", "--duration", "1h", "--warmup", "0", "--prefix", "gap:", "--timeout", "3s", "--clients", "1");
-        await().atMost(60, SECONDS).until(() -> !keys("gap:").isEmpty());
+        await().atMost(60, SECONDS).until(() -> !scanKeys("gap:").isEmpty());
         kvctl.run("pause", "n1", "n2").succeeds();
         try {
-            interrupt(bench);
+            sendSigterm(bench);
 
-            assertThat(bench.end().fails(143).err()).contains("failed: ");
+            assertThat(bench.awaitExit().fails(143).err()).contains("failed: ");
         } finally {
             kvctl.run("-e", "resume all", "-e", "wait healthy").succeeds();
         }
@@ -74,9 +74,9 @@ final class BenchIT {
      * clients that wait for each response would have sent only 16.
      */
     @Test
-    void atARateAPauseShowsInAllRequestsThatItDelayed() throws Exception {
-        Path page = temp.resolve("bench.html");
-        Kvctl.Running bench = kvctl.start(
+    void fixedRateLatencyIncludesAllRequestsDelayedByPause() throws Exception {
+        Path report = temp.resolve("bench.html");
+        Kvctl.RunningCommand bench = kvctl.start(
                 "bench",
                 "--rate",
                 "100",
@@ -89,41 +89,42 @@ final class BenchIT {
                 "--timeout",
                 "60s",
                 "--report",
-                page.toString(),
+                report.toString(),
                 "-o",
                 "json");
-        await().atMost(60, SECONDS).until(() -> !keys("due:").isEmpty());
+        await().atMost(60, SECONDS).until(() -> !scanKeys("due:").isEmpty());
         kvctl.run("pause", "all").succeeds();
         // Keep the nodes paused for longer than the report's cluster monitor waits for unresponsive nodes.
         assertThat(kvctl.run("get", "due:x", "--timeout", "3s").code()).isNotZero();
         kvctl.run("resume", "all").succeeds();
 
-        interrupt(bench);
-        JsonNode json = JSON.readTree(bench.end().fails(143).out());
+        sendSigterm(bench);
+        JsonNode json = JSON.readTree(bench.awaitExit().fails(143).out());
 
         assertThat(json.get("rate").asLong()).isEqualTo(100);
         assertThat(json.get("errors").asLong() + json.get("unknown").asLong()).isZero();
         assertThat(json.get("max_us").asLong()).isGreaterThan(1_000_000);
         assertThat(json.get("p90_us").asLong()).as("%s", json).isGreaterThan(500_000);
-        String told = Files.readString(page).replaceAll("(?s).*<body>|<script.*", "");
-        assertThat(told).contains("<td>pause n1<td>", "100 requests per second");
+        String reportBody = Files.readString(report).replaceAll("(?s).*<body>|<script.*", "");
+        assertThat(reportBody).contains("<td>pause n1<td>", "100 requests per second");
     }
 
     @Test
-    void dataVerbsDoNotLoadIt() throws Exception {
-        Kvctl.Ran ran = kvctl.run("bench", "--ops", "1", "--warmup", "0", "--prefix", "one:", "--timeout", "30s");
-        assertThat(ran.succeeds().out().lines()).hasSize(2);
-        for (List<String> words : List.of(List.of("put", "k", "v"), List.of("get", "k"), List.of("get", "k", "-q"))) {
+    void dataCommandsDoNotLoadBenchmarkClasses() throws Exception {
+        Kvctl.CommandResult result =
+                kvctl.run("bench", "--ops", "1", "--warmup", "0", "--prefix", "one:", "--timeout", "30s");
+        assertThat(result.succeeds().out().lines()).hasSize(2);
+        for (List<String> args : List.of(List.of("put", "k", "v"), List.of("get", "k"), List.of("get", "k", "-q"))) {
             Process process = new ProcessBuilder(Stream.concat(
                                     Stream.of(
                                             Path.of(System.getProperty("java.home"), "bin", "java")
                                                     .toString(),
                                             "-Xlog:class+load:file=" + temp.resolve("loaded"),
                                             "-jar",
-                                            Shipped.JAR.toString(),
+                                            BuildArtifacts.JAR.toString(),
                                             "-c",
                                             "127.0.0.1:" + kvctl.basePort()),
-                                    words.stream())
+                                    args.stream())
                             .toList())
                     .start();
             assertThat(process.waitFor(60, SECONDS)).isTrue();
@@ -134,7 +135,7 @@ final class BenchIT {
         }
     }
 
-    private List<String> keys(String prefix) throws Exception {
+    private List<String> scanKeys(String prefix) throws Exception {
         return kvctl.run("scan", prefix, "--keys-only", "--no-header", "--timeout", "20s")
                 .succeeds()
                 .out()
@@ -143,7 +144,7 @@ final class BenchIT {
                 .toList();
     }
 
-    private static void interrupt(Kvctl.Running running) throws Exception {
+    private static void sendSigterm(Kvctl.RunningCommand running) throws Exception {
         Process kill = new ProcessBuilder(
                         "kill", "-TERM", Long.toString(running.process().pid()))
                 .start();

@@ -21,20 +21,20 @@ final class CheckIT {
     private static Kvctl kvctl;
 
     @BeforeAll
-    static void up() throws Exception {
+    static void startCluster() throws Exception {
         kvctl = new Kvctl(temp.resolve("home"));
-        kvctl.up("--nodes", "3", "--groups", "2");
+        kvctl.startCluster("--nodes", "3", "--groups", "2");
     }
 
     @AfterAll
-    static void leaveNothing() throws Exception {
+    static void tearDown() throws Exception {
         kvctl.cleanUp();
     }
 
     @Test
-    void E12_aClusterThatIsBrokenAllTheTimeStaysLinearizable() throws Exception {
+    void E12_clusterStaysLinearizableUnderContinuousFaults() throws Exception {
         Path history = temp.resolve("history.jsonl");
-        Kvctl.Ran ran = kvctl.run(
+        Kvctl.CommandResult result = kvctl.run(
                         "check",
                         "run",
                         "--for",
@@ -54,10 +54,10 @@ final class CheckIT {
                         "--history",
                         history.toString())
                 .succeeds();
-        System.out.println(
-                "check with a nemesis: " + ran.out().lines().skip(1).findFirst().orElseThrow());
-        assertThat(ran.out()).contains("\nok\t");
-        assertThat(ran.err()).startsWith("schedule of seed 1:").contains("  until ", "kvctl keys check:");
+        System.out.println("check with a nemesis: "
+                + result.out().lines().skip(1).findFirst().orElseThrow());
+        assertThat(result.out()).contains("\nok\t");
+        assertThat(result.err()).startsWith("schedule of seed 1:").contains("  until ", "kvctl keys check:");
         assertThat(kvctl.run("faults", "--no-header").succeeds().out())
                 .as("a nemesis heals what it did")
                 .isEmpty();
@@ -65,29 +65,31 @@ final class CheckIT {
 
         assertThat(kvctl.run("check", history.toString()).succeeds().out()).contains("\nok\t");
         Path broken = temp.resolve("broken.jsonl");
-        Files.writeString(broken, swapTwoReads(Files.readString(history)));
-        Kvctl.Ran judged = kvctl.run("check", broken.toString()).fails(11);
-        assertThat(judged.out()).contains("\nviolated\t");
-        assertThat(judged.err()).contains(" get ");
+        Files.writeString(broken, corruptFirstRead(Files.readString(history)));
+        Kvctl.CommandResult checked = kvctl.run("check", broken.toString()).fails(11);
+        assertThat(checked.out()).contains("\nviolated\t");
+        assertThat(checked.err()).contains(" get ");
     }
 
     @Test
-    void transactionsAndKeysThatEndAreJudgedAndJudgedAgainFromTheirFile() throws Exception {
+    void transactionsAndTtlsAreCheckedLiveAndFromHistoryFile() throws Exception {
         Path history = temp.resolve("txn.jsonl");
-        Path page = temp.resolve("txn.html");
-        String words = "check run --txn --for 3s --every 1s --nemesis isolate,move --seed 1 --keys 50 --ops-per-s 300"
-                + " --min-ops 40 --history";
-        Kvctl.Ran ran = kvctl.run(Stream.concat(Stream.of(words.split(" ")), Stream.of(history.toString()))
-                .toArray(String[]::new));
-        assertThat(ran.succeeds().out()).contains("\nok\t");
+        Path report = temp.resolve("txn.html");
+        String commandLine =
+                "check run --txn --for 3s --every 1s --nemesis isolate,move --seed 1 --keys 50 --ops-per-s 300"
+                        + " --min-ops 40 --history";
+        Kvctl.CommandResult result =
+                kvctl.run(Stream.concat(Stream.of(commandLine.split(" ")), Stream.of(history.toString()))
+                        .toArray(String[]::new));
+        assertThat(result.succeeds().out()).contains("\nok\t");
         kvctl.run("wait", "healthy", "--timeout", "60s").succeeds();
 
-        Files.writeString(history, swapTwoReads(Files.readString(history)));
-        Kvctl.Ran judged = kvctl.run("check", history.toString(), "--report", page.toString())
+        Files.writeString(history, corruptFirstRead(Files.readString(history)));
+        Kvctl.CommandResult checked = kvctl.run("check", history.toString(), "--report", report.toString())
                 .fails(11);
-        assertThat(judged.out()).contains("\nviolated\t", "this answer is impossible: p");
-        assertThat(judged.err()).contains("-> \"never written ");
-        assertThat(Files.readString(page)).contains("not linearizable");
+        assertThat(checked.out()).contains("\nviolated\t", "this answer is impossible: p");
+        assertThat(checked.err()).contains("-> \"never written ");
+        assertThat(Files.readString(report)).contains("not linearizable");
         assertThat(kvctl.run("check", "run", "--txn", "--read", "stale")
                         .fails(2)
                         .err())
@@ -97,7 +99,7 @@ final class CheckIT {
     /**
      * Returns the history with the value of the first read that found a key replaced by a value that was never written.
      */
-    private static String swapTwoReads(String history) {
+    private static String corruptFirstRead(String history) {
         StringBuilder out = new StringBuilder();
         boolean done = false;
         for (String line : history.split("\n")) {
@@ -111,14 +113,14 @@ final class CheckIT {
     }
 
     @Test
-    void tooLittleLoadIsNoPass() throws Exception {
-        Kvctl.Ran ran = kvctl.run("check", "run", "--for", "2s", "--clients", "1", "--ops-per-s", "10")
+    void insufficientLoadGivesUnknownVerdict() throws Exception {
+        Kvctl.CommandResult result = kvctl.run("check", "run", "--for", "2s", "--clients", "1", "--ops-per-s", "10")
                 .fails(12);
-        assertThat(ran.out()).contains("\nunknown\t").contains("not enough load");
+        assertThat(result.out()).contains("\nunknown\t").contains("not enough load");
     }
 
     @Test
-    void aCheckAndANemesisGoOnBesideOtherCommands() throws Exception {
+    void checkAndNemesisRunInBackgroundOfOtherCommands() throws Exception {
         Path script = temp.resolve("beside.kv");
         Path report = temp.resolve("beside.html");
         Files.writeString(script, """
@@ -137,14 +139,15 @@ final class CheckIT {
                 check stop
                 expect-error CONFLICT check stop
                 """.formatted(report));
-        Kvctl.Ran ran = kvctl.run("-f", script.toString()).succeeds();
-        assertThat(ran.out()).contains(" operations, ").contains("\nok\t");
-        assertThat(ran.err()).contains("faults made, all healed").contains("The report is in " + report);
+        Kvctl.CommandResult result = kvctl.run("-f", script.toString()).succeeds();
+        assertThat(result.out()).contains(" operations, ").contains("\nok\t");
+        assertThat(result.err()).contains("faults made, all healed").contains("The report is in " + report);
         assertThat(Files.readString(report))
                 .as("what was broken by hand")
                 .contains("[\"isolate n3 ")
                 .contains("[\"kill n2\",");
-        Kvctl.Ran plan = kvctl.run("nemesis", "run", "--faults", "kill", "--for", "10s", "--seed", "5", "--plan")
+        Kvctl.CommandResult plan = kvctl.run(
+                        "nemesis", "run", "--faults", "kill", "--for", "10s", "--seed", "5", "--plan")
                 .succeeds();
         assertThat(plan.out().lines())
                 .anyMatch(line -> line.startsWith("kill "))

@@ -30,12 +30,12 @@ import org.junit.jupiter.api.io.TempDir;
 /** Saves checkpoints of a running cluster of real processes, also under load, and restores them. */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class CheckpointIT {
-    private static final String[] RESTORE = {"checkpoint", "restore", "scene", "--yes", "--wait", "120s"};
+    private static final String[] RESTORE_ARGS = {"checkpoint", "restore", "scene", "--yes", "--wait", "120s"};
 
     @TempDir
     Path home;
 
-    private Kvctl own;
+    private Kvctl privateKvctl;
 
     /** The runner that the test uses: either {@code privateKvctl} or the runner of the shared cluster. */
     private Kvctl kvctl;
@@ -43,23 +43,23 @@ final class CheckpointIT {
     private ClusterDir dir;
 
     @BeforeEach
-    void takeAHome() throws Exception {
-        own = new Kvctl(home);
-        kvctl = own;
-        dir = kvctl.cluster("demo");
+    void setUp() throws Exception {
+        privateKvctl = new Kvctl(home);
+        kvctl = privateKvctl;
+        dir = kvctl.clusterDir("demo");
     }
 
     @AfterEach
-    void leaveNothing() throws Exception {
-        own.cleanUp();
-        SharedCluster.giveBack();
+    void tearDown() throws Exception {
+        privateKvctl.cleanUp();
+        SharedCluster.release();
     }
 
     /**
      * Starts a cluster with a long election timeout, so that a briefly unresponsive leader is not replaced. This
      * matters because a checkpoint records the leaders.
      */
-    private void up(String nodes, String groups) throws Exception {
+    private void startCluster(String nodes, String groups) throws Exception {
         Path file = Files.writeString(home.resolve("patient.yaml"), """
                 cluster: demo
                 base_port: %d
@@ -67,11 +67,11 @@ final class CheckpointIT {
                 groups: { %s }
                 node: { faults: true, election: 3s }
                 """.formatted(kvctl.basePort(), nodes, groups));
-        kvctl.up("-f", file.toString());
+        kvctl.startCluster("-f", file.toString());
     }
 
     /** Polls the status of the running nodes, with a timeout that is long enough for busy nodes. */
-    private Survey survey() {
+    private Survey pollRunningNodes() {
         List<Endpoints.Node> running = dir.endpoints().nodes().stream()
                 .filter(node -> dir.state(node.name()) == State.RUNNING)
                 .toList();
@@ -84,8 +84,8 @@ final class CheckpointIT {
 
     @Tag("long")
     @Test
-    void whoLedWhoWasCutOffAndWhoWasDownAreAsThenAndWhatWasAcknowledgedIsThere() throws Exception {
-        up("n1: , n2: , n3: , n4: , n5: ", "g1: [n1, n2, n3, n4, n5]");
+    void restoresLeadersFaultsNodeStatesAndAcknowledgedWrites() throws Exception {
+        startCluster("n1: , n2: , n3: , n4: , n5: ", "g1: [n1, n2, n3, n4, n5]");
         kvctl.run("transfer", "g1", "n2").succeeds();
         // The other nodes keep following n1 for a while after it is isolated.
         kvctl.run("transfer", "controller", "n1").succeeds();
@@ -100,15 +100,15 @@ final class CheckpointIT {
                 .requestTimeoutMs(120_000)
                 .build()) {
             Appender appender = Appender.start(client, "log", 5);
-            await().atMost(Duration.ofMinutes(1)).until(() -> appender.acknowledged() > 50);
-            int acknowledged = appender.acknowledged();
-            save(Map.of("g1", "n2"));
+            await().atMost(Duration.ofMinutes(1)).until(() -> appender.acknowledgedCount() > 50);
+            int acknowledged = appender.acknowledgedCount();
+            saveCheckpointWithLeaders(Map.of("g1", "n2"));
             appender.stopAndVerify();
-            change();
+            modifyClusterAfterCheckpoint();
 
-            kvctl.run(RESTORE).succeeds();
+            kvctl.run(RESTORE_ARGS).succeeds();
             String log = get("log");
-            assertIsTheScene(log, acknowledged);
+            assertMatchesCheckpoint(log, acknowledged);
             client.append("log".getBytes(UTF_8), "once;".getBytes(UTF_8));
             assertThat(get("log")).as("by a client that was there all the time").isEqualTo(log + "once;");
         }
@@ -118,9 +118,13 @@ final class CheckpointIT {
      * Saves a checkpoint, and retries until it records the given leaders. On a busy machine, other nodes may have been
      * elected since leadership was transferred.
      */
-    private void save(Map<String, String> leaders) throws Exception {
+    private void saveCheckpointWithLeaders(Map<String, String> leaders) throws Exception {
         kvctl.run("checkpoint", "save", "scene").succeeds();
-        while (!Checkpoint.known(dir, "scene").manifest().leaders().entrySet().containsAll(leaders.entrySet())) {
+        while (!Checkpoint.requireExisting(dir, "scene")
+                .manifest()
+                .leaders()
+                .entrySet()
+                .containsAll(leaders.entrySet())) {
             kvctl.run("checkpoint", "delete", "scene", "--yes").succeeds();
             for (Map.Entry<String, String> each : leaders.entrySet()) {
                 kvctl.run("transfer", each.getKey(), each.getValue()).succeeds();
@@ -129,7 +133,7 @@ final class CheckpointIT {
         }
     }
 
-    private void change() throws Exception {
+    private void modifyClusterAfterCheckpoint() throws Exception {
         kvctl.run("heal").succeeds();
         kvctl.run("start", "n5", "--wait", "120s").succeeds();
         kvctl.run("put", "city", "Rome").succeeds();
@@ -137,7 +141,7 @@ final class CheckpointIT {
         kvctl.run("put", "other", "Pune").succeeds();
     }
 
-    private void assertIsTheScene(String log, int acknowledged) throws Exception {
+    private void assertMatchesCheckpoint(String log, int acknowledged) throws Exception {
         int last = log.split(";").length;
         assertThat(last).isGreaterThanOrEqualTo(acknowledged);
         assertThat(log)
@@ -149,8 +153,8 @@ final class CheckpointIT {
         kvctl.run("get", "other").fails(3);
         assertThat(kvctl.run("faults", "--as-script").succeeds().out()).isEqualTo("isolate n1 --seed 7\n");
         assertThat(dir.state("n5")).isEqualTo(State.KILLED);
-        assertLed("g1", "n2");
-        Survey survey = survey();
+        assertWasLeader("g1", "n2");
+        Survey survey = pollRunningNodes();
         assertThat(survey.replica("n1", "g1").lastLogIndex())
                 .as("what a node that is cut off had missed it still lacks")
                 .isLessThan(survey.replica("n2", "g1").commitIndex() - acknowledged);
@@ -160,7 +164,7 @@ final class CheckpointIT {
      * Asserts that the node has led the group at some time since the restore, which restarted all nodes. Another node
      * may be the leader by now if the machine stalled for longer than an election timeout.
      */
-    private void assertLed(String group, String node) throws Exception {
+    private void assertWasLeader(String group, String node) throws Exception {
         // Retry, because the timeline omits a node that responds late.
         await().atMost(Duration.ofMinutes(1))
                 .untilAsserted(
@@ -170,35 +174,35 @@ final class CheckpointIT {
 
     @Tag("long")
     @Test
-    void nodesAndShardsAreThoseOfThenAndClientsFindThem() throws Exception {
-        up("n1: , n2: , n3: ", "g1: [n1, n2, n3], g2: [n1, n2, n3]");
+    void restoresMembershipAndShardMapAndClientsFollow() throws Exception {
+        startCluster("n1: , n2: , n3: ", "g1: [n1, n2, n3], g2: [n1, n2, n3]");
         kvctl.run("transfer", "g1", "n1").succeeds();
         kvctl.run("transfer", "g2", "n2").succeeds();
         kvctl.run("transfer", "controller", "n1").succeeds();
         kvctl.run("pause", "n3").succeeds();
         kvctl.run("put", "city", "Delhi").succeeds();
-        save(Map.of("g1", "n1", "g2", "n2", "controller", "n1"));
+        saveCheckpointWithLeaders(Map.of("g1", "n1", "g2", "n2", "controller", "n1"));
         String shards = kvctl.run("query").succeeds().out();
         kvctl.run("resume", "n3").succeeds();
-        try (KvClient client = Kvctl.client(kvctl.basePort())) {
+        try (KvClient client = Kvctl.newClient(kvctl.basePort())) {
             kvctl.run("node", "add", "n4", "--wait", "120s").succeeds();
             kvctl.run("leave", "g2", "--wait", "--timeout", "120s").succeeds();
-            awaitNodes(client, 4);
+            awaitNodeCount(client, 4);
 
-            String restore = String.join(" ", RESTORE);
-            Kvctl.Ran session =
+            String restore = String.join(" ", RESTORE_ARGS);
+            Kvctl.CommandResult session =
                     kvctl.run("-e", "put city Rome", "-e", restore, "-e", "get city --read stale --from n2");
             assertThat(session.succeeds().out())
                     .as("who saw what came later does not wait for it")
                     .endsWith("Delhi");
-            awaitNodes(client, 3);
+            awaitNodeCount(client, 3);
             for (int i = 0; i < 20; i++) {
                 client.put(("key" + i).getBytes(UTF_8), "v".getBytes(UTF_8));
             }
         }
-        assertLed("g1", "n1");
-        assertLed("g2", "n2");
-        assertLed("controller", "n1");
+        assertWasLeader("g1", "n1");
+        assertWasLeader("g2", "n2");
+        assertWasLeader("controller", "n1");
         assertThat(kvctl.run("query").succeeds().out()).isEqualTo(shards);
         assertThat(get("city")).isEqualTo("Delhi");
         assertThat(dir.state("n3")).isEqualTo(State.PAUSED);
@@ -211,47 +215,47 @@ final class CheckpointIT {
      * Waits until the client's shard map contains {@code count} nodes. The node that the client queries may receive the
      * latest map with a delay.
      */
-    private static void awaitNodes(KvClient client, int count) {
+    private static void awaitNodeCount(KvClient client, int count) {
         await().atMost(Duration.ofMinutes(1))
                 .until(() -> client.await(client.mapAsync()).nodes().size() == count);
     }
 
     @Test
-    void aRestoreThatIsKilledIsFinishedByTheNext() throws Exception {
-        kvctl = SharedCluster.take();
-        dir = kvctl.cluster("demo");
+    void killedRestoreIsCompletedByNextRestore() throws Exception {
+        kvctl = SharedCluster.acquire();
+        dir = kvctl.clusterDir("demo");
         kvctl.run("put", "city", "Delhi").succeeds();
         kvctl.run("checkpoint", "save", "scene").succeeds();
         kvctl.run("put", "city", "Agra").succeeds();
-        List<Long> before = running();
-        killedOnce(() -> Checkpoint.unfinished(dir).toFile().exists());
-        while (!running().equals(before)) { // Retry if the restore had already begun to stop nodes.
-            kvctl.run(RESTORE).succeeds();
+        List<Long> before = runningPids();
+        startRestoreAndKillWhen(() -> Checkpoint.stagingPath(dir).toFile().exists());
+        while (!runningPids().equals(before)) { // Retry if the restore had already begun to stop nodes.
+            kvctl.run(RESTORE_ARGS).succeeds();
             kvctl.run("put", "city", "Agra").succeeds();
-            before = running();
-            killedOnce(() -> Checkpoint.unfinished(dir).toFile().exists());
+            before = runningPids();
+            startRestoreAndKillWhen(() -> Checkpoint.stagingPath(dir).toFile().exists());
         }
         assertThat(get("city")).as("nothing was decided yet").isEqualTo("Agra");
-        long lostVersion = version("city");
+        long lostVersion = readVersion("city");
         File restoring = dir.root().resolve("restoring").toFile();
         do {
-            killedOnce(restoring::exists);
+            startRestoreAndKillWhen(restoring::exists);
         } while (!restoring.exists()); // Retry if the restore finished before it was killed.
-        killedOnce(() -> dir.state("n1") == State.RUNNING);
-        kvctl.run(RESTORE).succeeds();
-        assertThat(version("city")).isGreaterThan(lostVersion);
+        startRestoreAndKillWhen(() -> dir.state("n1") == State.RUNNING);
+        kvctl.run(RESTORE_ARGS).succeeds();
+        assertThat(readVersion("city")).isGreaterThan(lostVersion);
         kvctl.run("watch", "city", "--from", "" + lostVersion, "--for", "1s").fails(7);
         assertThat(get("city")).isEqualTo("Delhi");
         kvctl.run("checkpoint", "delete", "scene", "--yes").succeeds();
     }
 
-    private long version(String key) throws Exception {
+    private long readVersion(String key) throws Exception {
         String json = kvctl.run("get", key, "-o", "json").succeeds().out();
         return Long.parseLong(json.replaceFirst("(?s).*\"version\":(\\d+).*", "$1"));
     }
 
     /** Returns the process ids of the nodes that are running and have not been asked to stop. */
-    private List<Long> running() {
+    private List<Long> runningPids() {
         return Stream.of("n1", "n2", "n3")
                 .map(node -> dir.run(node).orElseThrow())
                 .filter(run -> run.state() == State.RUNNING)
@@ -259,16 +263,16 @@ final class CheckpointIT {
                 .toList();
     }
 
-    private interface Sight {
-        boolean isThere() throws Exception;
+    private interface KillCondition {
+        boolean isMet() throws Exception;
     }
 
-    private void killedOnce(Sight sight) throws Exception {
-        Kvctl.Running restore = kvctl.start(RESTORE);
+    private void startRestoreAndKillWhen(KillCondition condition) throws Exception {
+        Kvctl.RunningCommand restore = kvctl.start(RESTORE_ARGS);
         await().atMost(Duration.ofMinutes(4))
                 .pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofMillis(1))
-                .until(() -> sight.isThere() || !restore.process().isAlive());
+                .until(() -> condition.isMet() || !restore.process().isAlive());
         restore.process().destroyForcibly().waitFor();
     }
 }

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import kvctl.cli.Shipped;
+import kvctl.cli.BuildArtifacts;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
@@ -34,28 +34,28 @@ final class ClusterIT {
 
     private Kvctl kvctl;
     private ClusterDir demo;
-    private ProcessManager fleet;
+    private ProcessManager processes;
 
     @BeforeEach
-    void takeAHome() throws IOException {
-        take(new Kvctl(temp.resolve("a home")));
+    void setUp() throws IOException {
+        useRunner(new Kvctl(temp.resolve("a home")));
     }
 
-    private void take(Kvctl user) {
-        kvctl = user;
-        demo = kvctl.cluster("demo");
-        fleet = new ProcessManager(demo);
+    private void useRunner(Kvctl runner) {
+        kvctl = runner;
+        demo = kvctl.clusterDir("demo");
+        processes = new ProcessManager(demo);
     }
 
     @AfterEach
-    void leaveNothing() throws Exception {
+    void tearDown() throws Exception {
         kvctl.cleanUp();
-        assertThat(OrphanProcess.all()).noneMatch(found -> found.dataDir().startsWith(temp));
+        assertThat(OrphanProcess.findAll()).noneMatch(found -> found.dataDir().startsWith(temp));
     }
 
     @Test
-    void aDetachedClusterServesAndKeepsItsDataUntilItIsPurged() throws Exception {
-        Kvctl.Ran up = up("--detach");
+    void detachedClusterServesRequestsAndKeepsDataUntilPurged() throws Exception {
+        Kvctl.CommandResult up = runClusterUp("--detach");
         up.succeeds();
         assertThat(up.out().lines()).hasSize(4).startsWith("node\taddr\tpid");
         assertThat(up.err()).contains("Cluster 'demo' is up: 3 nodes, 1 group,").doesNotContain("\u001b");
@@ -64,7 +64,7 @@ final class ClusterIT {
         assertThat(kvctl.run("get", "a").succeeds().out()).isEqualTo("12");
 
         assertThat(kvctl.run("cluster", "down").succeeds().out()).endsWith("demo\t3\t0\tfalse\n");
-        assertThat(states()).containsOnly(State.STOPPED);
+        assertThat(nodeStates()).containsOnly(State.STOPPED);
         assertThat(kvctl.run("get", "a").fails(4).err()).isNotEmpty();
 
         Path data = demo.dataDir("n2");
@@ -80,14 +80,15 @@ final class ClusterIT {
         assertThat(kvctl.run("get", "a").succeeds().out()).isEqualTo("12");
         kvctl.run("cluster", "down").succeeds();
 
-        Kvctl.Ran again = kvctl.run("cluster", "up", "-d", "-o", "json").succeeds();
+        Kvctl.CommandResult again =
+                kvctl.run("cluster", "up", "-d", "-o", "json").succeeds();
         assertThat(again.out())
                 .startsWith("{\"schema\":\"kvctl/cluster-up/1\"")
                 .contains(":" + kvctl.basePort() + "\"");
         assertThat(kvctl.run("get", "a").succeeds().out()).isEqualTo("12");
 
         assertThat(kvctl.run("cluster", "down", "--purge").fails(9).err()).contains("--yes");
-        assertThat(states()).containsOnly(State.RUNNING);
+        assertThat(nodeStates()).containsOnly(State.RUNNING);
         kvctl.run("cluster", "down", "demo", "--purge", "--yes").succeeds();
         assertThat(demo.root()).doesNotExist();
         assertThat(kvctl.run("-c", "demo", "get", "a").fails(4).err())
@@ -96,7 +97,7 @@ final class ClusterIT {
 
     @Tag("long")
     @Test
-    void aClusterInMemoryOutlivesItsNodesOneByOneAndBeginsAnewWhenAllWereDown() throws Exception {
+    void inMemoryDataSurvivesRollingRestartButNotFullShutdown() throws Exception {
         Path file = temp.resolve("memory.yaml");
         Files.writeString(file, """
                 cluster: demo
@@ -105,11 +106,11 @@ final class ClusterIT {
                 groups: { g1: [n1, n2, n3] }
                 storage: memory
                 """.formatted(kvctl.basePort()));
-        kvctl.up("-f", file.toString());
+        kvctl.startCluster("-f", file.toString());
         kvctl.run("put", "a", "1").succeeds();
-        List<Long> before = pids();
+        List<Long> before = nodePids();
         kvctl.run("restart", "all").succeeds();
-        assertThat(pids()).doesNotContainAnyElementsOf(before);
+        assertThat(nodePids()).doesNotContainAnyElementsOf(before);
         assertThat(kvctl.run("get", "a").succeeds().out()).isEqualTo("1");
         assertThat(kvctl.run("status").succeeds().err()).contains("All data is in memory");
 
@@ -131,25 +132,26 @@ final class ClusterIT {
     }
 
     @Test
-    void aSecondUpFindsTheFirst() throws Exception {
-        up("-d", "--nodes", "1").succeeds();
-        List<Long> pids = pids();
+    void secondClusterUpDetectsRunningCluster() throws Exception {
+        runClusterUp("-d", "--nodes", "1").succeeds();
+        List<Long> pids = nodePids();
         assertThat(kvctl.run("cluster", "up", "-d").succeeds().err()).contains("already running");
         assertThat(kvctl.run("cluster", "up").fails(8).err())
                 .startsWith("Cluster 'demo' is already running (1 of 1 nodes).");
-        assertThat(up("-d", "--name", "other").fails(8).err())
+        assertThat(runClusterUp("-d", "--name", "other").fails(8).err())
                 .startsWith("Port " + kvctl.basePort() + " for n1 is in use by pid " + pids.get(0) + " (java).");
-        assertThat(kvctl.cluster("other").exists()).isFalse();
-        assertThat(pids()).isEqualTo(pids);
+        assertThat(kvctl.clusterDir("other").exists()).isFalse();
+        assertThat(nodePids()).isEqualTo(pids);
     }
 
     /** Simulates two jobs that both begin with {@code cluster up}, or one job that was started twice. */
     @Test
-    void twoUpsAtTheSameMomentMakeOneCluster() throws Exception {
-        Kvctl.Running first = kvctl.start(upWords("-d", "--nodes", "1"));
-        Kvctl.Running second = kvctl.start(upWords("-d", "--nodes", "1"));
-        String said = first.end().succeeds().err() + second.end().succeeds().err();
-        assertThat(said)
+    void concurrentClusterUpCommandsCreateOneCluster() throws Exception {
+        Kvctl.RunningCommand first = kvctl.start(clusterUpArgs("-d", "--nodes", "1"));
+        Kvctl.RunningCommand second = kvctl.start(clusterUpArgs("-d", "--nodes", "1"));
+        String output = first.awaitExit().succeeds().err()
+                + second.awaitExit().succeeds().err();
+        assertThat(output)
                 .containsOnlyOnce("Cluster 'demo' is up: ")
                 .containsOnlyOnce("Cluster 'demo' is already running.");
         kvctl.run("put", "a", "1").succeeds();
@@ -157,26 +159,26 @@ final class ClusterIT {
 
     /** Detached nodes must survive this, because build servers and {@code timeout} terminate entire process groups. */
     @Test
-    void theEndOfTheScriptThatStartedThemIsNotThatOfTheNodes() throws Exception {
-        String up = "$KVCTL " + String.join(" ", upWords("-d", "--nodes", "1"));
+    void detachedNodesSurviveTerminationOfLaunchingProcessGroup() throws Exception {
+        String up = "$KVCTL " + String.join(" ", clusterUpArgs("-d", "--nodes", "1"));
         Path job = Files.writeString(temp.resolve("job.sh"), "setsid -w sh -c '" + up + " && kill -TERM 0'\n");
-        assertThat(kvctl.script(job).code()).as("the job was ended").isEqualTo(143);
+        assertThat(kvctl.runScript(job).code()).as("the job was ended").isEqualTo(143);
         kvctl.run("put", "a", "1", "--timeout", "20s").succeeds();
-        assertThat(states()).containsOnly(State.RUNNING);
+        assertThat(nodeStates()).containsOnly(State.RUNNING);
     }
 
     /** Without this notice, the user would write to the wrong cluster. */
     @Test
-    void aSecondClusterTellsThatCommandsGoThereNow() throws Exception {
+    void startingSecondClusterReportsChangeOfDefaultCluster() throws Exception {
         String[] second = {"--name", "two", "--nodes", "1", "--base-port", Integer.toString(kvctl.basePort() + 5)};
-        kvctl.up("--nodes", "1", "--groups", "1");
+        kvctl.startCluster("--nodes", "1", "--groups", "1");
         kvctl.run("put", "a", "first").succeeds();
-        assertThat(kvctl.run(join(second, "cluster", "up", "-d", "--wait", "1ms"))
+        assertThat(kvctl.run(prependArgs(second, "cluster", "up", "-d", "--wait", "1ms"))
                         .err())
                 .contains("Cluster 'two' is not ready after 1 ms: ", " All its nodes were stopped again.\nhint: ");
         assertThat(kvctl.run("get", "a").succeeds().out()).isEqualTo("first");
 
-        assertThat(kvctl.run("cluster", "up", "two", "-d", Kvctl.QUICK_NODES)
+        assertThat(kvctl.run("cluster", "up", "two", "-d", Kvctl.FAST_STARTUP_ARG)
                         .succeeds()
                         .err())
                 .contains("Commands without -c now go to 'two', no longer to 'demo'; kvctl cluster use " + "demo ");
@@ -190,15 +192,15 @@ final class ClusterIT {
                         "No cluster 'two' is running here.\nhint: kvctl cluster up two; other clusters here: demo\n");
     }
 
-    private static String[] join(String[] last, String... first) {
+    private static String[] prependArgs(String[] last, String... first) {
         return Stream.concat(Stream.of(first), Stream.of(last)).toArray(String[]::new);
     }
 
     @Test
-    void nodesCanBeKilledPausedAndStartedOneByOne() throws Exception {
-        take(SharedCluster.take());
+    void nodesCanBeKilledPausedAndStartedIndividually() throws Exception {
+        useRunner(SharedCluster.acquire());
         kvctl.run("put", "k", "v").succeeds();
-        List<Long> pids = pids();
+        List<Long> pids = nodePids();
 
         assertThat(kvctl.run("pause", "n2").succeeds().out())
                 .contains("n2\tpaused\t" + pids.get(1) + "\t" + pids.get(1));
@@ -209,16 +211,16 @@ final class ClusterIT {
         kvctl.run("resume", "n2").succeeds();
         assertThat(demo.state("n2")).isEqualTo(State.RUNNING);
 
-        Kvctl.Ran kill = kvctl.run("kill", "leader(g1)", "-o", "json").succeeds();
+        Kvctl.CommandResult kill = kvctl.run("kill", "leader(g1)", "-o", "json").succeeds();
         assertThat(kill.out())
                 .startsWith("{\"schema\":\"kvctl/node-kill/1\"")
                 .containsPattern("\"leaders_lost\":\\[[^]]*\"g1\"");
         // Waits for the new leader to be elected.
         kvctl.run("cluster", "logs", "leader-of:k", "--timeout", "20s").succeeds();
-        assertThat(states()).containsExactlyInAnyOrder(State.RUNNING, State.RUNNING, State.KILLED);
+        assertThat(nodeStates()).containsExactlyInAnyOrder(State.RUNNING, State.RUNNING, State.KILLED);
         assertThat(kvctl.run("get", "k", "--timeout", "20s").succeeds().out()).isEqualTo("v");
 
-        String killed = NODES.get(states().indexOf(State.KILLED));
+        String killed = NODES.get(nodeStates().indexOf(State.KILLED));
         assertThat(kvctl.run("stop", killed).succeeds().err())
                 .isEqualTo("Nothing to stop: " + killed + " is killed.\n");
         assertThat(kvctl.run("pause", killed).fails(7).err()).startsWith(killed + " is killed: nothing to pause.");
@@ -227,115 +229,119 @@ final class ClusterIT {
         assertThat(kvctl.run("resume", "all").succeeds().out())
                 .isEqualTo("node\tstate\told_pid\tnew_pid\tleaders_lost\twithout_quorum\n");
 
-        long before = fleet.pid("n3");
+        long before = processes.pid("n3");
         kvctl.run("restart", "n3").succeeds();
-        assertThat(fleet.pid("n3")).isNotEqualTo(before).isPositive();
+        assertThat(processes.pid("n3")).isNotEqualTo(before).isPositive();
         assertThat(kvctl.run("stop", "n1,n2").succeeds().out()).contains("g1\n");
         assertThat(kvctl.run("kill", "n9").fails(2).err()).contains("no node 'n9'");
-        SharedCluster.giveBack();
-        takeAHome();
+        SharedCluster.release();
+        setUp();
     }
 
     @Test
-    void aLauncherKilledOutrightLeavesNoOrphans() throws Exception {
-        Kvctl.Running launcher = foreground("--nodes", "1");
-        List<Long> pids = pids();
+    void sigkillOfLauncherLeavesNoOrphanProcesses() throws Exception {
+        Kvctl.RunningCommand launcher = startInForeground("--nodes", "1");
+        List<Long> pids = nodePids();
         launcher.process().destroyForcibly();
-        await().atMost(30, SECONDS).until(() -> pids.stream().allMatch(ClusterIT::isGone));
-        assertThat(states()).containsOnly(State.DIED);
+        await().atMost(30, SECONDS).until(() -> pids.stream().allMatch(ClusterIT::hasExited));
+        assertThat(nodeStates()).containsOnly(State.DIED);
         assertThat(kvctl.run("cluster", "up", "-d").succeeds().code()).isZero();
     }
 
     @Test
-    void aTerminatedLauncherStopsItsNodesInOrder() throws Exception {
-        Kvctl.Running launcher = foreground("--nodes", "1");
+    void sigtermOfLauncherStopsNodesGracefully() throws Exception {
+        Kvctl.RunningCommand launcher = startInForeground("--nodes", "1");
         kvctl.run("put", "k", "v").succeeds();
         launcher.process().destroy();
-        Kvctl.Ran ran = launcher.end().fails(143);
-        assertThat(ran.err()).contains("Data is kept in " + demo.root());
-        assertThat(states()).containsOnly(State.STOPPED);
+        Kvctl.CommandResult result = launcher.awaitExit().fails(143);
+        assertThat(result.err()).contains("Data is kept in " + demo.root());
+        assertThat(nodeStates()).containsOnly(State.STOPPED);
     }
 
     @Tag("long")
     @Test
-    void aNodeThatDiesIsAnEventAndTheRestServes() throws Exception {
-        Kvctl.Running launcher = foreground();
-        long pid = fleet.pid("n2");
+    void nodeCrashIsReportedAndRemainingNodesKeepServing() throws Exception {
+        Kvctl.RunningCommand launcher = startInForeground();
+        long pid = processes.pid("n2");
         ProcessHandle.of(pid).orElseThrow().destroyForcibly();
-        await().atMost(20, SECONDS).until(() -> launcher.said().contains("n2 died (pid " + pid + ", exit code 137)"));
+        await().atMost(20, SECONDS)
+                .until(() -> launcher.readStderr().contains("n2 died (pid " + pid + ", exit code 137)"));
         kvctl.run("put", "k", "v", "--timeout", "20s").succeeds();
         kvctl.run("start", "n2").succeeds();
         await().atMost(20, SECONDS)
-                .until(() -> launcher.said().contains("n2 runs again (pid " + fleet.pid("n2") + ")"));
+                .until(() -> launcher.readStderr().contains("n2 runs again (pid " + processes.pid("n2") + ")"));
 
         // A node that was started by another command also stops with the original launcher.
-        long second = fleet.pid("n2");
+        long second = processes.pid("n2");
         kvctl.run("cluster", "down").succeeds();
-        assertThat(launcher.end().succeeds().err()).contains("was stopped by another command");
-        assertThat(isGone(second)).isTrue();
+        assertThat(launcher.awaitExit().succeeds().err()).contains("was stopped by another command");
+        assertThat(hasExited(second)).isTrue();
     }
 
     @Test
-    void D15_aLockedDataDirectoryNamesItsOwner() throws Exception {
+    void D15_lockedDataDirectoryErrorNamesOwningProcess() throws Exception {
         Path data = demo.dataDir("n1");
         ClusterDir.createDirectories(data);
         long self = ProcessHandle.current().pid();
         Files.writeString(data.resolve("lock"), Long.toString(self));
         try (FileChannel channel = FileChannel.open(data.resolve("lock"), StandardOpenOption.WRITE)) {
             assertThat(channel.tryLock()).isNotNull();
-            assertThat(up("-d", "--nodes", "1").fails(8).err()).contains(data + " is in use by process " + self);
-            assertThat(states()).noneMatch(State::alive);
+            assertThat(runClusterUp("-d", "--nodes", "1").fails(8).err())
+                    .contains(data + " is in use by process " + self);
+            assertThat(nodeStates()).noneMatch(State::alive);
         }
-        up("-d", "--nodes", "1").succeeds();
+        runClusterUp("-d", "--nodes", "1").succeeds();
     }
 
     @Test
-    void aNodeThatNoClusterKnowsIsFoundAndCleaned() throws Exception {
-        up("-d", "--nodes", "1").succeeds();
-        long pid = fleet.pid("n1");
+    void orphanNodeProcessIsDetectedAndCleanedUp() throws Exception {
+        runClusterUp("-d", "--nodes", "1").succeeds();
+        long pid = processes.pid("n1");
         demo.forgetRun("n1");
         assertThat(kvctl.run("start", "n1").fails(8).err())
                 .startsWith(demo.dataDir("n1") + " is in use by process " + pid + ".\nhint: kvctl cluster clean");
         kvctl.run("cluster", "clean").fails(9);
-        assertThat(isGone(pid)).isFalse();
+        assertThat(hasExited(pid)).isFalse();
         assertThat(kvctl.run("cluster", "clean", "--yes").succeeds().out()).contains("process " + pid);
-        assertThat(isGone(pid)).isTrue();
+        assertThat(hasExited(pid)).isTrue();
         kvctl.run("start", "n1").succeeds();
     }
 
     @Test
-    void aNodeThatCannotStartShowsWhyAndStopsTheRest() throws Exception {
-        Kvctl.Ran ran = up("-d", "--nodes", "1", "--jvm-arg=-XX:NoSuchFlag").fails(8);
-        assertThat(ran.err()).contains("NoSuchFlag").contains("stopped with exit code 1 while starting");
-        assertThat(states()).noneMatch(State::alive);
+    void nodeStartFailureReportsCauseAndStopsAllNodes() throws Exception {
+        Kvctl.CommandResult result =
+                runClusterUp("-d", "--nodes", "1", "--jvm-arg=-XX:NoSuchFlag").fails(8);
+        assertThat(result.err()).contains("NoSuchFlag").contains("stopped with exit code 1 while starting");
+        assertThat(nodeStates()).noneMatch(State::alive);
         assertThat(demo.launch()).isEmpty();
     }
 
     @Test
-    void aDryRunChangesNothing() throws Exception {
-        Kvctl.Ran plan = up("--dry-run").succeeds();
+    void dryRunChangesNothing() throws Exception {
+        Kvctl.CommandResult plan = runClusterUp("--dry-run").succeeds();
         assertThat(plan.out().lines()).hasSize(4);
         assertThat(plan.out()).contains("node run --topology '" + demo.topologyFile() + "'");
         assertThat(demo.root()).doesNotExist();
     }
 
     @Test
-    void afterSetupNodesStartFromAnArchiveOfTheirClasses() throws Exception {
-        Kvctl without = new Kvctl(temp.resolve("a home"), Shipped.COMMAND, temp.resolve("cache"));
-        assertThat(without.run("cluster", "up", "--dry-run").succeeds().out()).doesNotContain("SharedArchiveFile");
+    void nodesUseClassDataSharingArchiveAfterSetup() throws Exception {
+        Kvctl withoutArchive = new Kvctl(temp.resolve("a home"), BuildArtifacts.COMMAND, temp.resolve("cache"));
+        assertThat(withoutArchive.run("cluster", "up", "--dry-run").succeeds().out())
+                .doesNotContain("SharedArchiveFile");
         Matcher archive = Pattern.compile("-XX:SharedArchiveFile=(\\S+)")
-                .matcher(up("--dry-run").succeeds().out());
+                .matcher(runClusterUp("--dry-run").succeeds().out());
         assertThat(archive.find()).as("as the tests' setup has made it").isTrue();
-        up("-d", "--nodes", "1").succeeds();
-        assertThat(Files.readString(Path.of("/proc", Long.toString(fleet.pid("n1")), "maps")))
+        runClusterUp("-d", "--nodes", "1").succeeds();
+        assertThat(Files.readString(Path.of("/proc", Long.toString(processes.pid("n1")), "maps")))
                 .contains(archive.group(1));
     }
 
-    private Kvctl.Ran up(String... words) throws Exception {
-        return kvctl.run(upWords(words));
+    private Kvctl.CommandResult runClusterUp(String... args) throws Exception {
+        return kvctl.run(clusterUpArgs(args));
     }
 
-    private String[] upWords(String... words) {
+    private String[] clusterUpArgs(String... args) {
         List<String> all = new java.util.ArrayList<>(List.of(
                 "cluster",
                 "up",
@@ -345,31 +351,31 @@ final class ClusterIT {
                 Integer.toString(kvctl.basePort()),
                 "--wait",
                 "90s",
-                Kvctl.QUICK_NODES));
-        all.addAll(List.of(words));
+                Kvctl.FAST_STARTUP_ARG));
+        all.addAll(List.of(args));
         return all.toArray(String[]::new);
     }
 
-    private Kvctl.Running foreground(String... words) throws Exception {
-        Kvctl.Running launcher = kvctl.start(upWords(words));
-        await().atMost(100, SECONDS).until(() -> launcher.said().contains("Ctrl-C stops the nodes."));
+    private Kvctl.RunningCommand startInForeground(String... args) throws Exception {
+        Kvctl.RunningCommand launcher = kvctl.start(clusterUpArgs(args));
+        await().atMost(100, SECONDS).until(() -> launcher.readStderr().contains("Ctrl-C stops the nodes."));
         return launcher;
     }
 
-    private List<State> states() {
-        return nodes().map(demo::state).toList();
+    private List<State> nodeStates() {
+        return startedNodes().map(demo::state).toList();
     }
 
-    private List<Long> pids() {
-        return nodes().map(fleet::pid).toList();
+    private List<Long> nodePids() {
+        return startedNodes().map(processes::pid).toList();
     }
 
     /** Returns the names of the nodes that have been started at least once. */
-    private Stream<String> nodes() {
+    private Stream<String> startedNodes() {
         return NODES.stream().filter(node -> demo.state(node) != State.NEW);
     }
 
-    private static boolean isGone(long pid) {
+    private static boolean hasExited(long pid) {
         return ProcessRef.of(pid).map(ref -> ref.life() == ProcessRef.Life.GONE).orElse(true);
     }
 }

@@ -13,7 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import kvctl.cli.Shipped;
+import kvctl.cli.BuildArtifacts;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -22,45 +22,46 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the unmodified Docker Compose example in {@code examples/docker} on a private {@link Engine}. */
+/** Runs the unmodified Docker Compose example in {@code examples/docker} on a private {@link DockerEngine}. */
 @EnabledOnOs(OS.LINUX)
 @Tag("full")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class ComposeIT {
     private static final List<String> NODES = List.of("n1", "n2", "n3");
 
-    private static final String INSPECT = "docker inspect $(docker ps --quiet) --format ";
+    private static final String INSPECT_COMMAND = "docker inspect $(docker ps --quiet) --format ";
 
     @TempDir
     Path temp;
 
-    private Engine engine;
+    private DockerEngine engine;
 
     @AfterEach
-    void leaveNothing() throws Exception {
+    void tearDown() throws Exception {
         if (engine != null) {
             engine.close();
         }
     }
 
-    private String compose(String words) throws IOException, InterruptedException {
-        return engine.run(temp, "docker-compose --file compose.yaml " + words);
+    private String runCompose(String args) throws IOException, InterruptedException {
+        return engine.run(temp, "docker-compose --file compose.yaml " + args);
     }
 
-    private void act(String verb, String node) throws IOException, InterruptedException {
-        if (!verb.equals("resume")) {
-            compose(verb + " " + node);
-        } else if (!compose("ps --quiet --status paused " + node).isBlank()) {
+    private void controlNode(String action, String node) throws IOException, InterruptedException {
+        if (!action.equals("resume")) {
+            runCompose(action + " " + node);
+        } else if (!runCompose("ps --quiet --status paused " + node).isBlank()) {
             // Compose rejects "unpause" for a container that is not paused.
-            compose("unpause " + node);
+            runCompose("unpause " + node);
         }
-        if (verb.endsWith("start")) { // Like kvctl's own "start" and "restart", return only once the node is listening.
-            String ask =
+        if (action.endsWith(
+                "start")) { // Like kvctl's own "start" and "restart", return only once the node is listening.
+            String healthCheck =
                     "%s curl --silent --noproxy localhost --cacert certs/ca.pem https://localhost:%d/healthz || true"
-                            .formatted(String.join(" ", engine.beside()), 7101 + NODES.indexOf(node));
+                            .formatted(String.join(" ", engine.commandPrefix()), 7101 + NODES.indexOf(node));
             await().atMost(120, TimeUnit.SECONDS)
                     .pollInterval(500, TimeUnit.MILLISECONDS)
-                    .until(() -> engine.run(temp, ask).startsWith("ok"));
+                    .until(() -> engine.run(temp, healthCheck).startsWith("ok"));
         }
     }
 
@@ -68,49 +69,51 @@ final class ComposeIT {
         Files.copy(from, to, StandardCopyOption.REPLACE_EXISTING, StandardCopyOption.COPY_ATTRIBUTES);
     }
 
-    private void containersAreAsExported() throws IOException, InterruptedException {
-        assertThat(engine.run(temp, INSPECT + "'{{.Name}} {{.HostConfig.Memory}} {{.HostConfig.LogConfig.Config}}'")
+    private void assertContainersMatchExportedConfig() throws IOException, InterruptedException {
+        assertThat(engine.run(
+                                temp,
+                                INSPECT_COMMAND + "'{{.Name}} {{.HostConfig.Memory}} {{.HostConfig.LogConfig.Config}}'")
                         .lines())
                 .containsExactlyInAnyOrderElementsOf(NODES.stream()
                         .map(node -> "/demo-" + node + "-1 " + (512 << 20) + " map[max-file:3 max-size:10m]")
                         .toList());
-        assertThat(engine.run(temp, INSPECT + "'{{range .State.Health.Log}}{{.Output}}{{end}}'")
+        assertThat(engine.run(temp, INSPECT_COMMAND + "'{{range .State.Health.Log}}{{.Output}}{{end}}'")
                         .lines())
                 .as("the answer of /readyz, which curl prints")
                 .contains("ready");
-        assertThat(compose("exec -T n2 sh -c 'echo /run/secrets/*-key.pem'")).isEqualTo("/run/secrets/n2-key.pem\n");
-        assertThat(compose("exec -T n2 cat /proc/mounts").lines().filter(line -> line.contains(" /tmp ")))
+        assertThat(runCompose("exec -T n2 sh -c 'echo /run/secrets/*-key.pem'")).isEqualTo("/run/secrets/n2-key.pem\n");
+        assertThat(runCompose("exec -T n2 cat /proc/mounts").lines().filter(line -> line.contains(" /tmp ")))
                 .singleElement()
                 .asString()
                 .doesNotContain("noexec");
     }
 
-    private void copyTheExample() throws IOException {
+    private void copyExampleFiles() throws IOException {
         try (Stream<Path> files = Files.list(Path.of("../examples/docker"))) {
             for (Path file : files.filter(Files::isRegularFile).toList()) {
                 copy(file, temp.resolve(file.getFileName()));
             }
         }
-        copy(Shipped.COMMAND, temp.resolve("kvctl"));
+        copy(BuildArtifacts.COMMAND, temp.resolve("kvctl"));
     }
 
     @Test
-    void theTourACheckAndACutInContainers() throws Exception {
-        String missing = Engine.missing();
+    void containersPassTourAndStayLinearizableUnderPartitions() throws Exception {
+        String missing = DockerEngine.unavailableReason();
         if (missing != null) {
             System.out.println("ComposeIT is skipped, there is no Docker engine to start here: " + missing);
         }
         assumeTrue(missing == null, "no Docker engine: " + missing);
-        copyTheExample();
+        copyExampleFiles();
         Kvctl user = new Kvctl(temp.resolve("home"));
         user.run("cluster", "certs", "-f", temp.resolve("topology.yaml").toString())
                 .succeeds();
-        engine = new Engine();
-        compose("up -d --build");
+        engine = new DockerEngine();
+        runCompose("up -d --build");
         String certs = temp.resolve("certs").toString();
-        Kvctl kvctl = user.inside(
+        Kvctl kvctl = user.withContext(
                 "beside",
-                engine.beside(),
+                engine.commandPrefix(),
                 Map.ofEntries(
                         entry("KVCTL_CLUSTER", "localhost:7101,localhost:7102,localhost:7103"),
                         entry("KVCTL_TLS", certs),
@@ -122,11 +125,11 @@ final class ComposeIT {
                                 .lines()
                                 .count()
                         == 3);
-        containersAreAsExported();
+        assertContainersMatchExportedConfig();
 
-        Tour.of(kvctl, temp, NODES, this::act);
+        TourScript.run(kvctl, temp, NODES, this::controlNode);
 
-        Kvctl.Running check = kvctl.start("check", "run", "--for", "60s", "--seed", "1", "--timeout", "10s");
+        Kvctl.RunningCommand check = kvctl.start("check", "run", "--for", "60s", "--seed", "1", "--timeout", "10s");
         String network = engine.run(temp, "docker network ls --quiet --filter name=_default")
                 .strip();
         for (String node : List.of("n3", "n2")) {
@@ -138,17 +141,17 @@ final class ComposeIT {
             engine.run(temp, "docker network connect --alias " + node + " " + network + " " + container);
             kvctl.run("wait", "healthy", "--timeout", "60s").succeeds();
         }
-        assertThat(check.end().succeeds().out()).contains("\nok\t");
+        assertThat(check.awaitExit().succeeds().out()).contains("\nok\t");
 
-        compose("exec -T n1 kvctl put city Delhi --timeout 30s");
-        assertThat(engine.run(temp, INSPECT + "'{{.State.OOMKilled}} {{.RestartCount}}'")
+        runCompose("exec -T n1 kvctl put city Delhi --timeout 30s");
+        assertThat(engine.run(temp, INSPECT_COMMAND + "'{{.State.OOMKilled}} {{.RestartCount}}'")
                         .lines())
                 .as("the limit for memory is enough")
                 .containsOnly("false 0");
-        compose("down");
-        compose("up -d");
+        runCompose("down");
+        runCompose("up -d");
         kvctl.run("wait", "healthy", "--timeout", "120s").succeeds();
         assertThat(kvctl.run("get", "city").succeeds().out()).isEqualTo("Delhi");
-        compose("down --volumes");
+        runCompose("down --volumes");
     }
 }

@@ -21,24 +21,24 @@ final class ConsistencyIT {
     private static Kvctl kvctl;
 
     @BeforeAll
-    static void take() throws Exception {
-        kvctl = SharedCluster.take();
+    static void acquireCluster() throws Exception {
+        kvctl = SharedCluster.acquire();
         kvctl.run("put", "demo:city", "mine").succeeds();
     }
 
     @AfterAll
-    static void giveBack() throws Exception {
-        SharedCluster.giveBack();
+    static void releaseCluster() throws Exception {
+        SharedCluster.release();
     }
 
     /**
      * Asserts that the cluster is healthy, that no fault is active and that the existing key is unchanged. The demos
      * use a separate key.
      */
-    private static void assertAsItWas() throws Exception {
-        Kvctl.Ran seen = kvctl.run(
+    private static void assertClusterUnchanged() throws Exception {
+        Kvctl.CommandResult state = kvctl.run(
                 "-e", "wait healthy --timeout 60s", "-e", "scan demo: --no-header", "-e", "faults --no-header");
-        assertThat(seen.succeeds().out()).matches("demo:city\t\\d+\tmine\n");
+        assertThat(state.succeeds().out()).matches("demo:city\t\\d+\tmine\n");
     }
 
     @ParameterizedTest
@@ -47,34 +47,34 @@ final class ConsistencyIT {
         "lost-write, --ack leader +ok \\(only on n\\d\\)",
         "lease, --read lease --from n\\d +Delhi \\(wrong: it is old\\)"
     })
-    void C10_aDemoShowsWhatItSaysAndLeavesNothing(String name, String step) throws Exception {
-        Kvctl.Ran ran = kvctl.run("demo", name).succeeds();
-        assertThat(ran.out()).matches("name\tshown\tms\treason\n" + name + "\ttrue\t\\d+\t\n");
-        assertThat(ran.err()).containsPattern(step).contains("heal: isolate n");
-        assertAsItWas();
+    void C10_demoShowsItsAnomalyAndCleansUp(String name, String step) throws Exception {
+        Kvctl.CommandResult result = kvctl.run("demo", name).succeeds();
+        assertThat(result.out()).matches("name\tshown\tms\treason\n" + name + "\ttrue\t\\d+\t\n");
+        assertThat(result.err()).containsPattern(step).contains("heal: isolate n");
+        assertClusterUnchanged();
     }
 
     @Test
-    void whateverEndsADemoTheClusterIsAsItWas() throws Exception {
-        Kvctl.Ran ran = interruptedDemo();
-        while (ran.out().contains("\ttrue\t")) { // Retry if the demo finished before the signal arrived.
-            ran = interruptedDemo();
+    void interruptedDemoLeavesClusterUnchanged() throws Exception {
+        Kvctl.CommandResult result = runAndInterruptDemo();
+        while (result.out().contains("\ttrue\t")) { // Retry if the demo finished before the signal arrived.
+            result = runAndInterruptDemo();
         }
-        assertThat(ran.fails(143).out()).contains("lost-write\tfalse\t").contains("interrupted");
-        assertAsItWas();
+        assertThat(result.fails(143).out()).contains("lost-write\tfalse\t").contains("interrupted");
+        assertClusterUnchanged();
     }
 
     /** Starts a demo, sends it SIGTERM as soon as it has isolated a node, and returns its result. */
-    private static Kvctl.Ran interruptedDemo() throws Exception {
-        Kvctl.Running running = kvctl.start("demo", "lost-write");
-        await().atMost(Duration.ofSeconds(60)).until(() -> running.said().contains("  isolate n"));
+    private static Kvctl.CommandResult runAndInterruptDemo() throws Exception {
+        Kvctl.RunningCommand running = kvctl.start("demo", "lost-write");
+        await().atMost(Duration.ofSeconds(60)).until(() -> running.readStderr().contains("  isolate n"));
         running.process().destroy();
-        return running.end();
+        return running.awaitExit();
     }
 
     @Test
-    void C10_staleReadsOfAllReplicasKeepTheirPromiseWhileLinksBreak() throws Exception {
-        Kvctl.Ran ran = kvctl.run(
+    void C10_staleReadsRespectStalenessBoundUnderNetworkFaults() throws Exception {
+        Kvctl.CommandResult result = kvctl.run(
                         "check",
                         "run",
                         "--for",
@@ -90,14 +90,14 @@ final class ConsistencyIT {
                         "--min-ops",
                         "20")
                 .succeeds();
-        assertThat(ran.out()).contains("\nok\t");
+        assertThat(result.out()).contains("\nok\t");
     }
 
     @Test
-    void followersAnswerLinearizableReads() throws Exception {
-        Kvctl.Ran ran = kvctl.run(
+    void followersServeLinearizableReads() throws Exception {
+        Kvctl.CommandResult result = kvctl.run(
                         "check", "run", "--for", "3s", "--read", "linearizable", "--from", "each", "--min-ops", "20")
                 .succeeds();
-        assertThat(ran.out()).contains("\nok\t");
+        assertThat(result.out()).contains("\nok\t");
     }
 }

@@ -29,23 +29,24 @@ final class ExamplesIT {
     private Kvctl kvctl;
 
     @BeforeEach
-    void takeAHome() throws IOException {
+    void setUp() throws IOException {
         kvctl = new Kvctl(temp.resolve("home"));
     }
 
     @AfterEach
-    void leaveNothing() throws Exception {
+    void tearDown() throws Exception {
         kvctl.cleanUp();
     }
 
     @Test
-    void theWordCountIsRightAndTheTourEndsWell() throws Exception {
-        kvctl.up("-f", movedTopology("three-nodes.yaml"));
+    void wordCountAndTourScriptsSucceed() throws Exception {
+        kvctl.startCluster("-f", copyTopologyWithFreePorts("three-nodes.yaml"));
         if (LONG) { // Skipped in ordinary builds because the script has 3,800 lines.
             kvctl.run("-f", EXAMPLES.resolve("wordcount.kv").toString()).succeeds();
             assertThat(kvctl.run("get", "word:cruel").succeeds().out()).isEqualTo("I");
         }
-        Kvctl.Ran tour = kvctl.run("-f", EXAMPLES.resolve("tour.kv").toString()).succeeds();
+        Kvctl.CommandResult tour =
+                kvctl.run("-f", EXAMPLES.resolve("tour.kv").toString()).succeeds();
         assertThat(tour.out()).contains("hello, world", "INDIA GATE", "That was the tour.");
     }
 
@@ -56,7 +57,7 @@ final class ExamplesIT {
     @Tag("long")
     @Test
     void scalingOutLosesNoKeyAndFailsNoRequest() throws Exception {
-        kvctl.up("-f", movedTopology("nine-nodes.yaml"));
+        kvctl.startCluster("-f", copyTopologyWithFreePorts("nine-nodes.yaml"));
         String keys = FULL ? "50000" : "2000";
         String script = Files.readString(EXAMPLES.resolve("scale-out.sh"));
         assertThat(script).contains("--clients 4 ");
@@ -66,12 +67,13 @@ final class ExamplesIT {
         Files.writeString(
                 temp.resolve("scale-out.kv"),
                 Files.readString(EXAMPLES.resolve("scale-out.kv")).replace("50000", keys));
-        Kvctl.Ran ran = kvctl.script(temp.resolve("scale-out.sh")).succeeds();
-        Matcher moved = Pattern.compile("(?m)^(\\d+) shards? moved in").matcher(ran.err());
-        Matcher fewest = Pattern.compile("(\\d+) moves are the fewest").matcher(ran.err());
+        Kvctl.CommandResult result =
+                kvctl.runScript(temp.resolve("scale-out.sh")).succeeds();
+        Matcher moved = Pattern.compile("(?m)^(\\d+) shards? moved in").matcher(result.err());
+        Matcher fewest = Pattern.compile("(\\d+) moves are the fewest").matcher(result.err());
         assertThat(moved.results().map(each -> each.group(1))).containsExactly("16", "10", "1", "10");
         assertThat(fewest.results().map(each -> each.group(1))).containsExactly("16", "10", "10");
-        assertThat(ran.out())
+        assertThat(result.out())
                 .contains("All 50,000 keys are still there", "\"errors\":0,\"unknown\":0,")
                 .contains("\ng1\t1\tn1 n2 n3\t32\t0-31\n")
                 .contains("\ng2\t1\tn4 n5 n6\t16\t");
@@ -85,11 +87,11 @@ final class ExamplesIT {
     }
 
     /** Copies an example topology file, replaces its ports with free ones, and returns the path of the copy. */
-    private String movedTopology(String name) throws IOException {
+    private String copyTopologyWithFreePorts(String name) throws IOException {
         Matcher ports = Pattern.compile("port: (\\d+)").matcher(Files.readString(EXAMPLES.resolve(name)));
         int[] next = {kvctl.basePort()};
-        Path moved = temp.resolve(name);
-        Files.writeString(moved, ports.replaceAll(found -> "port: " + next[0]++));
-        return moved.toString();
+        Path copy = temp.resolve(name);
+        Files.writeString(copy, ports.replaceAll(match -> "port: " + next[0]++));
+        return copy.toString();
     }
 }

@@ -25,24 +25,24 @@ final class FaultScriptsIT {
     private static Kvctl kvctl;
 
     @BeforeAll
-    static void up() throws Exception {
-        kvctl = SharedCluster.take();
+    static void acquireCluster() throws Exception {
+        kvctl = SharedCluster.acquire();
     }
 
     @AfterAll
-    static void leaveNothing() throws Exception {
-        SharedCluster.giveBack();
+    static void releaseCluster() throws Exception {
+        SharedCluster.release();
     }
 
     @ParameterizedTest
     @MethodSource("scripts")
-    void doesWhatItSays(FaultScript script) throws Exception {
-        String text = script.text();
+    void scriptSucceedsAndHealsItsFaults(FaultScript script) throws Exception {
+        String text = script.readText();
         // Some scripts need a separate process: a command that the script pipes into finds the cluster through the
         // process environment, and a failed check writes its findings to the working directory.
-        boolean isAlone = text.contains("\\|") || text.contains("VIOLATED");
-        Kvctl user = isAlone ? kvctl.inside("", List.of("env", "-C", temp.toString()), Map.of()) : kvctl;
-        user.run("-f", script.file().toString(), "--echo").succeeds();
+        boolean needsOwnProcess = text.contains("\\|") || text.contains("VIOLATED");
+        Kvctl runner = needsOwnProcess ? kvctl.withContext("", List.of("env", "-C", temp.toString()), Map.of()) : kvctl;
+        runner.run("-f", script.file().toString(), "--echo").succeeds();
         assertThat(kvctl.run("-e", "faults --no-header", "-e", "wait healthy --timeout 60s")
                         .succeeds()
                         .out())
@@ -54,14 +54,15 @@ final class FaultScriptsIT {
      * Completely fills a private file system. The test is skipped if this machine does not allow unprivileged mounts.
      */
     @Test
-    void D12_nodesWithoutADiskToWriteOnServeReadsAndGoOnWithoutARestart() throws Exception {
-        assumeThat(mountsAllowed()).as("unshare --map-root-user --mount").isTrue();
-        Kvctl.Ran ran = kvctl.script(FaultScript.FOLDER.resolve("full-disk.sh")).succeeds();
-        assertThat(ran.out()).contains("\n2000\n", "\tfull\t", "== There is room again\n3\n");
-        assertThat(ran.err()).contains("the disk of n", "is nearly full");
+    void D12_nodesWithFullDiskServeReadsAndRecoverWithoutRestart() throws Exception {
+        assumeThat(canMountUnprivileged()).as("unshare --map-root-user --mount").isTrue();
+        Kvctl.CommandResult result =
+                kvctl.runScript(FaultScript.DIRECTORY.resolve("full-disk.sh")).succeeds();
+        assertThat(result.out()).contains("\n2000\n", "\tfull\t", "== There is room again\n3\n");
+        assertThat(result.err()).contains("the disk of n", "is nearly full");
     }
 
-    private static boolean mountsAllowed() throws Exception {
+    private static boolean canMountUnprivileged() throws Exception {
         Process process = new ProcessBuilder(
                         "unshare", "--map-root-user", "--mount", "sh", "-c", "mount -t tmpfs none /mnt")
                 .redirectErrorStream(true)
@@ -71,6 +72,6 @@ final class FaultScriptsIT {
     }
 
     static Stream<FaultScript> scripts() throws IOException {
-        return FaultScript.all().stream().filter(script -> Rounds.LONG || script.meetsProcessesInEveryBuild());
+        return FaultScript.listAll().stream().filter(script -> Rounds.LONG || script.runsOnRealProcessesInEveryBuild());
     }
 }

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Injects and heals network, disk and clock faults in real processes with the same commands that a user would run. */
 final class FaultsIT {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     @TempDir
     Path temp;
@@ -24,40 +24,41 @@ final class FaultsIT {
     private Kvctl kvctl;
 
     @BeforeEach
-    void take() throws Exception {
-        kvctl = SharedCluster.take();
+    void acquireCluster() throws Exception {
+        kvctl = SharedCluster.acquire();
     }
 
     @AfterEach
-    void giveBack() throws Exception {
-        SharedCluster.giveBack();
+    void releaseCluster() throws Exception {
+        SharedCluster.release();
     }
 
     @Test
-    void C2_anIsolatedLeaderServesNobodyAndTheOthersGoOn() throws Exception {
+    void C2_isolatedLeaderStopsServingWhileMajorityContinues() throws Exception {
         kvctl.run("put", "k", "before").succeeds();
 
-        Kvctl.Ran made = kvctl.run("isolate", "leader(g1)", "--seed", "1").succeeds();
-        Matcher cut = Pattern.compile("f1\tisolate (n\\d)\t4\t1\t\tverified").matcher(made.out());
-        assertThat(cut.find()).as(made.out()).isTrue();
+        Kvctl.CommandResult injected =
+                kvctl.run("isolate", "leader(g1)", "--seed", "1").succeeds();
+        Matcher cut = Pattern.compile("f1\tisolate (n\\d)\t4\t1\t\tverified").matcher(injected.out());
+        assertThat(cut.find()).as(injected.out()).isTrue();
         String leader = cut.group(1);
-        assertThat(made.err()).contains("undo: kvctl heal f1");
+        assertThat(injected.err()).contains("undo: kvctl heal f1");
         kvctl.run("put", "k", "during").succeeds();
-        await().atMost(PATIENCE)
+        await().atMost(TIMEOUT)
                 .untilAsserted(() -> assertThat(
                                 kvctl.run("cluster", "status").succeeds().out())
                         .as("it does not follow the new leader")
                         .containsPattern("\t" + leader + "\trunning\t.*\\bg1:[a-z-]+:[0-9]+\n"));
-        Kvctl.Ran beside = kvctl.run("--timeout", "2s", "-e", "client at " + leader, "-e", "get k");
-        assertThat(beside.out())
+        Kvctl.CommandResult colocated = kvctl.run("--timeout", "2s", "-e", "client at " + leader, "-e", "get k");
+        assertThat(colocated.out())
                 .as("a client that reaches only the cut off node")
                 .isEmpty();
-        assertThat(beside.code()).as(beside.err()).isIn(4, 5);
+        assertThat(colocated.code()).as(colocated.err()).isIn(4, 5);
 
         assertThat(kvctl.run("faults", "--no-header").succeeds().out()).startsWith("f1\tisolate " + leader);
         assertThat(kvctl.run("status", "-o", "json").succeeds().out()).contains("\"faults\":[\"f1\"]");
         await("what concerns the whole cluster reaches it, wherever the client is")
-                .atMost(PATIENCE)
+                .atMost(TIMEOUT)
                 .until(() -> kvctl.run("-e", "client at " + leader, "-e", "status")
                         .out()
                         .matches("(?s).*n1\tup.*n2\tup.*n3\tup.*"));
@@ -77,7 +78,7 @@ final class FaultsIT {
     }
 
     @Test
-    void oneWordSetsAllRight() throws Exception {
+    void mendCommandHealsFaultsAndRevivesAllNodes() throws Exception {
         kvctl.run("isolate", "n1").succeeds();
         kvctl.run("pause", "n2").succeeds();
         kvctl.run("kill", "n3").succeeds();
@@ -90,15 +91,15 @@ final class FaultsIT {
     }
 
     @Test
-    void faultsOutliveWhoMadeThemAndAnybodyHealsThem() throws Exception {
-        Kvctl.Running follower = kvctl.start("isolate", "leader-of:k", "--follow");
+    void faultsOutliveInjectingProcessAndAnyClientCanHealThem() throws Exception {
+        Kvctl.RunningCommand injector = kvctl.start("isolate", "leader-of:k", "--follow");
         try {
-            String first = awaitFault(follower, "");
+            String first = awaitFault(injector, "");
             kvctl.run("put", "k", "v").succeeds();
-            awaitFault(follower, first);
-            follower.process().destroyForcibly().waitFor();
+            awaitFault(injector, first);
+            injector.process().destroyForcibly().waitFor();
         } finally {
-            follower.process().destroyForcibly();
+            injector.process().destroyForcibly();
         }
         String script = kvctl.run("faults", "--as-script").succeeds().out();
         assertThat(script).startsWith("isolate n").contains(" --seed ");
@@ -112,7 +113,7 @@ final class FaultsIT {
     }
 
     @Test
-    void aFaultOfAPausedNodeKeepsItsIdForItself() throws Exception {
+    void faultIdOnPausedNodeIsNotReused() throws Exception {
         kvctl.run("-e", "disk n1 slow 1ms", "-e", "pause n1", "-e", "delay n2-n3 1ms", "-e", "resume n1")
                 .succeeds();
         assertThat(kvctl.run("faults", "--no-header").succeeds().out()).contains("f1\tdisk n1", "f2\tdelay n2-n3");
@@ -126,24 +127,24 @@ final class FaultsIT {
                 .contains("f1\tdisk n2");
 
         kvctl.run("cut", "all").succeeds();
-        Kvctl.Ran put = kvctl.run("put", "a", "1", "--timeout", "2s");
+        Kvctl.CommandResult put = kvctl.run("put", "a", "1", "--timeout", "2s");
         assertThat(put.code()).as("an old leader may have taken it").isIn(5, 6);
         assertThat(put.err()).contains("f2 (cut all", "'kvctl heal' ends ");
     }
 
     /** Waits until the active fault differs from {@code before}, and returns it as a script. */
-    private String awaitFault(Kvctl.Running maker, String before) {
-        String[] seen = {""};
-        await().atMost(PATIENCE).until(() -> {
-            assertThat(maker.process().isAlive()).as(maker.said()).isTrue();
-            seen[0] = kvctl.run("faults", "--as-script").out();
-            return !seen[0].isEmpty() && !seen[0].equals(before);
+    private String awaitFault(Kvctl.RunningCommand injector, String before) {
+        String[] active = {""};
+        await().atMost(TIMEOUT).until(() -> {
+            assertThat(injector.process().isAlive()).as(injector.readStderr()).isTrue();
+            active[0] = kvctl.run("faults", "--as-script").out();
+            return !active[0].isEmpty() && !active[0].equals(before);
         });
-        return seen[0];
+        return active[0];
     }
 
     @Test
-    void A10_aNodeThatWasNotStartedForItObeysNoFaults() throws Exception {
+    void A10_nodeRejectsFaultsUnlessFaultInjectionIsEnabled() throws Exception {
         Kvctl strict = new Kvctl(temp.resolve("home"));
         Path topology = temp.resolve("strict.yaml");
         Files.writeString(topology, """
@@ -154,15 +155,15 @@ final class FaultsIT {
                 groups: { g1: [n1, n2] }
                 node: { faults: false }
                 """.formatted(strict.basePort(), strict.basePort() + 1));
-        strict.up("-f", topology.toString());
-        for (List<String> words : List.of(
+        strict.startCluster("-f", topology.toString());
+        for (List<String> args : List.of(
                 List.of("partition", "n1"),
                 List.of("cut", "n1>n2"),
                 List.of("delay", "all", "10ms"),
                 List.of("disk", "n1", "error"),
                 List.of("clock", "n1", "+5s"))) {
-            Kvctl.Ran ran = strict.run(words.toArray(String[]::new)).fails(9);
-            assertThat(ran.err()).contains("Put 'faults: true' under 'node:' in the topology");
+            Kvctl.CommandResult result = strict.run(args.toArray(String[]::new)).fails(9);
+            assertThat(result.err()).contains("Put 'faults: true' under 'node:' in the topology");
         }
         strict.run("put", "k", "v").succeeds();
         strict.cleanUp();

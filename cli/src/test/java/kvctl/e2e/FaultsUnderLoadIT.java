@@ -36,36 +36,36 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class FaultsUnderLoadIT {
-    private static final int WRITERS = 6;
+    private static final int WRITER_COUNT = 6;
     private static final long PAUSE_NS = 10_000_000;
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private static Kvctl kvctl;
 
     private final List<Writer> writers = new ArrayList<>();
     private final AtomicLong acknowledged = new AtomicLong();
-    private final Gap gap = new Gap();
+    private final AckGapTracker ackGaps = new AckGapTracker();
     private KvClient client;
 
     @BeforeAll
-    static void up(@TempDir Path temp) throws Exception {
+    static void startCluster(@TempDir Path temp) throws Exception {
         kvctl = new Kvctl(temp.resolve("home"));
-        kvctl.up("--groups", "2");
+        kvctl.startCluster("--groups", "2");
     }
 
     @AfterAll
-    static void down() throws Exception {
+    static void stopCluster() throws Exception {
         kvctl.cleanUp();
     }
 
     @BeforeEach
-    void write(TestInfo test) throws Exception {
+    void startWriters(TestInfo test) throws Exception {
         int port = kvctl.basePort();
         client = KvClient.builder()
                 .endpoints(List.of("127.0.0.1:" + port, "127.0.0.1:" + (port + 1), "127.0.0.1:" + (port + 2)))
                 .requestTimeoutMs(30_000)
                 .build();
-        for (int i = 0; i < WRITERS; i++) {
+        for (int i = 0; i < WRITER_COUNT; i++) {
             writers.add(new Writer(test.getDisplayName() + i));
         }
         writers.forEach(Thread::start);
@@ -73,53 +73,53 @@ final class FaultsUnderLoadIT {
     }
 
     @AfterEach
-    void stopWriting() {
-        writers.forEach(writer -> writer.stop = true);
+    void stopWriters() {
+        writers.forEach(writer -> writer.stopped = true);
         client.close();
     }
 
     @Test
-    void killedLeadersLoseNothing() throws Exception {
+    void killingLeadersLosesNoAcknowledgedWrite() throws Exception {
         for (int round = 0; round < (FULL ? 20 : 2); round++) {
-            String leader = leader(round % 2 == 0 ? "g1" : "g2");
+            String leader = awaitLeader(round % 2 == 0 ? "g1" : "g2");
             kvctl.run("kill", leader).succeeds();
             awaitWrites();
             kvctl.run("start", leader).succeeds();
             awaitHealthy();
         }
-        verify("kill -9 of the leader", FULL ? 20 : 2);
+        stopWritersAndVerify("kill -9 of the leader", FULL ? 20 : 2);
     }
 
     @Test
-    void killOfAllNodesLosesNothing() throws Exception {
+    void killingAllNodesLosesNoAcknowledgedWrite() throws Exception {
         for (int round = 0; round < (FULL ? 5 : 1); round++) {
             kvctl.run("kill", "all").succeeds();
             kvctl.run("start", "all").succeeds();
             awaitHealthy();
             awaitWrites();
         }
-        verify("kill -9 of all nodes", FULL ? 5 : 1);
+        stopWritersAndVerify("kill -9 of all nodes", FULL ? 5 : 1);
     }
 
     @Test
-    void stoppedLeadersLoseNothing() throws Exception {
+    void pausingLeadersLosesNoAcknowledgedWrite() throws Exception {
         for (int round = 0; round < (FULL ? 10 : 1); round++) {
-            String leader = leader(round % 2 == 0 ? "g1" : "g2");
+            String leader = awaitLeader(round % 2 == 0 ? "g1" : "g2");
             kvctl.run("pause", leader).succeeds();
             awaitWrites();
             kvctl.run("resume", leader).succeeds();
             awaitHealthy();
         }
-        verify("SIGSTOP of the leader", FULL ? 10 : 1);
+        stopWritersAndVerify("SIGSTOP of the leader", FULL ? 10 : 1);
     }
 
     /** Waits until every writer has had three more writes acknowledged. */
     private void awaitWrites() {
         List<Integer> before =
-                writers.stream().map(writer -> writer.confirmed.get()).toList();
-        Awaitility.await().atMost(PATIENCE).until(() -> {
+                writers.stream().map(writer -> writer.acknowledgedCount.get()).toList();
+        Awaitility.await().atMost(TIMEOUT).until(() -> {
             for (int i = 0; i < writers.size(); i++) {
-                if (writers.get(i).confirmed.get() < before.get(i) + 3) {
+                if (writers.get(i).acknowledgedCount.get() < before.get(i) + 3) {
                     return false;
                 }
             }
@@ -131,9 +131,9 @@ final class FaultsUnderLoadIT {
         kvctl.run("-e", "wait healthy --timeout 60s").succeeds();
     }
 
-    private String leader(String group) throws Exception {
+    private String awaitLeader(String group) throws Exception {
         String[] found = {""};
-        Awaitility.await().atMost(PATIENCE).until(() -> {
+        Awaitility.await().atMost(TIMEOUT).until(() -> {
             for (int id = 1; id <= 3; id++) {
                 var status = client.await(client.statusAsync(id));
                 for (var replica : status.replicas()) {
@@ -147,47 +147,47 @@ final class FaultsUnderLoadIT {
         return found[0];
     }
 
-    private void verify(String fault, int rounds) throws InterruptedException {
+    private void stopWritersAndVerify(String fault, int rounds) throws InterruptedException {
         for (Writer writer : writers) {
-            writer.stop = true;
+            writer.stopped = true;
         }
         int unknown = 0;
         for (Writer writer : writers) {
             writer.join();
-            writer.verify();
-            unknown += writer.unknown.size();
+            writer.verifyStoredNumbers();
+            unknown += writer.unknownNumbers.size();
         }
         System.out.printf(
                 "%s, %d rounds: %d acknowledged writes, %d unknown, longest gap in service %d ms%n",
-                fault, rounds, acknowledged.get(), unknown, gap.longestMs());
-        assertThat(acknowledged.get()).isGreaterThan((long) rounds * WRITERS);
+                fault, rounds, acknowledged.get(), unknown, ackGaps.longestGapMs());
+        assertThat(acknowledged.get()).isGreaterThan((long) rounds * WRITER_COUNT);
     }
 
     /**
      * Tracks the longest time between two acknowledgements across all writers. The time before the first
      * acknowledgement, while the cluster starts, is not counted.
      */
-    private static final class Gap {
+    private static final class AckGapTracker {
         private long lastNanos;
         private long longestNanos;
 
-        synchronized void acknowledged() {
+        synchronized void recordAck() {
             long now = System.nanoTime();
             longestNanos = lastNanos == 0 ? 0 : Math.max(longestNanos, now - lastNanos);
             lastNanos = now;
         }
 
-        synchronized long longestMs() {
+        synchronized long longestGapMs() {
             return TimeUnit.NANOSECONDS.toMillis(longestNanos);
         }
     }
 
     private final class Writer extends Thread {
         private final byte[] key;
-        private final TreeSet<Integer> known = new TreeSet<>();
-        private final TreeSet<Integer> unknown = new TreeSet<>();
-        private final AtomicInteger confirmed = new AtomicInteger();
-        private volatile boolean stop;
+        private final TreeSet<Integer> acknowledgedNumbers = new TreeSet<>();
+        private final TreeSet<Integer> unknownNumbers = new TreeSet<>();
+        private final AtomicInteger acknowledgedCount = new AtomicInteger();
+        private volatile boolean stopped;
         private volatile Throwable failure;
 
         Writer(String key) {
@@ -198,7 +198,7 @@ final class FaultsUnderLoadIT {
         @Override
         public void run() {
             try {
-                for (int number = 1; !stop; number++) {
+                for (int number = 1; !stopped; number++) {
                     append(number);
                     LockSupport.parkNanos(PAUSE_NS); // Leave CPU time for the nodes.
                 }
@@ -210,18 +210,18 @@ final class FaultsUnderLoadIT {
         private void append(int number) {
             try {
                 client.append(key, (number + ";").getBytes(UTF_8));
-                known.add(number);
-                gap.acknowledged();
+                acknowledgedNumbers.add(number);
+                ackGaps.recordAck();
                 acknowledged.incrementAndGet();
-                confirmed.incrementAndGet();
+                acknowledgedCount.incrementAndGet();
             } catch (KvException e) {
                 if (e.outcome() == KvException.Outcome.UNKNOWN) {
-                    unknown.add(number);
+                    unknownNumbers.add(number);
                 }
             }
         }
 
-        void verify() {
+        void verifyStoredNumbers() {
             assertThat(failure).isNull();
             Result result = client.get(key);
             List<Integer> stored = new String(result.value(), UTF_8)
@@ -230,9 +230,9 @@ final class FaultsUnderLoadIT {
                     .map(Integer::valueOf)
                     .toList();
             assertThat(stored).as("in order, none twice").isSorted().doesNotHaveDuplicates();
-            assertThat(stored).as("no acknowledged write is missing").containsAll(known);
-            TreeSet<Integer> possible = new TreeSet<>(known);
-            possible.addAll(unknown);
+            assertThat(stored).as("no acknowledged write is missing").containsAll(acknowledgedNumbers);
+            TreeSet<Integer> possible = new TreeSet<>(acknowledgedNumbers);
+            possible.addAll(unknownNumbers);
             assertThat(possible).as("nothing that was refused").containsAll(stored);
         }
     }

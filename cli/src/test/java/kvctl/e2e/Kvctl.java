@@ -17,7 +17,7 @@ import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import kvctl.cli.Shipped;
+import kvctl.cli.BuildArtifacts;
 import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Launch;
@@ -38,26 +38,26 @@ final class Kvctl {
      * A command that takes longer than this is considered hung. The limit is high because one command runs all the
      * README examples.
      */
-    private static final long MAX_SECONDS = 1_100;
+    private static final long COMMAND_TIMEOUT_S = 1_100;
 
     /**
      * Timeout for requests that are expected to succeed. On a busy machine any process may stall for several seconds,
      * which can trigger elections. Tests that expect a failure or a fast response set their own timeout.
      */
-    private static final int PATIENCE_S = 60;
+    private static final int REQUEST_TIMEOUT_S = 60;
 
     /** The 1-based index of this JVM among the test JVMs that run in parallel. */
-    static final int FORK = Integer.getInteger("kvctl.fork", 1);
+    static final int FORK_NUMBER = Integer.getInteger("kvctl.fork", 1);
 
-    private static final int FORKS = 4;
+    private static final int MAX_FORKS = 4;
 
-    private static final int PORTS = 22_000 / FORKS;
+    private static final int PORTS_PER_FORK = 22_000 / MAX_FORKS;
 
     /**
      * JVM option that delays JIT compilation. Without it, a node in a short test spends a third of its CPU time
      * compiling code that it rarely runs again.
      */
-    static final String QUICK_NODES = "--jvm-arg=-XX:CompileThresholdScaling=10";
+    static final String FAST_STARTUP_ARG = "--jvm-arg=-XX:CompileThresholdScaling=10";
 
     private final Path home;
     private final Path jar;
@@ -65,30 +65,30 @@ final class Kvctl {
     private final int basePort;
     private final List<String> prefix;
     private final Map<String, String> environment;
-    private int runs;
+    private int runCount;
 
     /** The exit code, standard output and standard error of a finished command. */
-    record Ran(int code, String out, String err) {
-        Ran succeeds() {
+    record CommandResult(int code, String out, String err) {
+        CommandResult succeeds() {
             assertThat(code).as("%s%n%s", out, err).isZero();
             return this;
         }
 
-        Ran fails(int expected) {
+        CommandResult fails(int expected) {
             assertThat(code).as("%s%n%s", out, err).isEqualTo(expected);
             return this;
         }
     }
 
     /** A command that is still running, and the files that receive its output. */
-    record Running(Process process, Path out, Path err) {
-        String said() {
-            return read(err);
+    record RunningCommand(Process process, Path out, Path err) {
+        String readStderr() {
+            return readFile(err);
         }
 
-        Ran end() throws InterruptedException {
-            assertThat(process.waitFor(MAX_SECONDS, TimeUnit.SECONDS)).isTrue();
-            return new Ran(process.exitValue(), read(out), read(err));
+        CommandResult awaitExit() throws InterruptedException {
+            assertThat(process.waitFor(COMMAND_TIMEOUT_S, TimeUnit.SECONDS)).isTrue();
+            return new CommandResult(process.exitValue(), readFile(out), readFile(err));
         }
     }
 
@@ -97,7 +97,7 @@ final class Kvctl {
      * startup cost.
      */
     Kvctl(Path home) throws IOException {
-        this(home, Shipped.COMMAND, Shipped.cache());
+        this(home, BuildArtifacts.COMMAND, BuildArtifacts.cdsCacheDir());
     }
 
     /**
@@ -110,18 +110,18 @@ final class Kvctl {
         this.home = home;
         this.jar = jar;
         this.cache = cache;
-        this.basePort = freePorts(9);
+        this.basePort = findFreePortRange(9);
         this.prefix = List.of();
         this.environment = Map.of();
         // Aborting the tests terminates their process group, but detached nodes are not in that group.
-        Runtime.getRuntime().addShutdownHook(new Thread(this::signalNodes, "last-nodes"));
+        Runtime.getRuntime().addShutdownHook(new Thread(this::sendKillSignals, "last-nodes"));
     }
 
-    private Kvctl(Kvctl same, Path home, List<String> prefix, Map<String, String> environment) {
+    private Kvctl(Kvctl parent, Path home, List<String> prefix, Map<String, String> environment) {
         this.home = home;
-        this.jar = same.jar;
-        this.cache = same.cache;
-        this.basePort = same.basePort;
+        this.jar = parent.jar;
+        this.cache = parent.cache;
+        this.basePort = parent.basePort;
         this.prefix = prefix;
         this.environment = environment;
     }
@@ -130,12 +130,12 @@ final class Kvctl {
      * Returns a runner with the same jar and ports that uses a subdirectory as its home, starts each command with the
      * given prefix, and sets additional environment variables.
      */
-    Kvctl inside(String place, List<String> words, Map<String, String> more) {
-        return new Kvctl(this, home.resolve(place), words, more);
+    Kvctl withContext(String homeSubdir, List<String> commandPrefix, Map<String, String> extraEnvironment) {
+        return new Kvctl(this, home.resolve(homeSubdir), commandPrefix, extraEnvironment);
     }
 
-    private static final class InProcess {
-        static final ShippedJar SHIPPED = new ShippedJar(Shipped.COMMAND);
+    private static final class InProcessRunnerHolder {
+        static final InProcessJarRunner INSTANCE = new InProcessJarRunner(BuildArtifacts.COMMAND);
     }
 
     int basePort() {
@@ -147,16 +147,16 @@ final class Kvctl {
      *
      * @param ports ports of nodes, of which at least one must be running; the client discovers the others
      */
-    static KvClient client(int... ports) {
+    static KvClient newClient(int... ports) {
         return KvClient.builder()
                 .endpoints(IntStream.of(ports)
                         .mapToObj(port -> "127.0.0.1:" + port)
                         .toList())
-                .requestTimeoutMs(PATIENCE_S * 1000)
+                .requestTimeoutMs(REQUEST_TIMEOUT_S * 1000)
                 .build();
     }
 
-    ClusterDir cluster(String name) {
+    ClusterDir clusterDir(String name) {
         return ClusterDir.of(home, name);
     }
 
@@ -164,38 +164,38 @@ final class Kvctl {
      * Runs a command and waits for its result. The command runs in this JVM unless this runner has a different jar, a
      * command prefix or additional environment variables.
      */
-    Ran run(String... words) throws IOException, InterruptedException {
-        if (!jar.equals(Shipped.COMMAND) || !prefix.isEmpty() || !environment.isEmpty()) {
-            return runAlone(words);
+    CommandResult run(String... args) throws IOException, InterruptedException {
+        if (!jar.equals(BuildArtifacts.COMMAND) || !prefix.isEmpty() || !environment.isEmpty()) {
+            return runInSubprocess(args);
         }
         Files.createDirectories(home);
-        Map<String, String> own = new HashMap<>(System.getenv());
-        setting(own);
-        return InProcess.SHIPPED.run(own, words);
+        Map<String, String> variables = new HashMap<>(System.getenv());
+        configureEnvironment(variables);
+        return InProcessRunnerHolder.INSTANCE.run(variables, args);
     }
 
     /**
      * Runs a command in a separate process and waits for its result. Use this for commands that need their own file
      * locks or signal handling.
      */
-    Ran runAlone(String... words) throws IOException, InterruptedException {
-        Running running = start(words);
+    CommandResult runInSubprocess(String... args) throws IOException, InterruptedException {
+        RunningCommand running = start(args);
         try {
-            return running.end();
+            return running.awaitExit();
         } finally {
             running.process().destroyForcibly();
         }
     }
 
     /**
-     * Starts a cluster with {@link #QUICK_NODES} and leaves it running.
+     * Starts a cluster with {@link #FAST_STARTUP_ARG} and leaves it running.
      *
      * @param args additional arguments for {@code cluster up}; without {@code -f}, the nodes use ports starting at
      *     {@link #basePort}
      */
-    Ran up(String... words) throws IOException, InterruptedException {
-        List<String> all = new ArrayList<>(List.of("cluster", "up", "--detach", "--wait", "120s", QUICK_NODES));
-        all.addAll(List.of(words));
+    CommandResult startCluster(String... args) throws IOException, InterruptedException {
+        List<String> all = new ArrayList<>(List.of("cluster", "up", "--detach", "--wait", "120s", FAST_STARTUP_ARG));
+        all.addAll(List.of(args));
         if (!all.contains("-f")) {
             all.addAll(List.of("--base-port", Integer.toString(basePort)));
         }
@@ -203,29 +203,29 @@ final class Kvctl {
     }
 
     /** Runs a shell script in which {@code $KVCTL} is the command that starts this runner's jar. */
-    Ran script(Path script) throws IOException, InterruptedException {
-        return script("sh", script);
+    CommandResult runScript(Path script) throws IOException, InterruptedException {
+        return runScript("sh", script);
     }
 
-    Ran script(String shell, Path script) throws IOException, InterruptedException {
-        Running running = started(List.of(shell, script.toString()));
+    CommandResult runScript(String shell, Path script) throws IOException, InterruptedException {
+        RunningCommand running = startProcess(List.of(shell, script.toString()));
         try {
-            return running.end();
+            return running.awaitExit();
         } finally {
             running.process().descendants().forEach(ProcessHandle::destroyForcibly);
             running.process().destroyForcibly();
         }
     }
 
-    Running start(String... words) throws IOException {
+    RunningCommand start(String... args) throws IOException {
         List<String> command = new ArrayList<>(prefix);
-        command.addAll(java());
-        command.addAll(List.of(words));
-        return started(command);
+        command.addAll(javaCommand());
+        command.addAll(List.of(args));
+        return startProcess(command);
     }
 
-    private List<String> java() {
-        List<String> words = new ArrayList<>(List.of(
+    private List<String> javaCommand() {
+        List<String> args = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:TieredStopAtLevel=1",
                 "-XX:CompileThresholdScaling=5", // Same as in the launcher script.
@@ -233,32 +233,32 @@ final class Kvctl {
                 "-XX:ArchiveRelocationMode=0", // Same as in the launcher script.
                 "-XX:+UseSerialGC",
                 "-XX:-UsePerfData"));
-        Path archive = new CdsArchive(Map.of("XDG_CACHE_HOME", cache.toString()), jar).command();
+        Path archive = new CdsArchive(Map.of("XDG_CACHE_HOME", cache.toString()), jar).commandArchive();
         if (Files.exists(archive)) {
-            words.addAll(List.of("-Xshare:auto", "-XX:SharedArchiveFile=" + archive));
+            args.addAll(List.of("-Xshare:auto", "-XX:SharedArchiveFile=" + archive));
         }
-        words.addAll(List.of("-jar", jar.toString()));
-        return words;
+        args.addAll(List.of("-jar", jar.toString()));
+        return args;
     }
 
-    private Running started(List<String> command) throws IOException {
-        runs++;
+    private RunningCommand startProcess(List<String> command) throws IOException {
+        runCount++;
         Files.createDirectories(home);
-        Path out = home.resolve("run-" + runs + ".out");
-        Path err = home.resolve("run-" + runs + ".err");
+        Path out = home.resolve("run-" + runCount + ".out");
+        Path err = home.resolve("run-" + runCount + ".err");
         ProcessBuilder builder = new ProcessBuilder(command)
                 .redirectInput(Path.of("/dev/null").toFile())
                 .redirectOutput(out.toFile())
                 .redirectError(err.toFile());
-        setting(builder.environment());
-        return new Running(builder.start(), out, err);
+        configureEnvironment(builder.environment());
+        return new RunningCommand(builder.start(), out, err);
     }
 
-    private void setting(Map<String, String> variables) {
+    private void configureEnvironment(Map<String, String> variables) {
         variables.keySet().removeIf(name -> name.startsWith("KVCTL_"));
-        variables.put("KVCTL", String.join(" ", java()));
+        variables.put("KVCTL", String.join(" ", javaCommand()));
         variables.put("KVCTL_HOME", home.toString());
-        variables.put("KVCTL_TIMEOUT", PATIENCE_S + "s");
+        variables.put("KVCTL_TIMEOUT", REQUEST_TIMEOUT_S + "s");
         variables.put("PORT", Integer.toString(basePort + 5));
         variables.put("XDG_CACHE_HOME", cache.toString());
         variables.putAll(environment);
@@ -270,9 +270,9 @@ final class Kvctl {
      * made to its files in the meantime.
      */
     void awaitApplied(String cluster, String node) {
-        ClusterDir dir = cluster(cluster);
-        await().atMost(PATIENCE_S, TimeUnit.SECONDS).until(() -> {
-            Survey survey = Survey.of(dir, dir.endpoints().nodes(), PATIENCE_S * 1000);
+        ClusterDir dir = clusterDir(cluster);
+        await().atMost(REQUEST_TIMEOUT_S, TimeUnit.SECONDS).until(() -> {
+            Survey survey = Survey.of(dir, dir.endpoints().nodes(), REQUEST_TIMEOUT_S * 1000);
             NodeStatus status = survey.answers().get(node);
             return status != null
                     && status.replicas().stream().allMatch(replica -> {
@@ -290,32 +290,32 @@ final class Kvctl {
      * tenth of the time of a graceful shutdown. Graceful shutdown has its own tests.
      */
     void cleanUp() throws IOException, InterruptedException {
-        if (clusters().stream()
-                .anyMatch(
-                        name -> cluster(name).launch().flatMap(Launch::launcher).isPresent())) {
+        if (clusterNames().stream()
+                .anyMatch(name ->
+                        clusterDir(name).launch().flatMap(Launch::launcher).isPresent())) {
             run("cluster", "down", "--all", "--purge", "--yes");
         }
-        for (ClusterDir dir : ofPrograms()) {
-            new ProcessManager(dir).endStage();
+        for (ClusterDir dir : externalProgramClusters()) {
+            new ProcessManager(dir).stopProgramHost();
         }
         killNodes();
     }
 
     /** Kills all nodes in this home directory without a graceful shutdown, and waits for them to exit. */
     void killNodes() {
-        if (!nodes().isEmpty()) {
-            await().atMost(MAX_SECONDS, TimeUnit.SECONDS).until(() -> {
-                signalNodes(); // Repeat the kill, because some nodes may have been about to start.
-                return nodes().isEmpty();
+        if (!findNodeProcesses().isEmpty()) {
+            await().atMost(COMMAND_TIMEOUT_S, TimeUnit.SECONDS).until(() -> {
+                sendKillSignals(); // Repeat the kill, because some nodes may have been about to start.
+                return findNodeProcesses().isEmpty();
             });
         }
     }
 
-    private void signalNodes() {
-        nodes().forEach(node -> ProcessHandle.of(node.pid()).ifPresent(ProcessHandle::destroyForcibly));
-        for (ClusterDir dir : ofPrograms()) {
+    private void sendKillSignals() {
+        findNodeProcesses().forEach(node -> ProcessHandle.of(node.pid()).ifPresent(ProcessHandle::destroyForcibly));
+        for (ClusterDir dir : externalProgramClusters()) {
             try {
-                ProgramHostDir.of(dir).process().ifPresent(ProcessRef::kill);
+                ProgramHostDir.of(dir).runningProcess().ifPresent(ProcessRef::kill);
             } catch (IOException e) {
                 throw new java.io.UncheckedIOException(e);
             }
@@ -326,25 +326,25 @@ final class Kvctl {
      * Returns the clusters that run external programs. The directories are opened by path and not by cluster name,
      * because a separately mounted disk also has a {@code lost+found} directory there.
      */
-    private List<ClusterDir> ofPrograms() {
-        return clusters().stream()
+    private List<ClusterDir> externalProgramClusters() {
+        return clusterNames().stream()
                 .map(name -> new ClusterDir(home.resolve("clusters").resolve(name)))
-                .filter(ProgramHostDir::isIn)
+                .filter(ProgramHostDir::existsIn)
                 .toList();
     }
 
-    private List<OrphanProcess> nodes() {
-        return OrphanProcess.all().stream()
+    private List<OrphanProcess> findNodeProcesses() {
+        return OrphanProcess.findAll().stream()
                 .filter(node -> node.dataDir().startsWith(home))
                 .toList();
     }
 
-    private List<String> clusters() {
+    private List<String> clusterNames() {
         String[] found = home.resolve("clusters").toFile().list();
         return found == null ? List.of() : List.of(found);
     }
 
-    private static String read(Path file) {
+    private static String readFile(Path file) {
         try {
             return Files.readString(file, UTF_8);
         } catch (IOException e) {
@@ -356,10 +356,10 @@ final class Kvctl {
      * Returns the first of {@code count} consecutive free ports below the ephemeral port range. Parallel test JVMs use
      * disjoint ranges, so that a node's port is not taken while the node is down.
      */
-    private static int freePorts(int count) throws IOException {
-        int range = 10_000 + (FORK - 1) % FORKS * PORTS;
+    private static int findFreePortRange(int count) throws IOException {
+        int range = 10_000 + (FORK_NUMBER - 1) % MAX_FORKS * PORTS_PER_FORK;
         while (true) {
-            int base = ThreadLocalRandom.current().nextInt(range, range + PORTS - count);
+            int base = ThreadLocalRandom.current().nextInt(range, range + PORTS_PER_FORK - count);
             boolean free = true;
             for (int port = base; port < base + count && free; port++) {
                 try (ServerSocket socket = new ServerSocket()) {

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 30, unit = TimeUnit.MINUTES)
 final class LargeDataSoakIT {
     /** With 1,400-byte values, this many keys take more than ten times the default heap of 128 MiB. */
-    private static final int KEYS = 1_000_000;
+    private static final int KEY_COUNT = 1_000_000;
 
     private static final String RANDOM_WRITES = "bench --clients 32 --mix 0/100 --value-size 1400 --duration 10m";
 
@@ -27,25 +27,25 @@ final class LargeDataSoakIT {
     private Path home;
 
     @Test
-    void D21_nodesSurviveTenMinutesOfRandomWritesWithAReplacedNodeAndAMovedShard() throws Exception {
+    void D21_nodesSurviveRandomWritesDuringNodeReplacementAndMigration() throws Exception {
         Kvctl kvctl = new Kvctl(home);
         try {
             run(kvctl, "cluster up --detach --wait 120s --base-port " + kvctl.basePort());
-            run(kvctl, "bench --fill --prefix big: --value-size 1400 --clients 64 --keys " + KEYS);
-            ProcessManager processes = new ProcessManager(kvctl.cluster("demo"));
+            run(kvctl, "bench --fill --prefix big: --value-size 1400 --clients 64 --keys " + KEY_COUNT);
+            ProcessManager processes = new ProcessManager(kvctl.clusterDir("demo"));
             List<Long> pids = List.of(processes.pid("n1"), processes.pid("n2"));
 
-            Kvctl.Running inserts = kvctl.start((RANDOM_WRITES + " --rate 1000 --keys 1000000").split(" "));
-            Kvctl.Running overwrites =
-                    kvctl.start((RANDOM_WRITES + " --rate 500 --prefix big: --keys " + KEYS).split(" "));
+            Kvctl.RunningCommand inserts = kvctl.start((RANDOM_WRITES + " --rate 1000 --keys 1000000").split(" "));
+            Kvctl.RunningCommand overwrites =
+                    kvctl.start((RANDOM_WRITES + " --rate 500 --prefix big: --keys " + KEY_COUNT).split(" "));
             try {
                 run(kvctl, "node replace n3 --yes --wait 8m");
                 Map<String, String> location = firstRow(run(kvctl, "locate big:"));
                 String target = location.get("group").equals("g1") ? "g2" : "g1";
                 run(kvctl, "move " + location.get("shard") + " " + target + " --wait");
                 assertThat(inserts.process().isAlive()).as("load still runs").isTrue();
-                assertNoRequestFailed(inserts.end());
-                assertNoRequestFailed(overwrites.end());
+                assertNoRequestFailed(inserts.awaitExit());
+                assertNoRequestFailed(overwrites.awaitExit());
             } finally {
                 inserts.process().destroyForcibly();
                 overwrites.process().destroyForcibly();
@@ -53,18 +53,18 @@ final class LargeDataSoakIT {
 
             assertThat(List.of(processes.pid("n1"), processes.pid("n2"))).isEqualTo(pids);
             kvctl.awaitApplied("demo", "n3");
-            assertThat(run(kvctl, "scan big: --count").out()).contains(Integer.toString(KEYS));
+            assertThat(run(kvctl, "scan big: --count").out()).contains(Integer.toString(KEY_COUNT));
             assertThat(run(kvctl, "cluster logs").out()).doesNotContain("OutOfMemoryError");
         } finally {
             kvctl.cleanUp();
         }
     }
 
-    private static Kvctl.Ran run(Kvctl kvctl, String command) throws Exception {
+    private static Kvctl.CommandResult run(Kvctl kvctl, String command) throws Exception {
         return kvctl.run(command.split(" ")).succeeds();
     }
 
-    private static void assertNoRequestFailed(Kvctl.Ran bench) {
+    private static void assertNoRequestFailed(Kvctl.CommandResult bench) {
         Map<String, String> result = firstRow(bench.succeeds());
         System.out.printf(
                 "soak: %s writes, %s not sent, p99 %s us, longest gap %s ms%n",
@@ -74,8 +74,8 @@ final class LargeDataSoakIT {
     }
 
     /** Returns the first row of tab-separated output, by column name. */
-    private static Map<String, String> firstRow(Kvctl.Ran ran) {
-        List<String> lines = ran.out().lines().toList();
+    private static Map<String, String> firstRow(Kvctl.CommandResult result) {
+        List<String> lines = result.out().lines().toList();
         String[] columns = lines.get(0).split("\t", -1);
         String[] cells = lines.get(1).split("\t", -1);
         Map<String, String> row = new HashMap<>();

@@ -29,55 +29,55 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class LessonIT {
-    private static final Pattern COPIES = Pattern.compile("(?m)^kvctl_snapshots_received_total (\\d+)$");
+    private static final Pattern SNAPSHOTS_RECEIVED = Pattern.compile("(?m)^kvctl_snapshots_received_total (\\d+)$");
 
     /**
      * Matches a placeholder that the lesson has not substituted. The hash tag in the lesson's lock key also uses braces
      * and is excluded.
      */
-    private static final Pattern UNNAMED = Pattern.compile("\\{(?!lesson}:lock)");
+    private static final Pattern UNRESOLVED_PLACEHOLDER = Pattern.compile("\\{(?!lesson}:lock)");
 
     private static final Path LECTURE = Path.of("../examples/lecture.kv");
 
     private Kvctl kvctl;
 
     @BeforeEach
-    void take() throws Exception {
-        kvctl = SharedCluster.take();
+    void acquireCluster() throws Exception {
+        kvctl = SharedCluster.acquire();
     }
 
     @AfterEach
-    void giveBack() throws Exception {
-        SharedCluster.giveBack();
+    void releaseCluster() throws Exception {
+        SharedCluster.release();
     }
 
     @Test
-    void aWrongGuessIsToldAndTheTeacherMayStop(@TempDir Path home) throws Exception {
+    void wrongAnswerIsCorrectedAndUserCanQuitLesson(@TempDir Path home) throws Exception {
         // This leaves the group without a leader for several seconds.
         String first = "$KVCTL -e 'clock all rate 0.2' -e 'pause leader-of:lesson'";
         Path script = Files.writeString(
                 home.resolve("guess.sh"), "printf '\\n3\\n\\n2\\nq\\n' | " + first + " -e 'lesson retry'\n");
-        assertThat(kvctl.script(script).succeeds().out())
+        assertThat(kvctl.runScript(script).succeeds().out())
                 .contains("Not quite. The answer is 1: x\n", "Right. The answer is 2: xx\n", "1 of 2 right")
                 .doesNotContain("Not quite. The answer is 2");
     }
 
     @Test
-    void ctrlCEndsTheCommandThatRunsAndTheClusterIsSetRight() throws Exception {
-        Kvctl.Ran ended = interrupted();
-        while (ended.out().contains("The answer is ")) { // Retry if the command finished before the signal arrived.
-            ended = interrupted();
+    void ctrlCStopsCurrentCommandAndRestoresCluster() throws Exception {
+        Kvctl.CommandResult result = runAndInterruptLesson();
+        while (result.out().contains("The answer is ")) { // Retry if the command finished before the signal arrived.
+            result = runAndInterruptLesson();
         }
-        assertThat(ended.fails(130).out()).doesNotContain("A leader needs two of three");
+        assertThat(result.fails(130).out()).doesNotContain("A leader needs two of three");
         assertThat(kvctl.run("cluster", "status", "--no-header").succeeds().out())
                 .doesNotContain("killed");
         assertThat(kvctl.run("faults", "--no-header").succeeds().out()).isEmpty();
     }
 
-    private Kvctl.Ran interrupted() throws Exception {
+    private Kvctl.CommandResult runAndInterruptLesson() throws Exception {
         // A build that was started in the background ignores SIGINT, and its children inherit that. Restore the default
         // handling.
-        Kvctl.Running lesson = kvctl.inside("", List.of("env", "--default-signal=INT"), Map.of())
+        Kvctl.RunningCommand lesson = kvctl.withContext("", List.of("env", "--default-signal=INT"), Map.of())
                 .start("lesson", "nobody-wins", "--auto");
         try {
             await().atMost(2, TimeUnit.MINUTES)
@@ -85,35 +85,35 @@ final class LessonIT {
             new ProcessBuilder("kill", "-INT", "" + lesson.process().pid())
                     .start()
                     .waitFor();
-            return lesson.end();
+            return lesson.awaitExit();
         } finally {
             lesson.process().destroyForcibly();
         }
     }
 
     /** Returns the total number of snapshots that the nodes have received from their leaders since they started. */
-    private static long copies(ClusterDir cluster) throws Exception {
-        long all = 0;
+    private static long countReceivedSnapshots(ClusterDir cluster) throws Exception {
+        long total = 0;
         for (Endpoints.Node node : cluster.endpoints().nodes()) {
             HttpRequest request = HttpRequest.newBuilder(URI.create("http://" + node.address() + "/metrics"))
                     .build();
             String metrics = HttpClient.newHttpClient()
                     .send(request, HttpResponse.BodyHandlers.ofString())
                     .body();
-            Matcher count = COPIES.matcher(metrics);
+            Matcher count = SNAPSHOTS_RECEIVED.matcher(metrics);
             assertThat(count.find()).as(metrics).isTrue();
-            all += Long.parseLong(count.group(1));
+            total += Long.parseLong(count.group(1));
         }
-        return all;
+        return total;
     }
 
     @Test
-    void theLectureHasEveryLessonInItsOrder() throws Exception {
+    void lectureScriptListsAllLessonsInOrder() throws Exception {
         assertThat(kvctl.run("lesson", "--no-header").succeeds().out().lines().map(line -> line.split("\t")[0]))
-                .containsExactlyElementsOf(lessons());
+                .containsExactlyElementsOf(readLessonNames());
     }
 
-    private static List<String> lessons() throws Exception {
+    private static List<String> readLessonNames() throws Exception {
         return Files.readAllLines(LECTURE).stream()
                 .filter(line -> line.startsWith("lesson "))
                 .map(line -> line.substring("lesson ".length()))
@@ -121,15 +121,15 @@ final class LessonIT {
     }
 
     /**
-     * Ordinary builds run only three lessons here. Long rounds add those that {@code PlaybackTest} runs in virtual
+     * Ordinary builds run only three lessons here. Long rounds add those that {@code ReplayableSimulationTest} runs in virtual
      * time, those that the tests above use, and "behind", which makes 13,000 writes.
      */
     @Test
-    void eachGoesAsItSaysOnThreeNodesInTwoGroups() throws Exception {
+    void lessonsCompleteOnThreeNodesWithTwoGroups() throws Exception {
         kvctl.run("join", "g2", "n1", "n2", "n3", "--wait").succeeds();
-        for (String lesson : LONG ? lessons() : List.of("two-nodes", "move", "lock")) {
+        for (String lesson : LONG ? readLessonNames() : List.of("two-nodes", "move", "lock")) {
             assertThat(kvctl.run("lesson", lesson, "--auto").succeeds().out())
-                    .doesNotContainPattern(UNNAMED)
+                    .doesNotContainPattern(UNRESOLVED_PLACEHOLDER)
                     .contains("\nThe answer is ");
         }
         kvctl.run("leave", "g2", "--wait").succeeds();
@@ -139,25 +139,31 @@ final class LessonIT {
 
     @Tag("long")
     @Test
-    void theLectureGoesThroughOnFiveNodesInSlowMotionWithAFaultAndAPausedNodeLeftOver(@TempDir Path temp)
-            throws Exception {
+    void lectureCompletesInSlowMotionDespiteLeftoverFaults(@TempDir Path temp) throws Exception {
         Kvctl teacher = new Kvctl(temp.resolve("home"));
         try {
-            String five = Pattern.compile("port: 730(\\d)")
+            String topology = Pattern.compile("port: 730(\\d)")
                     .matcher(Files.readString(LECTURE.resolveSibling("class.yaml")))
                     .replaceAll(port -> "port: " + (teacher.basePort() + Integer.parseInt(port.group(1))));
-            teacher.up("-f", Files.writeString(temp.resolve("class.yaml"), five).toString());
+            teacher.startCluster(
+                    "-f",
+                    Files.writeString(temp.resolve("class.yaml"), topology).toString());
             teacher.run("-e", "slow", "-e", "cut n1-n2", "-e", "pause n3").succeeds();
-            String told = teacher.run("-f", LECTURE.toString()).succeeds().out();
-            assertThat(told).startsWith("The cluster is not ready for a lesson: n3 does not respond. It is set right");
-            assertThat(told)
-                    .doesNotContainPattern(UNNAMED)
+            String output = teacher.run("-f", LECTURE.toString()).succeeds().out();
+            assertThat(output)
+                    .startsWith("The cluster is not ready for a lesson: n3 does not respond. It is set right");
+            assertThat(output)
+                    .doesNotContainPattern(UNRESOLVED_PLACEHOLDER)
                     .doesNotContain("Not quite")
                     .containsOnlyOnce("not ready for a lesson");
-            assertThat(Pattern.compile("\nThe answer is [123]: ").matcher(told).results())
+            assertThat(Pattern.compile("\nThe answer is [123]: ")
+                            .matcher(output)
+                            .results())
                     .as("one for each question")
                     .hasSize(24);
-            assertThat(copies(teacher.cluster("class"))).as("as 'behind' says").isPositive();
+            assertThat(countReceivedSnapshots(teacher.clusterDir("class")))
+                    .as("as 'behind' says")
+                    .isPositive();
             assertThat(teacher.run("faults", "--no-header").succeeds().out().lines())
                     .as("the teacher's slow motion stays")
                     .singleElement()

@@ -23,14 +23,14 @@ final class LifecycleProgram {
         try (LocalCluster cluster = Cluster.start(1);
                 KvClient client = cluster.client()) {
             client.put("city", "Delhi");
-            ProcessRef first = onlyNode();
+            ProcessRef first = singleNodeProcess();
             cluster.restart("n1", "n1");
             assertThat(first.life()).isEqualTo(Life.GONE);
 
             cluster.resume("n1");
             cluster.pause("n1");
             cluster.pause("n1");
-            assertThat(onlyNode().life()).isEqualTo(Life.PAUSED);
+            assertThat(singleNodeProcess().life()).isEqualTo(Life.PAUSED);
             cluster.resume("n1");
             assertThat(client.get("city")).isEqualTo("Delhi");
 
@@ -39,7 +39,7 @@ final class LifecycleProgram {
             cluster.kill("n1");
             assertThat(Thread.interrupted()).isTrue();
             cluster.kill("n1");
-            assertThat(nodes()).isEmpty();
+            assertThat(findNodeProcesses()).isEmpty();
             assertThatThrownBy(() -> cluster.pause("n1")).isInstanceOf(UserException.class);
             assertThatThrownBy(() -> cluster.resume("n1")).isInstanceOf(UserException.class);
 
@@ -54,13 +54,13 @@ final class LifecycleProgram {
         }
     }
 
-    private static ProcessRef onlyNode() {
-        List<ProcessRef> nodes = nodes();
+    private static ProcessRef singleNodeProcess() {
+        List<ProcessRef> nodes = findNodeProcesses();
         assertThat(nodes).hasSize(1);
         return nodes.get(0);
     }
 
-    private static List<ProcessRef> nodes() {
+    private static List<ProcessRef> findNodeProcesses() {
         return ProcessHandle.current()
                 .children()
                 .filter(child -> child.info().command().orElse("").endsWith("/java"))

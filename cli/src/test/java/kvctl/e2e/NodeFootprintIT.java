@@ -31,29 +31,32 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("alone")
 final class NodeFootprintIT {
     private static final long IDLE_MS = 5_000;
-    private static final int PUTS = 150_000;
+    private static final int PUT_COUNT = 150_000;
     private static final double TICKS_PER_SECOND = 100;
 
     @TempDir
     Path temp;
 
     @Test
-    void anIdleNodeIsSmall() throws Exception {
+    void idleNodeUsesLittleMemoryAndRarelyWakesUp() throws Exception {
         Kvctl kvctl = new Kvctl(temp);
         try {
-            Kvctl.Ran up = kvctl.run(
+            Kvctl.CommandResult up = kvctl.run(
                     "cluster", "up", "-d", "--base-port", Integer.toString(kvctl.basePort()), "--wait", "90s");
             Matcher ready =
                     Pattern.compile("ready in (.*)\\.").matcher(up.succeeds().err());
             assertThat(ready.find()).isTrue();
             Map<String, Long> pids = new LinkedHashMap<>();
-            ProcessManager fleet = new ProcessManager(kvctl.cluster("demo"));
-            kvctl.cluster("demo").endpoints().nodes().forEach(node -> pids.put(node.name(), fleet.pid(node.name())));
+            ProcessManager processes = new ProcessManager(kvctl.clusterDir("demo"));
+            kvctl.clusterDir("demo")
+                    .endpoints()
+                    .nodes()
+                    .forEach(node -> pids.put(node.name(), processes.pid(node.name())));
             Map<String, Double> before = new LinkedHashMap<>();
-            Map<String, Long> wokenBefore = new LinkedHashMap<>();
+            Map<String, Long> wakeUpsBefore = new LinkedHashMap<>();
             for (Map.Entry<String, Long> node : pids.entrySet()) {
                 before.put(node.getKey(), cpuSeconds(node.getValue()));
-                wokenBefore.put(node.getKey(), wakeUps(node.getValue()));
+                wakeUpsBefore.put(node.getKey(), countWakeUps(node.getValue()));
             }
             long startNs = System.nanoTime();
             await().atMost(60, SECONDS).until(() -> elapsedMs(startNs) >= IDLE_MS);
@@ -62,16 +65,17 @@ final class NodeFootprintIT {
                 double percent =
                         (cpuSeconds(node.getValue()) - before.get(node.getKey())) * 100_000 / elapsedMs(startNs);
                 double residentMb = residentBytes(node.getValue()) / 1e6;
-                double woken =
-                        (wakeUps(node.getValue()) - wokenBefore.get(node.getKey())) * 1000.0 / elapsedMs(startNs);
+                double wakeUpsPerSecond = (countWakeUps(node.getValue()) - wakeUpsBefore.get(node.getKey()))
+                        * 1000.0
+                        / elapsedMs(startNs);
                 System.out.printf(
                         "%s: start took %.2f s of processor; idle: %.0f MB resident, %.2f %% of a processor, "
                                 + "%.0f wake-ups/s%n",
-                        node.getKey(), before.get(node.getKey()), residentMb, percent, woken);
+                        node.getKey(), before.get(node.getKey()), residentMb, percent, wakeUpsPerSecond);
                 assertThat(residentMb).isBetween(10.0, 250.0);
                 // Assert on the number of wake-ups, because unlike their CPU cost it does not depend on the machine or
                 // its load.
-                assertThat(woken).as("a loop that turns for nothing").isLessThan(500);
+                assertThat(wakeUpsPerSecond).as("a loop that turns for nothing").isLessThan(500);
             }
         } finally {
             kvctl.cleanUp();
@@ -84,15 +88,15 @@ final class NodeFootprintIT {
      */
     @Tag("full")
     @Test
-    void aPutCostsTheNodesLittleProcessorTime() throws Exception {
+    void putUsesLittleCpuTimeOnNodes() throws Exception {
         Kvctl kvctl = new Kvctl(temp);
         try {
-            kvctl.up();
-            String[] bench = ("bench --clients 64 --mix 0/100 --keys 100000 --warmup 0 --ops " + PUTS).split(" ");
+            kvctl.startCluster();
+            String[] bench = ("bench --clients 64 --mix 0/100 --keys 100000 --warmup 0 --ops " + PUT_COUNT).split(" ");
             kvctl.run(bench).succeeds();
-            double before = cpuSeconds(kvctl.cluster("demo"));
+            double before = cpuSeconds(kvctl.clusterDir("demo"));
             kvctl.run(bench).succeeds();
-            double perPutUs = (cpuSeconds(kvctl.cluster("demo")) - before) * 1e6 / PUTS;
+            double perPutUs = (cpuSeconds(kvctl.clusterDir("demo")) - before) * 1e6 / PUT_COUNT;
             System.out.printf("a put costs three nodes %.0f µs of processor time%n", perPutUs);
             assertThat(perPutUs).isBetween(1.0, 200.0);
         } finally {
@@ -120,7 +124,7 @@ final class NodeFootprintIT {
     }
 
     /** Returns the number of voluntary context switches of all threads of the process. */
-    private static long wakeUps(long pid) throws IOException {
+    private static long countWakeUps(long pid) throws IOException {
         long sum = 0;
         try (DirectoryStream<Path> threads = Files.newDirectoryStream(Path.of("/proc", Long.toString(pid), "task"))) {
             for (Path thread : threads) {

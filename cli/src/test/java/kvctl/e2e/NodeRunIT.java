@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Starts and stops {@code node run} the way a service manager such as systemd does. */
 final class NodeRunIT {
     /** The election timeout. Unless the leader hands over leadership, no node requests votes for this long. */
-    private static final int ELECTION_MS = 3000;
+    private static final int ELECTION_TIMEOUT_MS = 3000;
 
     @TempDir
     Path temp;
@@ -31,16 +31,16 @@ final class NodeRunIT {
     private Kvctl kvctl;
 
     @BeforeEach
-    void takeAHome() throws IOException {
+    void setUp() throws IOException {
         kvctl = new Kvctl(temp);
     }
 
     @AfterEach
-    void leaveNothing() throws Exception {
+    void tearDown() throws Exception {
         kvctl.killNodes();
     }
 
-    private String topology(int nodes) {
+    private String topologyYaml(int nodes) {
         StringBuilder names = new StringBuilder();
         for (int i = 1; i <= nodes; i++) {
             names.append(i == 1 ? "" : ", ").append("n").append(i);
@@ -51,19 +51,20 @@ final class NodeRunIT {
                 nodes: { %s }
                 groups: { g1: [%s] }
                 node: { election: %dms }
-                """.formatted(kvctl.basePort(), names.toString().replaceAll("(n\\d)", "$1: {}"), names, ELECTION_MS);
+                """.formatted(
+                        kvctl.basePort(), names.toString().replaceAll("(n\\d)", "$1: {}"), names, ELECTION_TIMEOUT_MS);
     }
 
-    private Kvctl.Running start(String node, Map<String, String> environment) throws IOException {
-        return kvctl.inside(node, List.of(), environment)
+    private Kvctl.RunningCommand startNode(String node, Map<String, String> environment) throws IOException {
+        return kvctl.withContext(node, List.of(), environment)
                 .start("node", "run", "--data", temp.resolve(node + "/data").toString());
     }
 
     @Test
-    void aNodeThatIsStoppedHandsOverWhatItLedAndEndsWithZero() throws Exception {
-        List<Kvctl.Running> nodes = new ArrayList<>();
+    void stoppedNodeTransfersLeadershipAndExitsWithZero() throws Exception {
+        List<Kvctl.RunningCommand> nodes = new ArrayList<>();
         for (String node : List.of("n1", "n2", "n3")) {
-            nodes.add(start(node, Map.of("KVCTL_TOPOLOGY", topology(3), "KVCTL_NODE", node)));
+            nodes.add(startNode(node, Map.of("KVCTL_TOPOLOGY", topologyYaml(3), "KVCTL_NODE", node)));
         }
         List<String> addresses = Stream.of(0, 1, 2)
                 .map(i -> "127.0.0.1:" + (kvctl.basePort() + i))
@@ -71,30 +72,30 @@ final class NodeRunIT {
         try (KvClient client =
                 KvClient.builder().endpoints(addresses).requestTimeoutMs(60_000).build()) {
             client.put("k", "1");
-            NodeSight.Replica led = led(client);
-            int leader = led.leaderId();
-            Kvctl.Running stopped = nodes.get(leader - 1);
+            NodeSight.Replica agreed = awaitAgreedLeader(client);
+            int leader = agreed.leaderId();
+            Kvctl.RunningCommand stopped = nodes.get(leader - 1);
             stopped.process().destroy();
-            Kvctl.Ran ran = stopped.end().succeeds();
-            assertThat(ran.out())
+            Kvctl.CommandResult result = stopped.awaitExit().succeeds();
+            assertThat(result.out())
                     .contains("ready: n" + leader + " listens at 127.0.0.1:")
                     .contains("stopped");
-            assertThat(ran.err()).isEmpty();
+            assertThat(result.err()).isEmpty();
             client.put("k", "2");
             for (int node = 1; node <= 3; node++) {
                 if (node != leader) {
                     assertThat(client.await(client.sightAsync(node, 0, 60_000)).events())
-                            .as("nobody waits until it has heard nothing for " + ELECTION_MS + " ms")
-                            .noneMatch(event -> event.kind().equals("silence") && event.term() == led.term());
+                            .as("nobody waits until it has heard nothing for " + ELECTION_TIMEOUT_MS + " ms")
+                            .noneMatch(event -> event.kind().equals("silence") && event.term() == agreed.term());
                 }
             }
         }
     }
 
     @Test
-    void aNodeListensWhereItIsToldToAndTellsClientsSo() throws Exception {
+    void nodeUsesConfiguredListenAndAdvertiseAddresses() throws Exception {
         String address = "127.0.0.1:" + (kvctl.basePort() + 1);
-        kvctl.inside("n1", List.of(), Map.of("KVCTL_TOPOLOGY", topology(1), "KVCTL_NODE", "n1"))
+        kvctl.withContext("n1", List.of(), Map.of("KVCTL_TOPOLOGY", topologyYaml(1), "KVCTL_NODE", "n1"))
                 .start(
                         "node",
                         "run",
@@ -105,7 +106,7 @@ final class NodeRunIT {
                         "--advertise",
                         address);
 
-        try (KvClient client = Kvctl.client(kvctl.basePort() + 1)) {
+        try (KvClient client = Kvctl.newClient(kvctl.basePort() + 1)) {
             client.put("k", "1");
 
             assertThat(client.await(client.mapAsync()).nodes().get(0).port()).isEqualTo(kvctl.basePort() + 1);
@@ -113,50 +114,51 @@ final class NodeRunIT {
     }
 
     /** Waits until all three nodes agree on the leader and the term, and returns the state of one replica. */
-    private static NodeSight.Replica led(KvClient client) {
+    private static NodeSight.Replica awaitAgreedLeader(KvClient client) {
         return await().atMost(60, TimeUnit.SECONDS)
                 .ignoreExceptions()
                 .until(
                         () -> {
-                            Map<String, NodeSight.Replica> said = new HashMap<>();
+                            Map<String, NodeSight.Replica> views = new HashMap<>();
                             for (int node = 1; node <= 3; node++) {
-                                NodeSight sight = client.await(client.sightAsync(node, 0, 10_000));
-                                NodeSight.Replica replica = sight.replica(1);
-                                said.put(replica.leaderId() + " in term " + replica.term(), replica);
+                                NodeSight diagnostics = client.await(client.sightAsync(node, 0, 10_000));
+                                NodeSight.Replica replica = diagnostics.replica(1);
+                                views.put(replica.leaderId() + " in term " + replica.term(), replica);
                             }
-                            return said.size() == 1 ? said.values().iterator().next() : null;
+                            return views.size() == 1 ? views.values().iterator().next() : null;
                         },
                         replica -> replica != null && replica.leaderId() != 0);
     }
 
     /** Emulates systemd's notification socket with Perl, because Java cannot listen on a Unix datagram socket. */
     @Test
-    void systemdHearsThatANodeNeedsTimeAndWhenItIsReady() throws Exception {
+    void nodeNotifiesSystemdOfTimeoutExtensionAndReadiness() throws Exception {
         for (String program : List.of("perl", "systemd-notify")) {
-            boolean isHere = Stream.of(System.getenv("PATH").split(":"))
-                    .anyMatch(folder -> Files.isExecutable(Path.of(folder, program)));
-            assumeTrue(isHere, "not tested: there is no " + program + " here");
+            boolean isInstalled = Stream.of(System.getenv("PATH").split(":"))
+                    .anyMatch(directory -> Files.isExecutable(Path.of(directory, program)));
+            assumeTrue(isInstalled, "not tested: there is no " + program + " here");
         }
         Path socket = temp.resolve("notify");
-        Path heard = temp.resolve("heard");
+        Path notifications = temp.resolve("heard");
         Process systemd = new ProcessBuilder("perl", "-MIO::Socket::UNIX", "-e", """
                         $s = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => $ARGV[0]) or die; $| = 1;
                         while (defined $s->recv($m, 4096)) { print "$m\\n" }
                         """, socket.toString())
-                .redirectOutput(heard.toFile())
+                .redirectOutput(notifications.toFile())
                 .start();
         try {
             await().atMost(60, TimeUnit.SECONDS).until(() -> Files.exists(socket));
             Map<String, String> environment = new HashMap<>();
             environment.put(
                     "KVCTL_TOPOLOGY",
-                    Files.writeString(temp.resolve("one.yaml"), topology(1)).toString());
+                    Files.writeString(temp.resolve("one.yaml"), topologyYaml(1)).toString());
             environment.put("KVCTL_NODE", "n1");
             environment.put("NOTIFY_SOCKET", socket.toString());
-            Kvctl.Running node = start("n1", environment);
+            Kvctl.RunningCommand node = startNode("n1", environment);
             await().atMost(60, TimeUnit.SECONDS)
-                    .untilAsserted(() ->
-                            assertThat(heard).content().containsSubsequence("EXTEND_TIMEOUT_USEC=90000000", "READY=1"));
+                    .untilAsserted(() -> assertThat(notifications)
+                            .content()
+                            .containsSubsequence("EXTEND_TIMEOUT_USEC=90000000", "READY=1"));
             assertThat(node.process().isAlive()).isTrue();
         } finally {
             systemd.destroyForcibly().waitFor();

@@ -29,9 +29,9 @@ import org.junit.jupiter.api.io.TempDir;
  * The resource directory {@code release-da4996ad} has a README that describes its files.
  */
 final class OlderDataIT {
-    private static final String APPENDED = "19a2b3c4d5e-7c1e9a0b12345678-1";
+    private static final String APPEND_REQUEST_ID = "19a2b3c4d5e-7c1e9a0b12345678-1";
 
-    private static final Path RELEASE =
+    private static final Path RELEASE_DIR =
             Path.of("src/test/resources/release-da4996ad").toAbsolutePath();
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -41,18 +41,18 @@ final class OlderDataIT {
     private Kvctl kvctl;
 
     @AfterEach
-    void down() throws Exception {
+    void tearDown() throws Exception {
         kvctl.cleanUp();
     }
 
     @Test
-    void aClusterThatWasKilledUnderLoadGoesOn() throws Exception {
+    void format2ClusterKilledUnderLoadRecoversItsData() throws Exception {
         kvctl = new Kvctl(temp.resolve("home"));
-        unpack("/format2/killed-under-load.zip", temp.resolve("home"));
-        kvctl.up();
+        unzipResource("/format2/killed-under-load.zip", temp.resolve("home"));
+        kvctl.startCluster();
         kvctl.run("wait", "healthy").succeeds();
         assertThat(kvctl.run("get", "city1").succeeds().out()).isEqualTo("Delhi1!");
-        kvctl.run("append", "city1", "!", "--request-id", APPENDED).succeeds();
+        kvctl.run("append", "city1", "!", "--request-id", APPEND_REQUEST_ID).succeeds();
         assertThat(kvctl.run("get", "city1").succeeds().out())
                 .as("a repeated write takes effect once, also over an upgrade")
                 .isEqualTo("Delhi1!");
@@ -88,14 +88,14 @@ final class OlderDataIT {
 
         kvctl.run("delete", "--prefix", "flushed", "--yes").succeeds();
         kvctl.run("delete", "--prefix", "{flushed}", "--yes").succeeds();
-        kvctl.run("restore", RELEASE.resolve("keys.backup").toString()).succeeds();
+        kvctl.run("restore", RELEASE_DIR.resolve("keys.backup").toString()).succeeds();
         assertKeys("keys.ndjson", "version");
     }
 
     private void startReleasedCluster() throws Exception {
         kvctl = new Kvctl(temp.resolve("home"));
-        unpack("/release-da4996ad/home.zip", temp.resolve("home"));
-        kvctl.up();
+        unzipResource("/release-da4996ad/home.zip", temp.resolve("home"));
+        kvctl.startCluster();
         kvctl.run("wait", "healthy").succeeds();
     }
 
@@ -125,7 +125,7 @@ final class OlderDataIT {
      * current date does not matter.
      */
     private void assertKeys(String listing, String... ignoredFields) throws Exception {
-        List<String> expected = Files.readAllLines(RELEASE.resolve(listing));
+        List<String> expected = Files.readAllLines(RELEASE_DIR.resolve(listing));
         List<String> actual =
                 kvctl.run("scan", "-o", "ndjson").succeeds().out().lines().toList();
         assertThat(normalize(actual, ignoredFields)).containsExactlyElementsOf(normalize(expected, ignoredFields));
@@ -149,7 +149,7 @@ final class OlderDataIT {
                 .asLong();
     }
 
-    private static void unpack(String name, Path to) throws IOException {
+    private static void unzipResource(String name, Path to) throws IOException {
         try (InputStream in = OlderDataIT.class.getResourceAsStream(name);
                 ZipInputStream zip = new ZipInputStream(in)) {
             for (ZipEntry each = zip.getNextEntry(); each != null; each = zip.getNextEntry()) {

@@ -36,33 +36,33 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class PowerCutIT {
     private static final int ROUNDS = FULL ? 10 : 1;
-    private static final Duration LOAD = Duration.ofSeconds(FULL ? 40 : 3);
-    private static final int WRITERS = 32;
-    private static final int KEYS = 300;
+    private static final Duration LOAD_DURATION = Duration.ofSeconds(FULL ? 40 : 3);
+    private static final int WRITER_COUNT = 32;
+    private static final int KEYS_PER_WRITER = 300;
 
     /** The timeout is long because a write may wait behind many others and for a leader election. */
-    private static final int PATIENCE_MS = 60_000;
+    private static final int REQUEST_TIMEOUT_MS = 60_000;
 
     /** A Perl script that issues {@code EXT4_IOC_SHUTDOWN} without flushing anything, not even the ext4 journal. */
-    private static final String STOP = "open(my $dir, '<', $ARGV[0]) or die $!; my $flags = pack('I', 2);"
+    private static final String SHUTDOWN_FS_SCRIPT = "open(my $dir, '<', $ARGV[0]) or die $!; my $flags = pack('I', 2);"
             + " ioctl($dir, 0x8004587d, $flags) or die $!;";
 
     @TempDir
     Path temp;
 
-    private Path disk;
-    private Path mounted;
+    private Path diskImage;
+    private Path mountPoint;
     private Kvctl kvctl;
 
     @BeforeEach
-    void makeDisk() throws Exception {
+    void createDisk() throws Exception {
         assumeTrue(
-                "root".equals(System.getProperty("user.name")) && ran("mkfs.ext4", "-V") && ran("perl", "-v"),
+                "root".equals(System.getProperty("user.name")) && tryRun("mkfs.ext4", "-V") && tryRun("perl", "-v"),
                 "skipped: cutting the power needs root, mkfs.ext4 and perl");
-        disk = temp.resolve("disk");
-        mounted = Files.createDirectories(temp.resolve("home/clusters"));
-        assertThat(ran("truncate", "-s", "4G", disk.toString())).isTrue();
-        assertThat(ran("mkfs.ext4", "-q", "-F", disk.toString())).isTrue();
+        diskImage = temp.resolve("disk");
+        mountPoint = Files.createDirectories(temp.resolve("home/clusters"));
+        assertThat(tryRun("truncate", "-s", "4G", diskImage.toString())).isTrue();
+        assertThat(tryRun("mkfs.ext4", "-q", "-F", diskImage.toString())).isTrue();
         assumeTrue(mount(), "skipped: no loop device can be mounted here");
         kvctl = new Kvctl(temp.resolve("home"));
     }
@@ -76,33 +76,34 @@ final class PowerCutIT {
     }
 
     @Test
-    void everyNodeStartsAndNothingAcknowledgedIsLost() throws Exception {
-        kvctl.up("--groups", "2");
+    void allNodesRestartAndNoAcknowledgedWriteIsLost() throws Exception {
+        kvctl.startCluster("--groups", "2");
         Map<String, Long> acknowledged = new HashMap<>();
         for (int round = 1; round <= ROUNDS; round++) {
-            List<Writer> writers = write(round);
+            List<Writer> writers = startWriters(round);
             Awaitility.await()
-                    .pollDelay(LOAD)
-                    .atMost(LOAD.multipliedBy(10))
+                    .pollDelay(LOAD_DURATION)
+                    .atMost(LOAD_DURATION.multipliedBy(10))
                     .until(() -> writers.stream().allMatch(writer -> writer.acknowledged.size() > 3));
-            assertThat(ran("perl", "-e", STOP, mounted.toString())).isTrue();
+            assertThat(tryRun("perl", "-e", SHUTDOWN_FS_SCRIPT, mountPoint.toString()))
+                    .isTrue();
             kvctl.killNodes();
             for (Writer writer : writers) {
-                writer.end();
+                writer.stopAndJoin();
                 acknowledged.putAll(writer.acknowledged);
             }
             unmount();
             assertThat(mount()).isTrue();
-            kvctl.up();
+            kvctl.startCluster();
             kvctl.run("wait", "healthy", "--timeout", "60s").succeeds();
-            assertThat(missing(acknowledged)).as("round " + round).isEmpty();
+            assertThat(findLostWrites(acknowledged)).as("round " + round).isEmpty();
             System.out.println("power cut " + round + ": " + acknowledged.size() + " keys as acknowledged");
         }
     }
 
-    private List<Writer> write(int round) {
+    private List<Writer> startWriters(int round) {
         List<Writer> writers = new ArrayList<>();
-        for (int i = 0; i < WRITERS; i++) {
+        for (int i = 0; i < WRITER_COUNT; i++) {
             writers.add(new Writer(i, round * 1_000_000_000L));
         }
         writers.forEach(Thread::start);
@@ -110,9 +111,9 @@ final class PowerCutIT {
     }
 
     /** Returns the keys that are missing or hold a lower number than the last acknowledged write. */
-    private List<String> missing(Map<String, Long> acknowledged) {
+    private List<String> findLostWrites(Map<String, Long> acknowledged) {
         List<String> missing = new ArrayList<>();
-        try (KvClient client = client()) {
+        try (KvClient client = newClient()) {
             acknowledged.forEach((key, number) -> {
                 String value = client.get(key);
                 if (value == null || Long.parseLong(value.strip()) < number) {
@@ -123,22 +124,22 @@ final class PowerCutIT {
         return missing;
     }
 
-    private KvClient client() {
+    private KvClient newClient() {
         return KvClient.builder()
                 .endpoints(List.of("127.0.0.1:" + kvctl.basePort()))
-                .requestTimeoutMs(PATIENCE_MS)
+                .requestTimeoutMs(REQUEST_TIMEOUT_MS)
                 .build();
     }
 
     private boolean mount() throws IOException, InterruptedException {
-        return ran("mount", "-o", "loop", disk.toString(), mounted.toString());
+        return tryRun("mount", "-o", "loop", diskImage.toString(), mountPoint.toString());
     }
 
     private void unmount() {
-        Awaitility.await().atMost(Duration.ofMinutes(5)).until(() -> ran("umount", mounted.toString()));
+        Awaitility.await().atMost(Duration.ofMinutes(5)).until(() -> tryRun("umount", mountPoint.toString()));
     }
 
-    private static boolean ran(String... command) throws InterruptedException {
+    private static boolean tryRun(String... command) throws InterruptedException {
         try {
             return new ProcessBuilder(command)
                             .redirectErrorStream(true)
@@ -154,14 +155,14 @@ final class PowerCutIT {
     /** Writes increasing numbers to its keys in round-robin order until a request fails. */
     private final class Writer extends Thread {
         private final Map<String, Long> acknowledged = Collections.synchronizedMap(new HashMap<>());
-        private final KvClient client = client();
+        private final KvClient client = newClient();
         private final int id;
-        private final long first;
-        private volatile boolean stop;
+        private final long firstNumber;
+        private volatile boolean stopped;
 
-        Writer(int id, long first) {
+        Writer(int id, long firstNumber) {
             this.id = id;
-            this.first = first;
+            this.firstNumber = firstNumber;
             setDaemon(true);
         }
 
@@ -169,19 +170,19 @@ final class PowerCutIT {
         public void run() {
             String padding = " ".repeat(1_000);
             try {
-                for (long number = first; !stop; number++) {
-                    String key = "writer" + id + ":" + number % KEYS;
+                for (long number = firstNumber; !stopped; number++) {
+                    String key = "writer" + id + ":" + number % KEYS_PER_WRITER;
                     client.put(key, number + padding);
                     acknowledged.put(key, number);
                 }
             } catch (KvException e) {
-                stop = true; // The simulated power failure has happened.
+                stopped = true; // The simulated power failure has happened.
             }
         }
 
         /** Stops the writer. Closes its client, because the request in flight will never get a response. */
-        void end() throws InterruptedException {
-            stop = true;
+        void stopAndJoin() throws InterruptedException {
+            stopped = true;
             client.close();
             join(60_000);
             assertThat(isAlive()).isFalse();

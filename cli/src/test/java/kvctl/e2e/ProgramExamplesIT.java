@@ -27,17 +27,18 @@ final class ProgramExamplesIT {
     private Kvctl kvctl;
 
     @BeforeEach
-    void takeAHome() throws Exception {
+    void setUp() throws Exception {
         kvctl = new Kvctl(temp.resolve("a home")); // The space tests the quoting of the {data} placeholder.
     }
 
     @AfterEach
-    void leaveNothing() throws Exception {
+    void tearDown() throws Exception {
         kvctl.cleanUp();
     }
 
-    private void up(String program, String arguments, int nodes) throws Exception {
-        kvctl.up("--program", "'" + EXAMPLES.resolve(program) + "' " + arguments + " {data}", "--nodes", "" + nodes);
+    private void startCluster(String program, String arguments, int nodes) throws Exception {
+        kvctl.startCluster(
+                "--program", "'" + EXAMPLES.resolve(program) + "' " + arguments + " {data}", "--nodes", "" + nodes);
         kvctl.run("wait", "healthy").succeeds();
     }
 
@@ -45,7 +46,7 @@ final class ProgramExamplesIT {
      * Runs a linearizability check with a short request timeout, because a write that the program never responds to
      * only counts as unknown once it has timed out.
      */
-    private Kvctl.Ran check(String nemesis, String every, int seed) throws Exception {
+    private Kvctl.CommandResult runCheck(String nemesis, String every, int seed) throws Exception {
         String report = temp.resolve("check.html").toString();
         return kvctl.run(
                 "check",
@@ -66,8 +67,8 @@ final class ProgramExamplesIT {
 
     @Tag("long")
     @Test
-    void theCorrectOneStaysLinearizableAndKeepsItsData() throws Exception {
-        up("raft.py", "", 5);
+    void correctRaftExampleIsLinearizableAndKeepsItsData() throws Exception {
+        startCluster("raft.py", "", 5);
         kvctl.run("put", "city", "Delhi").succeeds();
         assertThat(kvctl.run("send", "leader:g1", "{\"type\": \"read\"}")
                         .succeeds()
@@ -77,7 +78,8 @@ final class ProgramExamplesIT {
                         .fails(2)
                         .err())
                 .contains("not an address");
-        assertThat(check("kill,pause,partition,drop", "5s", 1).succeeds().out()).contains("\nok\t");
+        assertThat(runCheck("kill,pause,partition,drop", "5s", 1).succeeds().out())
+                .contains("\nok\t");
 
         kvctl.run("checkpoint", "save", "before").succeeds();
         assertThat(kvctl.run("-e", "wait healthy", "-e", "cas city Pune Agra")
@@ -100,18 +102,19 @@ final class ProgramExamplesIT {
                 "2 | kill    | and has forgotten that | The last messages of",
                 "3 | isolate | this answer is impossible | in_reply_to"
             })
-    void eachMistakeIsFoundWithinAMinute(String mistake, String nemesis, String seen, String shown) throws Exception {
-        up("mistakes.py", mistake, 3);
-        Kvctl.Ran ran = check(nemesis, "4s", mistake.equals("2") ? seedThatKillsAFollowerFirst() : 1)
+    void eachDeliberateBugIsDetectedWithinOneMinute(
+            String mistake, String nemesis, String expectedReason, String expectedDetail) throws Exception {
+        startCluster("mistakes.py", mistake, 3);
+        Kvctl.CommandResult result = runCheck(nemesis, "4s", mistake.equals("2") ? seedThatKillsAFollowerFirst() : 1)
                 .fails(11);
-        assertThat(ran.out()).contains("\nviolated\t", seen);
-        assertThat(ran.err()).contains(shown, "timeline --messages --until");
+        assertThat(result.out()).contains("\nviolated\t", expectedReason);
+        assertThat(result.err()).contains(expectedDetail, "timeline --messages --until");
         if (mistake.equals("2")) {
-            assertThat(kvctl.run("status").err()).contains(seen);
+            assertThat(kvctl.run("status").err()).contains(expectedReason);
             kvctl.run("restart", "all").succeeds();
             assertThat(kvctl.run("status").err())
                     .as("of the program before the restart")
-                    .doesNotContain(seen);
+                    .doesNotContain(expectedReason);
         }
     }
 
@@ -121,13 +124,13 @@ final class ProgramExamplesIT {
      * kills n1 first, and seed 10 kills n2 first.
      */
     private int seedThatKillsAFollowerFirst() {
-        ClusterDir dir = kvctl.cluster("program");
+        ClusterDir dir = kvctl.clusterDir("program");
         return "n1".equals(Survey.of(dir, dir.endpoints().nodes(), 60_000).leader("g1")) ? 10 : 1;
     }
 
     @Test
-    void aClassFindsTheMistake() throws Exception {
-        up("mistakes.py", "3", 3);
+    void lessonRevealsBugInExternalProgram() throws Exception {
+        startCluster("mistakes.py", "3", 3);
         assertThat(kvctl.run("lesson", "crash").fails(7).err()).contains("needs kvctl's own nodes");
         assertThat(kvctl.run("lesson", "mistake", "--auto").succeeds().out())
                 .contains("The answer is 3: the read without asking", "read_ok");

@@ -6,8 +6,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import kvctl.cli.BuildArtifacts;
 import kvctl.cli.JsonOutputRecorder;
-import kvctl.cli.Shipped;
 import kvctl.cli.SimulatedShell;
 import kvctl.cli.core.syntax.Tokenizer;
 import org.junit.jupiter.api.AfterEach;
@@ -23,7 +23,7 @@ final class ReleasedJsonIT {
      * The command that starts the cluster. It restricts the JIT to C1, because nodes with TLS would use both compilers,
      * which doubles their startup cost.
      */
-    private static final String UP =
+    private static final String CLUSTER_UP_COMMAND =
             "cluster up -f DIR/topology.yaml --detach --wait 120s --jvm-arg=-XX:TieredStopAtLevel=1";
 
     @TempDir
@@ -41,10 +41,10 @@ final class ReleasedJsonIT {
         kvctl.cleanUp();
     }
 
-    private JsonOutputRecorder recorder(String fileName) throws IOException {
+    private JsonOutputRecorder newRecorder(String fileName) throws IOException {
         return new JsonOutputRecorder(fileName, directory, line -> {
-            Kvctl.Ran ran = kvctl.run(Tokenizer.split(line).words());
-            return new SimulatedShell.Ran(line, ran.code(), ran.out(), ran.err());
+            Kvctl.CommandResult result = kvctl.run(Tokenizer.tokenize(line).args());
+            return new SimulatedShell.CommandResult(line, result.code(), result.out(), result.err());
         });
     }
 
@@ -54,67 +54,69 @@ final class ReleasedJsonIT {
     }
 
     @Test
-    void commandsOnRealNodesKeepTheirFields() throws Exception {
-        JsonOutputRecorder output = recorder("released-json-processes.txt");
+    void commandsOnRealNodesKeepTheirJsonFields() throws Exception {
+        JsonOutputRecorder output = newRecorder("released-json-processes.txt");
         recordSingleNodeCluster(output);
         recordThreeNodeCluster(output);
         // Reuse the output of 'setup', which the test fixture has already run and which takes too long to repeat.
-        output.addJson(
+        output.addJsonFields(
                 "setup",
-                Files.readAllLines(Shipped.cache().resolve("setup.out")).stream()
+                Files.readAllLines(BuildArtifacts.cdsCacheDir().resolve("setup.out")).stream()
                         .filter(line -> line.startsWith("{"))
                         .findFirst()
                         .orElseThrow());
-        output.verify();
+        output.verifyReleasedFields();
     }
 
     /** Uses TLS, which adds fields to {@code status}. One node keeps the restarts cheap. */
     private void recordSingleNodeCluster(JsonOutputRecorder output) throws Exception {
         String topology = "nodes: { n1: {} }\ngroups: { g1: [n1] }\n";
         writeTopology(topology);
-        output.json("topology export --format compose -f DIR/topology.yaml --out DIR/compose");
-        output.json("cluster certs -f DIR/topology.yaml");
+        output.recordJson("topology export --format compose -f DIR/topology.yaml --out DIR/compose");
+        output.recordJson("cluster certs -f DIR/topology.yaml");
         writeTopology(topology + "tls: certs\ntokens: certs\n");
-        output.json("cluster up -f DIR/topology.yaml --dry-run", UP);
-        output.json("status", "cluster status", "cluster list", "cluster logs");
-        output.json("cluster clean --dry-run");
-        output.columns("cluster clean --dry-run");
-        output.verdict("doctor");
-        output.json("checkpoint save first", "checkpoint list", "pause n1", "resume n1", "stop n1");
-        output.json("checkpoint restore first --yes --wait 120s", "restart n1 --wait 120s");
-        output.json("cluster restart --at-once --wait 120s", "kill n1", "start n1 --wait 120s");
-        output.json("cluster down --purge --yes");
+        output.recordJson("cluster up -f DIR/topology.yaml --dry-run", CLUSTER_UP_COMMAND);
+        output.recordJson("status", "cluster status", "cluster list", "cluster logs");
+        output.recordJson("cluster clean --dry-run");
+        output.recordCsvColumns("cluster clean --dry-run");
+        output.recordAnyExitCode("doctor");
+        output.recordJson("checkpoint save first", "checkpoint list", "pause n1", "resume n1", "stop n1");
+        output.recordJson("checkpoint restore first --yes --wait 120s", "restart n1 --wait 120s");
+        output.recordJson("cluster restart --at-once --wait 120s", "kill n1", "start n1 --wait 120s");
+        output.recordJson("cluster down --purge --yes");
     }
 
     private void recordThreeNodeCluster(JsonOutputRecorder output) throws Exception {
         writeTopology("nodes: { n1: {}, n2: {}, n3: {} }\ngroups: { g1: [n1, n2, n3] }\n");
-        output.prepare(UP, "wait healthy");
-        output.json("explain put note a", "explain append note b", "explain get note", "log g1 --contents", "timeline");
-        output.json("backup DIR/backup", "restore --missing DIR/backup", "cluster verify");
-        output.columns("cluster verify");
-        output.json("slow 2", "mend --wait 120s");
+        output.runSetup(CLUSTER_UP_COMMAND, "wait healthy");
+        output.recordJson(
+                "explain put note a", "explain append note b", "explain get note", "log g1 --contents", "timeline");
+        output.recordJson("backup DIR/backup", "restore --missing DIR/backup", "cluster verify");
+        output.recordCsvColumns("cluster verify");
+        output.recordJson("slow 2", "mend --wait 120s");
         recordChecks(output);
         recordUi(output);
         writeTopology("nodes: { n1: {}, n2: {}, n3: {}, n4: {} }\ngroups: { g1: [n1, n2, n3] }\n");
-        output.json("cluster up -f DIR/topology.yaml --apply --dry-run");
-        output.prepare("wait healthy");
-        output.json("cluster repair n3");
-        output.prepare("wait healthy");
-        output.json("node replace n3 --wait 120s", "node add n4 --empty --wait 120s", "node remove n4 --yes");
+        output.recordJson("cluster up -f DIR/topology.yaml --apply --dry-run");
+        output.runSetup("wait healthy");
+        output.recordJson("cluster repair n3");
+        output.runSetup("wait healthy");
+        output.recordJson("node replace n3 --wait 120s", "node add n4 --empty --wait 120s", "node remove n4 --yes");
     }
 
     private void recordChecks(JsonOutputRecorder output) throws Exception {
-        output.verdict("check run --for 200ms --min-ops 1 --seed 1");
-        Kvctl.Ran stopped = kvctl.run("-o", "json", "-e", "check start --min-ops 1 --seed 1", "-e", "check stop");
-        output.addJson("check stop", stopped.out());
-        output.verdict("verify BasicAgree --seed 1 --patience 20");
-        output.verdict("demo stale");
+        output.recordAnyExitCode("check run --for 200ms --min-ops 1 --seed 1");
+        Kvctl.CommandResult stopped =
+                kvctl.run("-o", "json", "-e", "check start --min-ops 1 --seed 1", "-e", "check stop");
+        output.addJsonFields("check stop", stopped.out());
+        output.recordAnyExitCode("verify BasicAgree --seed 1 --patience 20");
+        output.recordAnyExitCode("demo stale");
     }
 
     private void recordUi(JsonOutputRecorder output) throws Exception {
-        Kvctl.Running ui = kvctl.start("ui", "--share", "127.0.0.1", "-o", "json");
+        Kvctl.RunningCommand ui = kvctl.start("ui", "--share", "127.0.0.1", "-o", "json");
         try {
-            output.addJson(
+            output.addJsonFields(
                     "ui --share 127.0.0.1",
                     await().atMost(Duration.ofSeconds(120))
                             .until(() -> Files.readString(ui.out()), out -> out.endsWith("\n")));
@@ -124,20 +126,26 @@ final class ReleasedJsonIT {
     }
 
     @Test
-    void commandsOnAProgramKeepTheirFields() throws Exception {
-        JsonOutputRecorder output = recorder("released-json-programs.txt");
-        kvctl.up("--program", python("clumsy.py"), "--nodes", "1");
-        output.verdict("check echo");
-        output.json("status", "timeline --messages");
-        output.columns("status");
-        output.prepare("cluster down --purge --yes");
+    void commandsOnExternalProgramKeepTheirJsonFields() throws Exception {
+        JsonOutputRecorder output = newRecorder("released-json-programs.txt");
+        kvctl.startCluster("--program", pythonCommand("clumsy.py"), "--nodes", "1");
+        output.recordAnyExitCode("check echo");
+        output.recordJson("status", "timeline --messages");
+        output.recordCsvColumns("status");
+        output.runSetup("cluster down --purge --yes");
 
-        kvctl.up("--program", python("http_store.py") + " {name} {port} {peers}", "--speaks", "http", "--nodes", "2");
-        output.json("throttle n1-n2 1MiB/s");
-        output.verify();
+        kvctl.startCluster(
+                "--program",
+                pythonCommand("http_store.py") + " {name} {port} {peers}",
+                "--speaks",
+                "http",
+                "--nodes",
+                "2");
+        output.recordJson("throttle n1-n2 1MiB/s");
+        output.verifyReleasedFields();
     }
 
-    private static String python(String script) {
+    private static String pythonCommand(String script) {
         return "python3 '" + Path.of("src/test/resources/kvctl/e2e", script).toAbsolutePath() + "'";
     }
 }

@@ -14,30 +14,30 @@ final class ReleasedOptionsIT {
     private static Kvctl kvctl;
 
     @BeforeAll
-    static void take() throws Exception {
-        kvctl = SharedCluster.take();
+    static void acquireCluster() throws Exception {
+        kvctl = SharedCluster.acquire();
     }
 
     @AfterAll
-    static void giveBack() throws Exception {
-        SharedCluster.giveBack();
+    static void releaseCluster() throws Exception {
+        SharedCluster.release();
     }
 
-    private static String out(String line) throws Exception {
+    private static String runOk(String line) throws Exception {
         return kvctl.run(line.split(" ")).succeeds().out();
     }
 
     @Test
-    void plansAndListsAreShown() throws Exception {
-        assertThat(out("nemesis run --faults kill --every 5s --for 20s --seed 42 --plan")
+    void planAndListOptionsPrintTheirOutput() throws Exception {
+        assertThat(runOk("nemesis run --faults kill --every 5s --for 20s --seed 42 --plan")
                         .lines())
                 .filteredOn(line -> line.startsWith("kill "))
                 .hasSize(4);
-        assertThat(out("verify --list")).contains("ReElection");
+        assertThat(runOk("verify --list")).contains("ReElection");
     }
 
     @Test
-    void aCheckBesideOtherCommandsReadsFromEveryNode() throws Exception {
+    void backgroundCheckReadsFromEveryNode() throws Exception {
         String start = "check start --from each --ops-per-s 200 --min-ops 1";
         assertThat(kvctl.run("-e", start, "-e", "sleep 3s", "-e", "check stop")
                         .succeeds()
@@ -46,9 +46,9 @@ final class ReleasedOptionsIT {
     }
 
     @Test
-    void aNodeIsWaitedForWhenItIsAddedAndRestarted() throws Exception {
-        out("node add n4 --empty --wait 120s");
-        assertThat(out("restart n4 --wait 120s")).contains("n4\t");
-        assertThat(out("node remove n4 --yes")).isEqualTo("node\nn4\n");
+    void nodeAddAndRestartAcceptWaitOption() throws Exception {
+        runOk("node add n4 --empty --wait 120s");
+        assertThat(runOk("restart n4 --wait 120s")).contains("n4\t");
+        assertThat(runOk("node remove n4 --yes")).isEqualTo("node\nn4\n");
     }
 }

@@ -19,14 +19,14 @@ import org.junit.jupiter.api.io.TempDir;
 /** Performs a rolling restart of all nodes while clients write continuously. */
 @Timeout(value = 20, unit = TimeUnit.MINUTES)
 final class RollingRestartIT {
-    private static final int KEYS = 8;
+    private static final int WRITER_COUNT = 8;
     private static final long PAUSE_MS = 20;
 
     /**
      * The client timeout is far longer than a leadership transfer takes on a busy machine, but shorter than the
      * election timeout.
      */
-    private static final int PATIENCE_MS = 15_000;
+    private static final int REQUEST_TIMEOUT_MS = 15_000;
 
     @TempDir
     Path temp;
@@ -38,7 +38,7 @@ final class RollingRestartIT {
      * client error.
      */
     @BeforeEach
-    void up() throws Exception {
+    void startCluster() throws Exception {
         kvctl = new Kvctl(temp.resolve("home"));
         Path file = Files.writeString(temp.resolve("patient.yaml"), """
                 cluster: patient
@@ -47,28 +47,28 @@ final class RollingRestartIT {
                 groups: { g1: [n1, n2, n3], g2: [n1, n2, n3] }
                 node: { election: 20s }
                 """.formatted(kvctl.basePort()));
-        kvctl.up("-f", file.toString());
+        kvctl.startCluster("-f", file.toString());
     }
 
     @AfterEach
-    void leaveNothing() throws Exception {
+    void tearDown() throws Exception {
         kvctl.cleanUp();
     }
 
     @Test
-    void whoWritesAllTheTimeSeesNoErrorAndNoElectionTimeout() throws Exception {
-        List<String> before = pids();
+    void rollingRestartCausesNoWriteErrorOrElectionTimeout() throws Exception {
+        List<String> before = nodePids();
         try (KvClient client = KvClient.builder()
                 .endpoints(List.of("127.0.0.1:" + kvctl.basePort()))
-                .requestTimeoutMs(PATIENCE_MS)
+                .requestTimeoutMs(REQUEST_TIMEOUT_MS)
                 .build()) {
-            List<Appender> writers = IntStream.range(0, KEYS)
+            List<Appender> writers = IntStream.range(0, WRITER_COUNT)
                     .mapToObj(i -> Appender.start(client, "log" + i, PAUSE_MS))
                     .toList();
             kvctl.run("cluster", "restart", "--rolling").succeeds();
             writers.forEach(Appender::stopAndVerify);
         }
-        assertThat(pids()).hasSize(3).doesNotContainAnyElementsOf(before);
+        assertThat(nodePids()).hasSize(3).doesNotContainAnyElementsOf(before);
         await().atMost(Duration.ofMinutes(1))
                 .untilAsserted(() -> assertThat(kvctl.run("status", "-o", "json")
                                 .succeeds()
@@ -77,7 +77,7 @@ final class RollingRestartIT {
                         .hasSize(4));
     }
 
-    private List<String> pids() throws Exception {
+    private List<String> nodePids() throws Exception {
         return kvctl.run("cluster", "status", "--no-header")
                 .succeeds()
                 .out()

@@ -26,47 +26,60 @@ final class SecurityIT {
     Path temp;
 
     private Kvctl kvctl;
-    private Kvctl other;
+    private Kvctl otherUser;
     private String address;
 
     @BeforeEach
-    void takeHomes() throws IOException {
+    void setUp() throws IOException {
         kvctl = new Kvctl(temp.resolve("home"));
-        other = new Kvctl(temp.resolve("home of another"));
+        otherUser = new Kvctl(temp.resolve("home of another"));
         address = "127.0.0.1:" + kvctl.basePort();
     }
 
     @AfterEach
-    void leaveNothing() throws Exception {
+    void tearDown() throws Exception {
         kvctl.cleanUp();
     }
 
     @Test
-    void whoHasNoTokenReadsAndWritesAndBreaksNothing() throws Exception {
-        Kvctl shared = SharedCluster.take();
+    void clientWithoutTokenCanReadAndWriteButNotAdminister() throws Exception {
+        Kvctl shared = SharedCluster.acquire();
         String address = "127.0.0.1:" + shared.basePort();
-        Path file = shared.cluster("demo").tokensDir().resolve("admin.token");
+        Path file = shared.clusterDir("demo").tokensDir().resolve("admin.token");
         String token = Files.readString(file).strip();
-        other.run("-c", address, "-e", "put k v", "-e", "expect get k v", "-e", "faults", "-e", "expect-error 9 heal")
+        otherUser
+                .run(
+                        "-c",
+                        address,
+                        "-e",
+                        "put k v",
+                        "-e",
+                        "expect get k v",
+                        "-e",
+                        "faults",
+                        "-e",
+                        "expect-error 9 heal")
                 .succeeds();
         for (String line : List.of("isolate n1", "migrate pause", "leave g1")) {
-            assertThat(other.run("-c", address, "-e", line).fails(9).err())
+            assertThat(otherUser.run("-c", address, "-e", line).fails(9).err())
                     .contains("Only the administrator's token allows this on n", "hint: ", "--token-file FILE");
         }
         Path guess = Files.writeString(temp.resolve("guess"), "a guess");
-        assertThat(other.run("-c", address, "--token-file", guess.toString(), "get", "k")
+        assertThat(otherUser
+                        .run("-c", address, "--token-file", guess.toString(), "get", "k")
                         .fails(9)
                         .err())
                 .contains("n1 does not know this token");
-        other.run("-c", address, "--token-file", file.toString(), "migrate", "pause")
+        otherUser
+                .run("-c", address, "--token-file", file.toString(), "migrate", "pause")
                 .succeeds();
         shared.run("-c", address, "-e", "migrate resume", "-e", "isolate n1 --for 1s")
                 .succeeds();
-        assertThatNobodySees(token, shared.cluster("demo"));
-        SharedCluster.giveBack();
+        assertTokenNotLeaked(token, shared.clusterDir("demo"));
+        SharedCluster.release();
     }
 
-    private static void assertThatNobodySees(String token, ClusterDir demo) throws IOException {
+    private static void assertTokenNotLeaked(String token, ClusterDir demo) throws IOException {
         for (String node : List.of("n1", "n2", "n3")) {
             Path process = Path.of("/proc", Long.toString(new ProcessManager(demo).pid(node)));
             assertThat(Files.readString(process.resolve("cmdline")))
@@ -80,53 +93,54 @@ final class SecurityIT {
     }
 
     @Test
-    void certificatesAreMadeAndUsedByEveryCommand() throws Exception {
+    void generatedCertificatesAreUsedByEveryCommand() throws Exception {
         Path topology = temp.resolve("safe.yaml");
         String nodes = "cluster: demo\nbase_port: " + kvctl.basePort()
                 + "\nnodes: {n1: {}, n2: {}, n3: {}}\ngroups: {g1: [n1, n2, n3]}\nnode: {faults: true}\n";
         Files.writeString(topology, nodes);
-        Kvctl.Ran made =
+        Kvctl.CommandResult generated =
                 kvctl.run("cluster", "certs", "-f", topology.toString()).succeeds();
-        assertThat(made.out()).contains("ca\t", "n3\t", "client\t", "admin.token\t", "data.token\t");
-        assertThat(made.err()).contains("tls: certs", "tokens: certs");
+        assertThat(generated.out()).contains("ca\t", "n3\t", "client\t", "admin.token\t", "data.token\t");
+        assertThat(generated.err()).contains("tls: certs", "tokens: certs");
         Files.writeString(topology, nodes + "tls: certs\ntokens: certs\n");
-        kvctl.up(
+        kvctl.startCluster(
                 "-f",
                 topology.toString(),
                 "--jvm-arg=-XX:TieredStopAtLevel=1"); // Nodes with TLS would otherwise use both JIT compilers.
         kvctl.run("put", "k", "v").succeeds();
-        String end = Tls.Ends.day(Tls.ends(temp.resolve("certs"), "n1").certificateMs());
+        String expiryDate = Tls.Ends.day(Tls.ends(temp.resolve("certs"), "n1").certificateMs());
         await().atMost(Duration.ofMinutes(1))
-                .untilAsserted(() -> assertThat(kvctl.run("status").err()).contains("valid until " + end));
+                .untilAsserted(() -> assertThat(kvctl.run("status").err()).contains("valid until " + expiryDate));
         kvctl.run("-e", "expect get k v", "-e", "isolate n1 --for 1s", "-e", "restart n2", "-e", "wait healthy")
                 .succeeds();
 
-        assertThat(other.run("-c", address, "get", "k").fails(9).err())
+        assertThat(otherUser.run("-c", address, "get", "k").fails(9).err())
                 .contains("n1 accepts only connections with TLS");
         String certs = temp.resolve("certs").toString();
         String data = certs + "/data.token";
         String isolate = "expect-error 9 isolate n1";
-        other.run("-c", address, "--tls", certs, "--token-file", data, "-e", "expect get k v", "-e", isolate)
+        otherUser
+                .run("-c", address, "--tls", certs, "--token-file", data, "-e", "expect get k v", "-e", isolate)
                 .succeeds();
     }
 
     @Test
-    void aPortThatOthersReachIsRefusedUnlessTheUserInsists() throws Exception {
+    void unprotectedPublicAddressRequiresInsecureOption() throws Exception {
         Path topology = temp.resolve("open.yaml");
         Files.writeString(
                 topology,
                 "cluster: demo\nnodes: {n1: {host: 0.0.0.0, port: " + kvctl.basePort() + "}}\ngroups: {g1: [n1]}\n");
-        String refusal =
+        String expectedError =
                 "n1 would be open to other machines on 0.0.0.0:" + kvctl.basePort() + ", without TLS and two tokens";
         assertThat(kvctl.run("cluster", "up", "-d", "-f", topology.toString())
                         .fails(8)
                         .err())
-                .startsWith(refusal);
+                .startsWith(expectedError);
         String data = temp.resolve("data").toString();
-        Kvctl.Ran alone =
-                kvctl.runAlone("node", "run", "--topology", topology.toString(), "--node", "n1", "--data", data);
-        assertThat(alone.fails(8).err()).startsWith(refusal).hasLineCount(1);
-        kvctl.up("-f", topology.toString(), "--insecure");
+        Kvctl.CommandResult standalone =
+                kvctl.runInSubprocess("node", "run", "--topology", topology.toString(), "--node", "n1", "--data", data);
+        assertThat(standalone.fails(8).err()).startsWith(expectedError).hasLineCount(1);
+        kvctl.startCluster("-f", topology.toString(), "--insecure");
         kvctl.run("restart", "n1").succeeds();
         kvctl.run("put", "k", "v").succeeds();
     }

@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import kvctl.cli.Shipped;
+import kvctl.cli.BuildArtifacts;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 import kvctl.cluster.local.ClusterDir;
@@ -23,29 +23,29 @@ final class SharedCluster {
      */
     private static Kvctl kvctl;
 
-    private static String fresh;
-    private static boolean isTaken;
+    private static String initialState;
+    private static boolean isAcquired;
 
     private SharedCluster() {}
 
-    static Kvctl take() throws IOException, InterruptedException {
-        if (isTaken) {
+    static Kvctl acquire() throws IOException, InterruptedException {
+        if (isAcquired) {
             kvctl.cleanUp(); // The previous test failed without releasing the cluster.
             kvctl = null;
         }
-        isTaken = false;
+        isAcquired = false;
         if (kvctl == null) {
-            Path home = Shipped.COMMAND.resolveSibling("shared-cluster-" + Kvctl.FORK);
+            Path home = BuildArtifacts.COMMAND.resolveSibling("shared-cluster-" + Kvctl.FORK_NUMBER);
             ClusterDir.deleteTree(home);
             Kvctl next = new Kvctl(home);
-            next.up("--nodes", "3", "--groups", "1");
-            fresh = seen(next);
+            next.startCluster("--nodes", "3", "--groups", "1");
+            initialState = captureState(next);
             kvctl = next;
         } else {
-            isTaken = true; // If resuming fails, the next test gets a new cluster.
+            isAcquired = true; // If resuming fails, the next test gets a new cluster.
             kvctl.run("-e", "resume all", "-e", "wait healthy --timeout 90s").succeeds();
         }
-        isTaken = true;
+        isAcquired = true;
         return kvctl;
     }
 
@@ -54,17 +54,17 @@ final class SharedCluster {
      *
      * @throws AssertionError if the cluster cannot be reset, in which case the next test gets a new one
      */
-    static void giveBack() throws IOException, InterruptedException {
-        if (!isTaken) {
+    static void release() throws IOException, InterruptedException {
+        if (!isAcquired) {
             return; // The cluster was never acquired.
         }
         Kvctl used = kvctl;
         kvctl = null;
-        isTaken = false;
+        isAcquired = false;
         try {
             used.run("-e", "resume all", "-e", "heal", "-e", "start all").succeeds();
-            deleteKeys(used);
-            assertThat(seen(used)).isEqualTo(fresh);
+            deleteAllKeys(used);
+            assertThat(captureState(used)).isEqualTo(initialState);
             used.run("pause", "all").succeeds();
             kvctl = used;
         } finally {
@@ -74,14 +74,14 @@ final class SharedCluster {
         }
     }
 
-    private static String seen(Kvctl user) throws IOException, InterruptedException {
-        return user.run("-e", "wait healthy --timeout 90s", "-e", "scan", "-e", "faults", "-e", "query")
+    private static String captureState(Kvctl runner) throws IOException, InterruptedException {
+        return runner.run("-e", "wait healthy --timeout 90s", "-e", "scan", "-e", "faults", "-e", "query")
                 .succeeds()
                 .out();
     }
 
-    private static void deleteKeys(Kvctl user) {
-        try (KvClient client = Kvctl.client(user.basePort())) {
+    private static void deleteAllKeys(Kvctl runner) {
+        try (KvClient client = Kvctl.newClient(runner.basePort())) {
             List<CompletableFuture<Result>> deletes =
                     client.scan(new byte[0], new byte[0], Long.MAX_VALUE).rest().join().stream()
                             .map(row -> client.deleteAsync(row.key()))

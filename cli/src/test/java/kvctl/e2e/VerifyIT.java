@@ -24,10 +24,10 @@ import org.junit.jupiter.api.io.TempDir;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 final class VerifyIT {
     private Kvctl kvctl;
-    private String before;
+    private String initialState;
 
     @BeforeAll
-    void up(@TempDir Path temp) throws Exception {
+    void startCluster(@TempDir Path temp) throws Exception {
         kvctl = new Kvctl(temp.resolve("home"));
         Path topology = temp.resolve("topology.yaml");
         StringBuilder nodes = new StringBuilder();
@@ -41,18 +41,18 @@ final class VerifyIT {
                 %sgroups: { g1: [n1, n2, n3] }
                 node: { heap: 64m, snapshot: { entries: 1000 }, election: 1s, faults: true }
                 """.formatted(nodes));
-        kvctl.up("-f", topology.toString());
+        kvctl.startCluster("-f", topology.toString());
         kvctl.run("put", "mine", "kept").succeeds();
-        before = seen();
+        initialState = captureState();
     }
 
     @AfterAll
-    void down() throws Exception {
+    void stopCluster() throws Exception {
         kvctl.cleanUp();
     }
 
     /** Returns the user-visible state of the cluster, excluding terms, log indexes and the configuration number. */
-    private String seen() throws IOException, InterruptedException {
+    private String captureState() throws IOException, InterruptedException {
         return kvctl.run("-e", "wait healthy --timeout 90s", "-e", "scan", "-e", "faults", "-e", "query")
                 .succeeds()
                 .out();
@@ -63,8 +63,8 @@ final class VerifyIT {
      * {@code SimulatedCasesTest} runs all of them.
      */
     @Test
-    void casesPassAndLeaveNothing() throws Exception {
-        Kvctl.Ran ran = kvctl.run(
+    void casesPassAndLeaveClusterUnchanged() throws Exception {
+        Kvctl.CommandResult result = kvctl.run(
                         "verify",
                         "ReElection",
                         "rsm/Concurrent",
@@ -78,66 +78,66 @@ final class VerifyIT {
                         "-o",
                         "ndjson")
                 .succeeds();
-        assertThat(ran.out().lines()).hasSize(5);
-        assertThat(ran.out().lines().filter(line -> line.contains("\"verdict\":\"pass\"")))
+        assertThat(result.out().lines()).hasSize(5);
+        assertThat(result.out().lines().filter(line -> line.contains("\"verdict\":\"pass\"")))
                 .hasSize(4);
-        assertThat(ran.out().lines().findFirst().orElseThrow())
+        assertThat(result.out().lines().findFirst().orElseThrow())
                 .startsWith(
                         "{\"schema\":\"kvctl/verify/1\",\"name\":\"ReElection\",\"suite\":\"raft\",\"verdict\":\"pass\",\"ms\":")
                 .contains("\"figures\":{\"leader_ms\":")
                 .contains("\"bounds\":{\"leader_ms\":20000}")
                 .contains("isolate n");
-        assertThat(ran.out()).contains("\"verdict\":\"skip\"").contains("\"reason\":\"simulated");
-        assertThat(ran.err()).contains("4 passed, 0 failed, 1 skipped").contains("seed 11");
-        assertThat(seen()).isEqualTo(before);
+        assertThat(result.out()).contains("\"verdict\":\"skip\"").contains("\"reason\":\"simulated");
+        assertThat(result.err()).contains("4 passed, 0 failed, 1 skipped").contains("seed 11");
+        assertThat(captureState()).isEqualTo(initialState);
     }
 
     @Test
-    void aBoundThatIsMissedFailsAndAllIsHealedAllTheSame() throws Exception {
-        Kvctl.Ran ran = kvctl.run("verify", "ReElection", "--seed", "5", "--patience", "0.16")
+    void missedTimeBoundFailsCaseAndFaultsAreStillHealed() throws Exception {
+        Kvctl.CommandResult result = kvctl.run("verify", "ReElection", "--seed", "5", "--patience", "0.16")
                 .fails(10);
-        assertThat(ran.out().lines()).hasSize(2);
-        assertThat(ran.out())
+        assertThat(result.out().lines()).hasSize(2);
+        assertThat(result.out())
                 .as("rows in a pipe")
                 .startsWith("name\tsuite\tverdict\t")
                 .contains("\nReElection\traft\tfail\t")
                 // The second message appears if the leader was elected between two polls.
                 .containsPattern("one leader among |leader within ");
-        assertThat(ran.err()).contains("isolate n", "repeat what failed: kvctl verify raft/ReElection");
-        assertThat(seen()).isEqualTo(before);
+        assertThat(result.err()).contains("isolate n", "repeat what failed: kvctl verify raft/ReElection");
+        assertThat(captureState()).isEqualTo(initialState);
     }
 
     @Test
-    void anInterruptEndsTheCaseAndHealsWhatItBroke() throws Exception {
-        Kvctl.Running running = kvctl.start("verify", "FailAgree", "Persist3", "Persist1", "--patience", "4");
-        await().atMost(Duration.ofSeconds(150)).until(() -> running.said().contains("kill -9 "));
+    void sigtermAbortsCaseAndHealsItsFaults() throws Exception {
+        Kvctl.RunningCommand running = kvctl.start("verify", "FailAgree", "Persist3", "Persist1", "--patience", "4");
+        await().atMost(Duration.ofSeconds(150)).until(() -> running.readStderr().contains("kill -9 "));
         running.process().destroy();
-        Kvctl.Ran ran = running.end().fails(143);
-        assertThat(ran.out())
+        Kvctl.CommandResult result = running.awaitExit().fails(143);
+        assertThat(result.out())
                 .contains("FailAgree\traft\tpass")
                 .contains("Persist3\traft\tskip")
                 .contains("interrupted");
-        assertThat(ran.out()).doesNotContain("Persist1");
-        assertThat(seen()).isEqualTo(before);
+        assertThat(result.out()).doesNotContain("Persist1");
+        assertThat(captureState()).isEqualTo(initialState);
     }
 
     @Tag("long")
     @Test
-    void whoReadsNoFurtherLeavesNothingBrokenEither(@TempDir Path temp) throws Exception {
+    void closedOutputPipeStopsRunAndHealsFaults(@TempDir Path temp) throws Exception {
         Path script = temp.resolve("head.sh");
         Files.writeString(
                 script, "$KVCTL verify raft/LeaderFailure FollowerFailure ReElection --patience 4 | head -1\n");
-        Kvctl.Ran ran = kvctl.script(script).succeeds();
-        assertThat(ran.out().lines()).hasSize(1);
-        assertThat(ran.err())
+        Kvctl.CommandResult result = kvctl.runScript(script).succeeds();
+        assertThat(result.out().lines()).hasSize(1);
+        assertThat(result.err())
                 // This case finishes with all followers isolated and its output pipe closed.
                 .contains("raft/FollowerFailure  ")
                 .doesNotContain("raft/ReElection  ");
-        assertThat(seen()).isEqualTo(before);
+        assertThat(captureState()).isEqualTo(initialState);
     }
 
     @Test
-    void twoAtATimeAreOneTooMany() throws Exception {
+    void concurrentVerifyRunIsRejected() throws Exception {
         kvctl.run("put", "verify:running", "another").succeeds();
         assertThat(kvctl.run("verify", "Count").fails(7).err()).contains("kvctl delete verify:running");
         kvctl.run("delete", "verify:running").succeeds();

@@ -36,10 +36,11 @@ final class WorkflowIT {
                         .collect(Collectors.joining("\n"))
                         .replace(
                                 "cluster up",
-                                "cluster up --wait 120s " + Kvctl.QUICK_NODES + " --base-port " + kvctl.basePort());
+                                "cluster up --wait 120s " + Kvctl.FAST_STARTUP_ARG + " --base-port "
+                                        + kvctl.basePort());
                 Path script =
                         Files.writeString(temp.resolve("step.sh"), "set -e\nkvctl() { $KVCTL \"$@\"; }\n" + commands);
-                kvctl.script("bash", script).succeeds();
+                kvctl.runScript("bash", script).succeeds();
             }
         } finally {
             kvctl.cleanUp();

@@ -26,10 +26,10 @@ public final class FrameTarget {
      * @param input the bytes received on a connection
      */
     public static void fuzzerTestOneInput(byte[] input) {
-        Bound.check(256 << 10, input.length, () -> fromAnybody(input));
+        FuzzAssertions.assertAllocationBounded(256 << 10, input.length, () -> decodeAsStream(input));
         if (input.length > 0) {
-            byte[] frame = sealed(input);
-            Bound.check(256 << 10, input.length, () -> readAndWrite(frame));
+            byte[] frame = wrapInValidFrame(input);
+            FuzzAssertions.assertAllocationBounded(256 << 10, input.length, () -> checkFrameRoundTrip(frame));
         }
     }
 
@@ -37,87 +37,87 @@ public final class FrameTarget {
      * Feeds the input to the Netty frame decoder in two chunks, as it might arrive over TCP, and checks the round trip
      * of each decoded frame.
      */
-    private static void fromAnybody(byte[] input) {
+    private static void decodeAsStream(byte[] input) {
         EmbeddedChannel channel = new EmbeddedChannel(new FrameDecoder(1000), new FrameEncoder());
         int half = input.length / 2;
         channel.writeInbound(Unpooled.copiedBuffer(input, 0, half));
         if (channel.isOpen()) {
             channel.writeInbound(Unpooled.copiedBuffer(input, half, input.length - half));
         }
-        int at = 0;
+        int offset = 0;
         for (Frame frame = channel.readInbound(); frame != null; frame = channel.readInbound()) {
-            int length = Frames.HEADER_BYTES + new Header(input, at).bodyBytes();
-            readAndWrite(Arrays.copyOfRange(input, at, at + length));
-            at += length;
+            int length = Frames.HEADER_BYTES + new FrameHeader(input, offset).bodyBytes();
+            checkFrameRoundTrip(Arrays.copyOfRange(input, offset, offset + length));
+            offset += length;
         }
         channel.finishAndReleaseAll();
     }
 
-    private record Header(byte[] bytes, int at) {
+    private record FrameHeader(byte[] bytes, int offset) {
         int bodyBytes() {
             try {
-                return Frames.readBodyLength(bytes, at, Integer.MAX_VALUE);
+                return Frames.readBodyLength(bytes, offset, Integer.MAX_VALUE);
             } catch (ProtocolException e) {
                 throw new AssertionError("a frame was read whose length is none", e);
             }
         }
     }
 
-    private static void readAndWrite(byte[] bytes) {
+    private static void checkFrameRoundTrip(byte[] bytes) {
         Frame frame;
         try {
-            frame = read(bytes);
-        } catch (ProtocolException refused) {
+            frame = decodeFrame(bytes);
+        } catch (ProtocolException rejected) {
             return;
         }
-        byte[] again = bytesOf(frame);
+        byte[] reencoded = encodeFrame(frame);
         if (frame instanceof Hello) {
             // Compare frames instead of bytes, because a Hello may have trailing bytes that are reserved for later
             // versions.
-            Bound.same(frame, readAgain(again));
+            FuzzAssertions.assertRoundTrip(frame, decodeReencodedFrame(reencoded));
         } else {
-            Bound.same(bytes, again);
+            FuzzAssertions.assertRoundTrip(bytes, reencoded);
         }
         if (frame instanceof Frame.Peer peer) {
-            readMails(peer, Arrays.copyOfRange(bytes, Frames.HEADER_BYTES + 1, bytes.length));
+            checkPeerMessagesRoundTrip(peer, Arrays.copyOfRange(bytes, Frames.HEADER_BYTES + 1, bytes.length));
         }
     }
 
-    private static void readMails(Frame.Peer peer, byte[] body) {
+    private static void checkPeerMessagesRoundTrip(Frame.Peer peer, byte[] body) {
         BytesWriter out = new BytesWriter();
         try {
-            for (InboundMessage mail : PeerCodec.readAll(peer.body(), 1)) {
-                if (mail.controlMessage() == null) {
-                    PeerCodec.write(out, mail.groupId(), mail.message());
+            for (InboundMessage inbound : PeerCodec.readAll(peer.body(), 1)) {
+                if (inbound.controlMessage() == null) {
+                    PeerCodec.write(out, inbound.groupId(), inbound.message());
                 } else {
-                    PeerCodec.write(out, mail.controlMessage());
+                    PeerCodec.write(out, inbound.controlMessage());
                 }
             }
-        } catch (ProtocolException refused) {
+        } catch (ProtocolException rejected) {
             return;
         }
-        Bound.same(body, out.toBytes());
+        FuzzAssertions.assertRoundTrip(body, out.toBytes());
     }
 
-    private static Frame read(byte[] bytes) throws ProtocolException {
+    private static Frame decodeFrame(byte[] bytes) throws ProtocolException {
         return Frames.read(bytes, Frames.HEADER_BYTES, bytes.length - Frames.HEADER_BYTES);
     }
 
-    private static Frame readAgain(byte[] bytes) {
+    private static Frame decodeReencodedFrame(byte[] bytes) {
         try {
-            return read(bytes);
+            return decodeFrame(bytes);
         } catch (ProtocolException e) {
             throw new AssertionError("what was written is refused", e);
         }
     }
 
-    private static byte[] bytesOf(Frame frame) {
+    private static byte[] encodeFrame(Frame frame) {
         BytesWriter out = new BytesWriter();
         Frames.write(out, frame);
         return out.toBytes();
     }
 
-    private static byte[] sealed(byte[] body) {
+    private static byte[] wrapInValidFrame(byte[] body) {
         BytesWriter out = new BytesWriter();
         int start = Frames.startFrame(out, body[0]);
         out.raw(body, 1, body.length - 1);

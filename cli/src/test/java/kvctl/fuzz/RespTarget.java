@@ -1,6 +1,6 @@
 package kvctl.fuzz;
 
-import kvctl.node.resp.RespCommands;
+import kvctl.node.resp.RespFuzzHarness;
 
 /**
  * Fuzz target for the RESP (Redis protocol) command parser. Every input must either be rejected or be parsed to the
@@ -15,6 +15,6 @@ public final class RespTarget {
      * @param input the bytes received on a connection
      */
     public static void fuzzerTestOneInput(byte[] input) {
-        Bound.check(1 << 20, input.length, () -> RespCommands.read(input));
+        FuzzAssertions.assertAllocationBounded(1 << 20, input.length, () -> RespFuzzHarness.checkRoundTrip(input));
     }
 }

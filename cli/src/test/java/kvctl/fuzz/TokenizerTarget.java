@@ -3,8 +3,8 @@ package kvctl.fuzz;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.stream.Collectors;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.Tokenizer;
-import kvctl.cli.core.syntax.Words;
 
 /**
  * Fuzz target for the command-line tokenizer. Every input must either be tokenized or be rejected with a valid error
@@ -20,18 +20,20 @@ public final class TokenizerTarget {
      */
     public static void fuzzerTestOneInput(byte[] input) {
         String text = new String(input, StandardCharsets.UTF_8);
-        Bound.check(256 << 10, input.length, () -> {
-            Tokenizer.Line line = Tokenizer.split(text);
-            checkPlaces(line, text.length());
+        FuzzAssertions.assertAllocationBounded(256 << 10, input.length, () -> {
+            Tokenizer.Line line = Tokenizer.tokenize(text);
+            checkOffsets(line, text.length());
             if (line.state() == Tokenizer.State.COMPLETE) {
-                List<String> words = List.of(line.words());
-                Bound.same(words, words(words.stream().map(Words::quoted).collect(Collectors.joining(" "))));
+                List<String> tokens = List.of(line.args());
+                FuzzAssertions.assertRoundTrip(
+                        tokens,
+                        tokenizeCompleteLine(tokens.stream().map(CliText::quote).collect(Collectors.joining(" "))));
             }
-            Bound.same(List.of(text), words(Words.quoted(text)));
+            FuzzAssertions.assertRoundTrip(List.of(text), tokenizeCompleteLine(CliText.quote(text)));
         });
     }
 
-    private static void checkPlaces(Tokenizer.Line line, int length) {
+    private static void checkOffsets(Tokenizer.Line line, int length) {
         int end = 0;
         for (Tokenizer.Token token : line.tokens()) {
             if (token.start() < end || token.end() < token.start() || token.end() > length) {
@@ -39,17 +41,18 @@ public final class TokenizerTarget {
             }
             end = token.end();
         }
-        boolean bad = line.state() == Tokenizer.State.BAD;
-        if (bad != (line.problem() != null) || bad && (line.problemAt() < 0 || line.problemAt() > length)) {
+        boolean isInvalid = line.state() == Tokenizer.State.INVALID;
+        if (isInvalid != (line.error() != null)
+                || isInvalid && (line.errorOffset() < 0 || line.errorOffset() > length)) {
             throw new AssertionError(line + " has no place for its problem");
         }
     }
 
-    private static List<String> words(String text) {
-        Tokenizer.Line line = Tokenizer.split(text);
+    private static List<String> tokenizeCompleteLine(String text) {
+        Tokenizer.Line line = Tokenizer.tokenize(text);
         if (line.state() != Tokenizer.State.COMPLETE || line.pipe() != null) {
             throw new AssertionError(text + " is " + line);
         }
-        return List.of(line.words());
+        return List.of(line.args());
     }
 }

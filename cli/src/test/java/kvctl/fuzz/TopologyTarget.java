@@ -19,10 +19,10 @@ public final class TopologyTarget {
     public static void fuzzerTestOneInput(byte[] input) {
         String yaml = new String(input, StandardCharsets.UTF_8);
         // With the fuzzer's instrumentation, the YAML library allocates about 100 times more memory than usual.
-        Bound.check(64 << 20, input.length, () -> read(yaml));
+        FuzzAssertions.assertAllocationBounded(64 << 20, input.length, () -> checkRoundTrip(yaml));
     }
 
-    private static void read(String yaml) {
+    private static void checkRoundTrip(String yaml) {
         Topology topology;
         try {
             topology = Topology.parse("fuzz.yaml", yaml);
@@ -32,8 +32,8 @@ public final class TopologyTarget {
             }
             return;
         }
-        Bound.same(topology, Topology.parse("again.yaml", topology.toYaml()));
-        Bound.same(topology.shards(), topology.shardMap().shardGroups().length);
+        FuzzAssertions.assertRoundTrip(topology, Topology.parse("again.yaml", topology.toYaml()));
+        FuzzAssertions.assertRoundTrip(topology.shards(), topology.shardMap().shardGroups().length);
         topology.warnings();
     }
 }

@@ -26,7 +26,7 @@ import kvctl.text.UserException;
  * after that.
  */
 public record Checkpoint(ClusterDir cluster, String name) {
-    private static final String FOLDER = "checkpoints";
+    private static final String CHECKPOINTS_DIR = "checkpoints";
 
     /**
      * Returns the cluster's checkpoint with the given name, whether or not it exists.
@@ -47,12 +47,12 @@ public record Checkpoint(ClusterDir cluster, String name) {
      *
      * @throws UserException a usage error that lists the existing checkpoints if none has that name
      */
-    public static Checkpoint known(ClusterDir cluster, String name) {
+    public static Checkpoint requireExisting(ClusterDir cluster, String name) {
         Checkpoint checkpoint = of(cluster, name);
         if (checkpoint.exists()) {
             return checkpoint;
         }
-        List<String> names = all(cluster).stream().map(Checkpoint::name).toList();
+        List<String> names = listAll(cluster).stream().map(Checkpoint::name).toList();
         throw UserException.usage(
                 "Cluster '" + cluster.name() + "' has no checkpoint '" + name + "'"
                         + (names.isEmpty() ? "." : ", only " + String.join(", ", names) + "."),
@@ -60,10 +60,10 @@ public record Checkpoint(ClusterDir cluster, String name) {
     }
 
     /** Returns all checkpoints of the cluster, sorted by name. */
-    public static List<Checkpoint> all(ClusterDir cluster) {
+    public static List<Checkpoint> listAll(ClusterDir cluster) {
         List<Checkpoint> all = new ArrayList<>();
         try (DirectoryStream<Path> paths =
-                Files.newDirectoryStream(cluster.root().resolve(FOLDER), "[!.]*")) {
+                Files.newDirectoryStream(cluster.root().resolve(CHECKPOINTS_DIR), "[!.]*")) {
             paths.forEach(
                     path -> all.add(new Checkpoint(cluster, path.getFileName().toString())));
         } catch (NoSuchFileException e) {
@@ -79,20 +79,20 @@ public record Checkpoint(ClusterDir cluster, String name) {
      * Returns the temporary directory that holds a checkpoint while it is being written or deleted. Its name is not a
      * valid checkpoint name, so the two cannot collide.
      */
-    public static Path unfinished(ClusterDir cluster) {
-        return cluster.root().resolve(FOLDER).resolve(".unfinished");
+    public static Path stagingPath(ClusterDir cluster) {
+        return cluster.root().resolve(CHECKPOINTS_DIR).resolve(".unfinished");
     }
 
     public boolean exists() {
-        return Files.isDirectory(folder());
+        return Files.isDirectory(directory());
     }
 
-    Path folder() {
-        return cluster.root().resolve(FOLDER).resolve(name);
+    Path directory() {
+        return cluster.root().resolve(CHECKPOINTS_DIR).resolve(name);
     }
 
-    static Path manifestFile(Path folder) {
-        return folder.resolve("manifest.properties");
+    static Path manifestFile(Path directory) {
+        return directory.resolve("manifest.properties");
     }
 
     /**
@@ -100,10 +100,10 @@ public record Checkpoint(ClusterDir cluster, String name) {
      *
      * @throws UserException if the manifest cannot be read
      */
-    public Manifest manifest() {
-        Path file = manifestFile(folder());
+    public CheckpointManifest manifest() {
+        Path file = manifestFile(directory());
         try {
-            return MirroredFile.read(file, content -> Manifest.of(PropertyFiles.parse(content)));
+            return MirroredFile.read(file, content -> CheckpointManifest.fromProperties(PropertyFiles.parse(content)));
         } catch (UserException e) {
             throw e;
         } catch (IOException | RuntimeException e) {
@@ -117,7 +117,7 @@ public record Checkpoint(ClusterDir cluster, String name) {
 
     /** Returns the topology that the cluster had when the checkpoint was saved. */
     public Topology topology() {
-        return StoredTopology.read(new ClusterDir(folder()));
+        return StoredTopology.read(new ClusterDir(directory()));
     }
 
     /**
@@ -125,9 +125,9 @@ public record Checkpoint(ClusterDir cluster, String name) {
      * cluster's lock.
      */
     public void delete() throws IOException {
-        Path gone = unfinished(cluster);
-        ClusterDir.deleteTree(gone);
-        Files.move(folder(), gone);
-        ClusterDir.deleteTree(gone);
+        Path trash = stagingPath(cluster);
+        ClusterDir.deleteTree(trash);
+        Files.move(directory(), trash);
+        ClusterDir.deleteTree(trash);
     }
 }

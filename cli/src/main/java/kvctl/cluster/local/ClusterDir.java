@@ -54,10 +54,10 @@ public record ClusterDir(Path root) {
      * The pattern for cluster names. It is the same as for names in a topology, so a valid name is always a safe file
      * name.
      */
-    private static final String NAME = "[A-Za-z0-9][A-Za-z0-9._-]{0,62}";
+    private static final String NAME_PATTERN = "[A-Za-z0-9][A-Za-z0-9._-]{0,62}";
 
     /** The file HOME/current, which holds the name of the cluster that the user selected as the current one. */
-    private static final String CHOICE = "current";
+    private static final String CURRENT_CLUSTER_FILE = "current";
 
     private static final int TOKEN_BYTES = 32;
 
@@ -68,18 +68,18 @@ public record ClusterDir(Path root) {
      * @throws UserException a usage error if the name is not a valid cluster name
      */
     public static ClusterDir of(Path home, String name) {
-        if (!name.matches(NAME)) {
+        if (!name.matches(NAME_PATTERN)) {
             throw UserException.usage(
                     "'" + name + "' is not a valid name for a cluster.",
                     "use 1 to 63 of A-Z a-z 0-9 . _ - and begin with a letter or a digit");
         }
-        return new ClusterDir(clusters(home).resolve(name));
+        return new ClusterDir(clustersDir(home).resolve(name));
     }
 
     /** Returns every directory in HOME/clusters, sorted by name, including those that do not contain a cluster. */
     public static List<ClusterDir> all(Path home) {
         List<ClusterDir> all = new ArrayList<>();
-        try (DirectoryStream<Path> paths = Files.newDirectoryStream(clusters(home), Files::isDirectory)) {
+        try (DirectoryStream<Path> paths = Files.newDirectoryStream(clustersDir(home), Files::isDirectory)) {
             paths.forEach(path -> all.add(new ClusterDir(path)));
         } catch (NoSuchFileException e) {
             return List.of();
@@ -98,25 +98,25 @@ public record ClusterDir(Path root) {
      * @return the current cluster, or empty if there are no clusters
      */
     public static Optional<ClusterDir> current(Path home) {
-        List<ClusterDir> known = known(home);
-        String chosen = chosen(home);
-        for (ClusterDir dir : known) {
-            if (dir.name().equals(chosen)) {
+        List<ClusterDir> existing = listExisting(home);
+        String selectedName = readSelectedName(home);
+        for (ClusterDir dir : existing) {
+            if (dir.name().equals(selectedName)) {
                 return Optional.of(dir);
             }
         }
-        List<ClusterDir> running = known.stream().filter(ClusterDir::isUp).toList();
-        return (running.isEmpty() ? known : running)
+        List<ClusterDir> running = existing.stream().filter(ClusterDir::isUp).toList();
+        return (running.isEmpty() ? existing : running)
                 .stream().max(Comparator.comparingLong(dir -> dir.endpoints().startedMs()));
     }
 
-    private static List<ClusterDir> known(Path home) {
+    private static List<ClusterDir> listExisting(Path home) {
         return all(home).stream().filter(ClusterDir::exists).toList();
     }
 
-    private static String chosen(Path home) {
+    private static String readSelectedName(Path home) {
         try {
-            return Files.readString(home.resolve(CHOICE)).strip();
+            return Files.readString(home.resolve(CURRENT_CLUSTER_FILE)).strip();
         } catch (IOException e) {
             return ""; // Usually this means that no cluster was selected.
         }
@@ -124,14 +124,14 @@ public record ClusterDir(Path root) {
 
     /** Selects this cluster as the current cluster until another one is selected or started. */
     public void choose() throws IOException {
-        writeAtomically(home().resolve(CHOICE), (name() + "\n").getBytes(StandardCharsets.US_ASCII));
+        writeAtomically(home().resolve(CURRENT_CLUSTER_FILE), (name() + "\n").getBytes(StandardCharsets.US_ASCII));
     }
 
     /**
      * Clears the selection made by {@link #choose}, so that the most recently started cluster is the current one again.
      */
     public static void chooseNone(Path home) throws IOException {
-        Files.deleteIfExists(home.resolve(CHOICE));
+        Files.deleteIfExists(home.resolve(CURRENT_CLUSTER_FILE));
     }
 
     /**
@@ -144,7 +144,7 @@ public record ClusterDir(Path root) {
         if (dir.exists()) {
             return dir;
         }
-        List<String> names = known(home).stream().map(ClusterDir::name).toList();
+        List<String> names = listExisting(home).stream().map(ClusterDir::name).toList();
         throw UserException.usage(
                 "There is no cluster '" + name + "' here"
                         + (names.isEmpty() ? "." : ", only " + String.join(", ", names) + "."),
@@ -157,23 +157,23 @@ public record ClusterDir(Path root) {
      * clusters often use the same ports.
      */
     public static List<ClusterDir> having(Path home, String address) {
-        return all(home).stream().filter(dir -> dir.nodeAt(address) != null).toList();
+        return all(home).stream().filter(dir -> dir.findNodeAt(address) != null).toList();
     }
 
     /** Returns the local cluster that has a live node process at the given address, or null if there is none. */
     public static ClusterDir running(Path home, String address) {
         return having(home, address).stream()
-                .filter(dir -> dir.state(dir.nodeAt(address)).alive())
+                .filter(dir -> dir.state(dir.findNodeAt(address)).alive())
                 .findFirst()
                 .orElse(null);
     }
 
     /** Returns the name of this cluster's node at the given address, or null if there is no such node. */
-    private String nodeAt(String address) {
-        String wanted = Endpoints.address(address).replace("localhost", "127.0.0.1");
+    private String findNodeAt(String address) {
+        String normalized = Endpoints.address(address).replace("localhost", "127.0.0.1");
         try {
             for (Endpoints.Node node : endpoints().nodes()) {
-                if (node.address().equals(wanted)) {
+                if (node.address().equals(normalized)) {
                     return node.name();
                 }
             }
@@ -213,8 +213,8 @@ public record ClusterDir(Path root) {
      * @param name the name of the cluster, or null if there are no clusters at all
      */
     public static UserException noneRuns(Path home, String name, Throwable cause) {
-        List<String> others =
-                new ArrayList<>(known(home).stream().map(ClusterDir::name).toList());
+        List<String> others = new ArrayList<>(
+                listExisting(home).stream().map(ClusterDir::name).toList());
         boolean isKnown = others.remove(name);
         String start = "kvctl cluster up" + (name == null ? "" : isKnown ? " " + name : " --name " + name);
         if (isKnown && of(home, name).isUp()) {
@@ -263,17 +263,17 @@ public record ClusterDir(Path root) {
         if (Files.exists(dataDir(node).resolve("env"))) {
             return false; // The node has an on-disk store. Keep it; the node will report that the topology has changed.
         }
-        List<Path> found = new ArrayList<>();
+        List<Path> entries = new ArrayList<>();
         try (DirectoryStream<Path> paths =
                 Files.newDirectoryStream(nodeDir(node), path -> !path.equals(logDir(node)))) {
-            paths.forEach(found::add);
+            paths.forEach(entries::add);
         } catch (NoSuchFileException e) {
             return false;
         }
-        for (Path path : found) {
+        for (Path path : entries) {
             deleteTree(path);
         }
-        return !found.isEmpty();
+        return !entries.isEmpty();
     }
 
     /** Deletes a file, or a directory recursively. Does nothing if the path does not exist. */
@@ -288,7 +288,7 @@ public record ClusterDir(Path root) {
         }
     }
 
-    private static Path clusters(Path home) {
+    private static Path clustersDir(Path home) {
         return home.resolve("clusters");
     }
 
@@ -310,13 +310,13 @@ public record ClusterDir(Path root) {
      * killed still counts as up, unless the machine has rebooted since.
      */
     private boolean isUp() {
-        boolean wanted = launch().map(Launch::launcher)
+        boolean isLaunched = launch().map(Launch::launcher)
                 .filter(launcher -> launcher.isEmpty() || launcher.get().life() != ProcessRef.Life.GONE)
                 .isPresent();
-        boolean sinceBoot = endpoints().nodes().stream()
+        boolean startedSinceBoot = endpoints().nodes().stream()
                 .flatMap(node -> run(node.name()).stream())
-                .anyMatch(run -> run.process().isOfThisBoot());
-        return wanted && sinceBoot || running();
+                .anyMatch(run -> run.process().isFromCurrentBoot());
+        return isLaunched && startedSinceBoot || running();
     }
 
     /** Returns true if at least one node has a live process, running or paused. */
@@ -374,19 +374,19 @@ public record ClusterDir(Path root) {
     }
 
     public boolean hasToken() {
-        mendToken();
+        repairTokenFile();
         return Files.exists(tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE));
     }
 
-    private void mendToken() {
+    private void repairTokenFile() {
         Path file = tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE);
         try {
             if (!Files.exists(file) && !(exists() && running())) {
                 // The user deleted the token to get a new one, and no running node uses the old one.
-                Files.deleteIfExists(MirroredFile.copy(file));
+                Files.deleteIfExists(MirroredFile.backupPath(file));
                 return;
             }
-            MirroredFile.mend(file);
+            MirroredFile.repair(file);
         } catch (IOException e) {
             // The token file belongs to another user, so leave it unchanged.
         }
@@ -396,7 +396,7 @@ public record ClusterDir(Path root) {
     public void makeToken() throws IOException {
         if (!hasToken()) {
             makeToken(tokensDir().resolve(AccessPolicy.ADMIN_TOKEN_FILE));
-            mendToken();
+            repairTokenFile();
         }
     }
 
@@ -414,9 +414,9 @@ public record ClusterDir(Path root) {
     }
 
     public static String newToken() {
-        byte[] chance = new byte[TOKEN_BYTES];
-        new SecureRandom().nextBytes(chance);
-        return HexFormat.of().formatHex(chance);
+        byte[] randomBytes = new byte[TOKEN_BYTES];
+        new SecureRandom().nextBytes(randomBytes);
+        return HexFormat.of().formatHex(randomBytes);
     }
 
     /**
@@ -435,22 +435,22 @@ public record ClusterDir(Path root) {
      */
     public Credentials credentials(Endpoints endpoints, boolean admin) {
         Path tls = endpoints.tls().isEmpty() ? null : Path.of(endpoints.tls());
-        boolean isOurs = endpoints.tokens().isEmpty();
-        if (isOurs && admin) {
-            mendToken();
+        boolean usesDefaultTokensDir = endpoints.tokens().isEmpty();
+        if (usesDefaultTokensDir && admin) {
+            repairTokenFile();
         }
-        return new Credentials(token(isOurs ? tokensDir() : Path.of(endpoints.tokens()), admin), tls);
+        return new Credentials(token(usesDefaultTokensDir ? tokensDir() : Path.of(endpoints.tokens()), admin), tls);
     }
 
     /**
      * Reads a token from a token directory: the admin token if {@code admin} is true and that token is readable,
      * otherwise the data token. Returns an empty string if the user can read neither.
      */
-    public static String token(Path folder, boolean admin) {
+    public static String token(Path directory, boolean admin) {
         for (String name : admin
                 ? new String[] {AccessPolicy.ADMIN_TOKEN_FILE, AccessPolicy.DATA_TOKEN_FILE}
                 : new String[] {AccessPolicy.DATA_TOKEN_FILE}) {
-            Path file = folder.resolve(name);
+            Path file = directory.resolve(name);
             try {
                 if (file.toFile().exists()) {
                     return Tokens.parseFirst(TextDecoder.readFile(file));
@@ -477,11 +477,12 @@ public record ClusterDir(Path root) {
      */
     public Endpoints endpoints() {
         try {
-            return MirroredFile.read(endpointsFile(), content -> Endpoints.of(PropertyFiles.parse(content)));
+            return MirroredFile.read(
+                    endpointsFile(), content -> Endpoints.fromProperties(PropertyFiles.parse(content)));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (RuntimeException e) {
-            throw damaged(endpointsFile(), e);
+            throw corruptFileError(endpointsFile(), e);
         }
     }
 
@@ -496,14 +497,15 @@ public record ClusterDir(Path root) {
      */
     public Optional<NodeRun> run(String node) {
         try {
-            return Optional.of(
-                    MirroredFile.read(runFile(node), content -> NodeRun.of(PropertyFiles.parseOwn(content, root))));
+            return Optional.of(MirroredFile.read(
+                    runFile(node),
+                    content -> NodeRun.fromProperties(PropertyFiles.parseAndCheckOrigin(content, root))));
         } catch (NoSuchFileException e) {
             return Optional.empty();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (RuntimeException e) {
-            throw damaged(runFile(node), e);
+            throw corruptFileError(runFile(node), e);
         }
     }
 
@@ -513,7 +515,7 @@ public record ClusterDir(Path root) {
     }
 
     public void write(String node, NodeRun run) throws IOException {
-        PropertyFiles.storeOwn(runFile(node), run.toProperties(), root);
+        PropertyFiles.storeWithOrigin(runFile(node), run.toProperties(), root);
     }
 
     /**
@@ -522,26 +524,26 @@ public record ClusterDir(Path root) {
      */
     public Optional<Launch> launch() {
         try {
-            return Optional.of(
-                    MirroredFile.read(launchFile(), content -> Launch.of(PropertyFiles.parseOwn(content, root))));
+            return Optional.of(MirroredFile.read(
+                    launchFile(), content -> Launch.fromProperties(PropertyFiles.parseAndCheckOrigin(content, root))));
         } catch (NoSuchFileException e) {
             return Optional.empty();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (RuntimeException e) {
-            throw damaged(launchFile(), e);
+            throw corruptFileError(launchFile(), e);
         }
     }
 
     public void write(Launch launch) throws IOException {
-        PropertyFiles.storeOwn(launchFile(), launch.toProperties(), root);
+        PropertyFiles.storeWithOrigin(launchFile(), launch.toProperties(), root);
     }
 
     public void forgetLaunch() throws IOException {
         MirroredFile.delete(launchFile());
     }
 
-    static Properties processProperties(ProcessRef process) {
+    static Properties processToProperties(ProcessRef process) {
         Properties properties = new Properties();
         properties.setProperty("pid", Long.toString(process.pid()));
         properties.setProperty("start_ms", Long.toString(process.startMs()));
@@ -549,7 +551,7 @@ public record ClusterDir(Path root) {
         return properties;
     }
 
-    static ProcessRef process(Properties properties) {
+    static ProcessRef processFromProperties(Properties properties) {
         return new ProcessRef(
                 Long.parseLong(properties.getProperty("pid")),
                 Long.parseLong(properties.getProperty("start_ms")),
@@ -558,13 +560,14 @@ public record ClusterDir(Path root) {
 
     /** Creates a directory and any missing parents, accessible only to the current user. */
     public static void createDirectories(Path dir) throws IOException {
-        Files.createDirectories(dir, attributes("rwx------"));
+        Files.createDirectories(dir, permissionAttributes("rwx------"));
     }
 
     /** Replaces a file atomically and durably: after a crash, the file has either the old or the new content. */
     public static void writeAtomically(Path file, byte[] content) throws IOException {
         createDirectories(file.getParent());
-        Path temp = Files.createTempFile(file.getParent(), "." + file.getFileName(), ".tmp", attributes("rw-------"));
+        Path temp = Files.createTempFile(
+                file.getParent(), "." + file.getFileName(), ".tmp", permissionAttributes("rw-------"));
         try {
             AtomicFile.replaceDurably(file, content, temp);
         } finally {
@@ -572,19 +575,19 @@ public record ClusterDir(Path root) {
         }
     }
 
-    private static FileAttribute<?>[] attributes(String permissions) {
-        return posix()
+    private static FileAttribute<?>[] permissionAttributes(String permissions) {
+        return isPosix()
                 ? new FileAttribute<?>[] {
                     PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(permissions))
                 }
                 : new FileAttribute<?>[0];
     }
 
-    private static boolean posix() {
+    private static boolean isPosix() {
         return FileSystems.getDefault().supportedFileAttributeViews().contains("posix");
     }
 
-    private static UncheckedIOException damaged(Path file, RuntimeException cause) {
+    private static UncheckedIOException corruptFileError(Path file, RuntimeException cause) {
         return new UncheckedIOException(new IOException(file + " is damaged: " + cause.getMessage(), cause));
     }
 }

@@ -32,12 +32,12 @@ public record Endpoints(String clusterId, int shards, long startedMs, String tok
      * Normalizes an address entered by a user by removing the scheme and path of a URL such as
      * {@code http://127.0.0.1:7101/}.
      */
-    public static String address(String typed) {
-        String plain = typed.strip();
-        int scheme = plain.indexOf("://");
-        plain = scheme < 0 ? plain : plain.substring(scheme + 3);
-        int path = plain.indexOf('/');
-        return path < 0 ? plain : plain.substring(0, path);
+    public static String address(String input) {
+        String stripped = input.strip();
+        int scheme = stripped.indexOf("://");
+        stripped = scheme < 0 ? stripped : stripped.substring(scheme + 3);
+        int path = stripped.indexOf('/');
+        return path < 0 ? stripped : stripped.substring(0, path);
     }
 
     /** Returns the node with the given name, or null if there is none. */
@@ -74,19 +74,19 @@ public record Endpoints(String clusterId, int shards, long startedMs, String tok
      *
      * @throws RuntimeException if a field is missing or a numeric field is malformed
      */
-    static Endpoints of(Properties properties) {
+    static Endpoints fromProperties(Properties properties) {
         int count = Integer.parseInt(properties.getProperty("nodes"));
         List<Node> nodes = new ArrayList<>(count);
         for (int i = 1; i <= count; i++) {
             String prefix = "node." + i + ".";
             nodes.add(new Node(
                     Integer.parseInt(properties.getProperty(prefix + "id")),
-                    text(properties, prefix + "name"),
-                    text(properties, prefix + "host"),
+                    requireProperty(properties, prefix + "name"),
+                    requireProperty(properties, prefix + "host"),
                     Integer.parseInt(properties.getProperty(prefix + "port"))));
         }
         return new Endpoints(
-                text(properties, "cluster.id"),
+                requireProperty(properties, "cluster.id"),
                 Integer.parseInt(properties.getProperty("shards")),
                 Long.parseLong(properties.getProperty("started_ms")),
                 properties.getProperty("tokens", ""),
@@ -94,7 +94,7 @@ public record Endpoints(String clusterId, int shards, long startedMs, String tok
                 nodes);
     }
 
-    private static String text(Properties properties, String key) {
+    private static String requireProperty(Properties properties, String key) {
         String value = properties.getProperty(key);
         if (value == null) {
             throw new IllegalArgumentException("field " + key + " is missing");

@@ -17,12 +17,12 @@ public final class InitialTopology {
     private final List<Topology.Node> nodes = new ArrayList<>();
 
     /** Maps the old node ids to the new ones. */
-    private final Map<Integer, Integer> ids = new HashMap<>();
+    private final Map<Integer, Integer> newIdsByOldId = new HashMap<>();
 
     private InitialTopology(List<Topology.Node> present) {
         for (Topology.Node node : present) {
-            ids.put(node.id(), ids.size() + 1);
-            nodes.add(new Topology.Node(ids.size(), node.name(), node.host(), node.port(), node.settings()));
+            newIdsByOldId.put(node.id(), newIdsByOldId.size() + 1);
+            nodes.add(new Topology.Node(newIdsByOldId.size(), node.name(), node.host(), node.port(), node.settings()));
         }
     }
 
@@ -30,46 +30,52 @@ public final class InitialTopology {
      * Returns an initial topology with the groups of the given topology. Removed members are replaced by the nodes that
      * have the fewest replicas.
      */
-    public static Topology of(Topology before) {
-        return new InitialTopology(before.present()).topology(before, before.controller(), before.groups());
+    public static Topology of(Topology original) {
+        return new InitialTopology(original.present())
+                .buildTopology(original, original.controller(), original.groups());
     }
 
     /** Returns an initial topology with the nodes, groups and group members of the cluster's current shard map. */
-    public static Topology of(Topology before, ShardMap now) {
-        List<Topology.Node> present = now.nodes().stream()
+    public static Topology of(Topology original, ShardMap currentMap) {
+        List<Topology.Node> present = currentMap.nodes().stream()
                 .sorted(Comparator.comparingInt(ShardMap.Node::nodeId))
                 .map(node -> new Topology.Node(
-                        node.nodeId(), node.name(), node.host(), node.port(), settings(before, node.nodeId())))
+                        node.nodeId(), node.name(), node.host(), node.port(), nodeSettings(original, node.nodeId())))
                 .toList();
         List<Topology.Group> groups = new ArrayList<>();
-        now.dataGroups().stream()
+        currentMap.dataGroups().stream()
                 .sorted(Comparator.comparingInt(ShardMap.Group::groupId))
                 .forEach(group -> groups.add(new Topology.Group(groups.size() + 1, group.name(), group.nodeIds())));
-        List<Integer> controller = now.group(ShardMap.CONTROLLER).nodeIds();
-        return new InitialTopology(present).topology(before, controller, groups.isEmpty() ? before.groups() : groups);
+        List<Integer> controller = currentMap.group(ShardMap.CONTROLLER).nodeIds();
+        return new InitialTopology(present)
+                .buildTopology(original, controller, groups.isEmpty() ? original.groups() : groups);
     }
 
-    private static Topology.Settings settings(Topology topology, int nodeId) {
+    private static Topology.Settings nodeSettings(Topology topology, int nodeId) {
         return topology.node(Math.min(nodeId, topology.nodes().size())).settings();
     }
 
-    private Topology topology(Topology before, List<Integer> controller, List<Topology.Group> groups) {
-        int[] replicas = new int[nodes.size() + 1];
-        groups.forEach(group -> staying(group.nodeIds()).forEach(id -> replicas[id]++));
+    private Topology buildTopology(Topology original, List<Integer> controller, List<Topology.Group> groups) {
+        int[] replicaCounts = new int[nodes.size() + 1];
+        groups.forEach(group -> remainingMembers(group.nodeIds()).forEach(id -> replicaCounts[id]++));
         List<Topology.Group> placed = groups.stream()
-                .map(group -> new Topology.Group(group.id(), group.name(), filled(group.nodeIds(), replicas)))
+                .map(group -> new Topology.Group(
+                        group.id(), group.name(), replaceRemovedMembers(group.nodeIds(), replicaCounts)))
                 .toList();
         return new Topology(
-                before.cluster(),
-                before.shards(),
+                original.cluster(),
+                original.shards(),
                 nodes,
-                filled(controller, new int[nodes.size() + 1]),
+                replaceRemovedMembers(controller, new int[nodes.size() + 1]),
                 placed,
-                before.service());
+                original.service());
     }
 
-    private List<Integer> staying(List<Integer> members) {
-        return members.stream().filter(ids::containsKey).map(ids::get).toList();
+    private List<Integer> remainingMembers(List<Integer> members) {
+        return members.stream()
+                .filter(newIdsByOldId::containsKey)
+                .map(newIdsByOldId::get)
+                .toList();
     }
 
     /**
@@ -78,21 +84,21 @@ public final class InitialTopology {
      *
      * @param replicaCounts the number of replicas on each node, indexed by new node id; updated for each replacement
      */
-    private List<Integer> filled(List<Integer> members, int[] replicas) {
-        List<Integer> at = new ArrayList<>(staying(members));
-        if (at.size() == members.size()) {
-            return at;
+    private List<Integer> replaceRemovedMembers(List<Integer> members, int[] replicaCounts) {
+        List<Integer> result = new ArrayList<>(remainingMembers(members));
+        if (result.size() == members.size()) {
+            return result;
         }
-        while (at.size() < Math.min(members.size(), nodes.size())) {
+        while (result.size() < Math.min(members.size(), nodes.size())) {
             int next = IntStream.rangeClosed(1, nodes.size())
-                    .filter(id -> !at.contains(id))
+                    .filter(id -> !result.contains(id))
                     .boxed()
-                    .min(Comparator.comparingInt(id -> replicas[id]))
+                    .min(Comparator.comparingInt(id -> replicaCounts[id]))
                     .orElseThrow();
-            at.add(next);
-            replicas[next]++;
+            result.add(next);
+            replicaCounts[next]++;
         }
-        at.sort(null);
-        return at;
+        result.sort(null);
+        return result;
     }
 }

@@ -30,7 +30,7 @@ public record Launch(Optional<ProcessRef> launcher, List<String> jvmArgs, boolea
     }
 
     Properties toProperties() {
-        Properties properties = launcher.map(ClusterDir::processProperties).orElseGet(Properties::new);
+        Properties properties = launcher.map(ClusterDir::processToProperties).orElseGet(Properties::new);
         properties.setProperty("jvm_args", Integer.toString(jvmArgs.size()));
         for (int i = 0; i < jvmArgs.size(); i++) {
             properties.setProperty("jvm_arg." + (i + 1), jvmArgs.get(i));
@@ -44,7 +44,7 @@ public record Launch(Optional<ProcessRef> launcher, List<String> jvmArgs, boolea
      *
      * @throws RuntimeException if a field is missing or a numeric field is malformed
      */
-    static Launch of(Properties properties) {
+    static Launch fromProperties(Properties properties) {
         int count = Integer.parseInt(properties.getProperty("jvm_args"));
         List<String> jvmArgs = new ArrayList<>(count);
         for (int i = 1; i <= count; i++) {
@@ -52,7 +52,7 @@ public record Launch(Optional<ProcessRef> launcher, List<String> jvmArgs, boolea
         }
         boolean attached = properties.getProperty("pid") != null;
         return new Launch(
-                attached ? Optional.of(ClusterDir.process(properties)) : Optional.empty(),
+                attached ? Optional.of(ClusterDir.processFromProperties(properties)) : Optional.empty(),
                 jvmArgs,
                 Boolean.parseBoolean(properties.getProperty("insecure")));
     }

@@ -12,52 +12,52 @@ import java.util.zip.CRC32C;
  * primary file is written first and deleted last, so the copy is never newer than the primary.
  */
 final class MirroredFile {
-    private static final int SUM_BYTES = 4;
+    private static final int CHECKSUM_BYTES = 4;
 
     private MirroredFile() {}
 
     /** Parses the content of a file. */
-    interface Reader<T> {
+    interface Parser<T> {
         /**
          * Parses the content.
          *
          * @throws RuntimeException if the content is corrupt
          */
-        T read(byte[] content) throws IOException;
+        T parse(byte[] content) throws IOException;
     }
 
-    static Path copy(Path file) {
+    static Path backupPath(Path file) {
         return file.resolveSibling("." + file.getFileName() + ".copy");
     }
 
     /** Replaces the file and then its backup copy, each atomically. */
     static void write(Path file, byte[] content) throws IOException {
         ClusterDir.writeAtomically(file, content);
-        ClusterDir.writeAtomically(copy(file), content);
+        ClusterDir.writeAtomically(backupPath(file), content);
     }
 
     static void delete(Path file) throws IOException {
-        Files.deleteIfExists(copy(file));
+        Files.deleteIfExists(backupPath(file));
         Files.deleteIfExists(file);
     }
 
     static boolean exists(Path file) {
-        return Files.isRegularFile(file) || Files.isRegularFile(copy(file));
+        return Files.isRegularFile(file) || Files.isRegularFile(backupPath(file));
     }
 
     /** Reads and parses the file. If that fails, parses the backup copy instead and restores the file from it. */
-    static <T> T read(Path file, Reader<T> reader) throws IOException {
+    static <T> T read(Path file, Parser<T> parser) throws IOException {
         try {
-            return reader.read(Files.readAllBytes(file));
+            return parser.parse(Files.readAllBytes(file));
         } catch (IOException | RuntimeException e) {
-            T kept;
+            T backup;
             try {
-                kept = reader.read(Files.readAllBytes(copy(file)));
-            } catch (IOException | RuntimeException worse) {
+                backup = parser.parse(Files.readAllBytes(backupPath(file)));
+            } catch (IOException | RuntimeException backupError) {
                 throw e;
             }
-            restore(file);
-            return kept;
+            restoreFromBackup(file);
+            return backup;
         }
     }
 
@@ -66,12 +66,12 @@ final class MirroredFile {
      *
      * @return false if there is no copy or it is identical to the file
      */
-    static boolean restore(Path file) throws IOException {
-        byte[] kept = content(copy(file));
-        if (kept.length == 0 || Arrays.equals(kept, content(file))) {
+    static boolean restoreFromBackup(Path file) throws IOException {
+        byte[] backup = readOrEmpty(backupPath(file));
+        if (backup.length == 0 || Arrays.equals(backup, readOrEmpty(file))) {
             return false;
         }
-        ClusterDir.writeAtomically(file, kept);
+        ClusterDir.writeAtomically(file, backup);
         return true;
     }
 
@@ -80,42 +80,45 @@ final class MirroredFile {
      * starts with a checksum. If the file is truncated or differs from the copy in a single byte, it is restored. Any
      * other difference is treated as a deliberate edit, and the copy is updated instead.
      */
-    static void mend(Path file) throws IOException {
-        byte[] found = content(file);
-        byte[] copied = content(copy(file));
-        byte[] kept = copied.length < SUM_BYTES ? new byte[0] : Arrays.copyOfRange(copied, SUM_BYTES, copied.length);
-        int same = Arrays.mismatch(found, kept);
-        boolean isSound = Arrays.equals(summed(kept), copied);
-        if (isSound && same < 0) {
+    static void repair(Path file) throws IOException {
+        byte[] current = readOrEmpty(file);
+        byte[] storedCopy = readOrEmpty(backupPath(file));
+        byte[] backup = storedCopy.length < CHECKSUM_BYTES
+                ? new byte[0]
+                : Arrays.copyOfRange(storedCopy, CHECKSUM_BYTES, storedCopy.length);
+        int mismatchIndex = Arrays.mismatch(current, backup);
+        boolean isBackupValid = Arrays.equals(withChecksum(backup), storedCopy);
+        if (isBackupValid && mismatchIndex < 0) {
             return;
         }
-        if (!isSound) {
-            if (found.length > 0) {
-                ClusterDir.writeAtomically(copy(file), summed(found));
+        if (!isBackupValid) {
+            if (current.length > 0) {
+                ClusterDir.writeAtomically(backupPath(file), withChecksum(current));
             }
             return;
         }
         // Removing whole lines counts as an edit.
-        boolean isCut = same == found.length && (same == 0 || found[same - 1] != '\n');
-        boolean isFlipped = found.length == kept.length
-                && Arrays.equals(found, same + 1, found.length, kept, same + 1, kept.length);
-        if (isCut || isFlipped) {
-            ClusterDir.writeAtomically(file, kept);
+        boolean isTruncated =
+                mismatchIndex == current.length && (mismatchIndex == 0 || current[mismatchIndex - 1] != '\n');
+        boolean isOneByteChanged = current.length == backup.length
+                && Arrays.equals(current, mismatchIndex + 1, current.length, backup, mismatchIndex + 1, backup.length);
+        if (isTruncated || isOneByteChanged) {
+            ClusterDir.writeAtomically(file, backup);
         } else {
-            ClusterDir.writeAtomically(copy(file), summed(found));
+            ClusterDir.writeAtomically(backupPath(file), withChecksum(current));
         }
     }
 
-    private static byte[] summed(byte[] content) {
+    private static byte[] withChecksum(byte[] content) {
         CRC32C crc = new CRC32C();
         crc.update(content);
-        return ByteBuffer.allocate(SUM_BYTES + content.length)
+        return ByteBuffer.allocate(CHECKSUM_BYTES + content.length)
                 .putInt((int) crc.getValue())
                 .put(content)
                 .array();
     }
 
-    private static byte[] content(Path file) throws IOException {
+    private static byte[] readOrEmpty(Path file) throws IOException {
         return Files.exists(file) ? Files.readAllBytes(file) : new byte[0];
     }
 }

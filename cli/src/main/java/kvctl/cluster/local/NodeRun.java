@@ -13,7 +13,7 @@ import java.util.Properties;
  * @param before the earlier state changes, oldest first
  */
 public record NodeRun(ProcessRef process, State state, long sinceMs, List<Change> before) {
-    private static final int BEFORE_MOST = 20;
+    private static final int MAX_HISTORY_SIZE = 20;
 
     /** A state change that a command requested, with its time in milliseconds since the epoch. */
     public record Change(State state, long atMs) {}
@@ -66,19 +66,23 @@ public record NodeRun(ProcessRef process, State state, long sinceMs, List<Change
      * limited.
      */
     public NodeRun with(ProcessRef newProcess, State newState, long nowMs) {
-        List<Change> all = changes();
-        return new NodeRun(newProcess, newState, nowMs, all.subList(Math.max(0, all.size() - BEFORE_MOST), all.size()));
+        List<Change> history = changes();
+        return new NodeRun(
+                newProcess,
+                newState,
+                nowMs,
+                history.subList(Math.max(0, history.size() - MAX_HISTORY_SIZE), history.size()));
     }
 
     /** Returns the state changes that commands requested, oldest first, including the latest one. */
     public List<Change> changes() {
-        List<Change> all = new ArrayList<>(before);
-        all.add(new Change(state, sinceMs));
-        return all;
+        List<Change> history = new ArrayList<>(before);
+        history.add(new Change(state, sinceMs));
+        return history;
     }
 
     Properties toProperties() {
-        Properties properties = ClusterDir.processProperties(process);
+        Properties properties = ClusterDir.processToProperties(process);
         properties.setProperty("state", state.text());
         properties.setProperty("since_ms", Long.toString(sinceMs));
         for (int i = 0; i < before.size(); i++) {
@@ -92,20 +96,20 @@ public record NodeRun(ProcessRef process, State state, long sinceMs, List<Change
      *
      * @throws RuntimeException if a field is missing or malformed
      */
-    static NodeRun of(Properties properties) {
+    static NodeRun fromProperties(Properties properties) {
         List<Change> before = new ArrayList<>();
         for (String each; (each = properties.getProperty("before." + before.size())) != null; ) {
-            int blank = each.indexOf(' ');
-            before.add(new Change(state(each.substring(0, blank)), Long.parseLong(each.substring(blank + 1))));
+            int space = each.indexOf(' ');
+            before.add(new Change(parseState(each.substring(0, space)), Long.parseLong(each.substring(space + 1))));
         }
         return new NodeRun(
-                ClusterDir.process(properties),
-                state(properties.getProperty("state")),
+                ClusterDir.processFromProperties(properties),
+                parseState(properties.getProperty("state")),
                 Long.parseLong(properties.getProperty("since_ms")),
                 before);
     }
 
-    private static State state(String text) {
+    private static State parseState(String text) {
         return State.valueOf(text.toUpperCase(java.util.Locale.ROOT));
     }
 }

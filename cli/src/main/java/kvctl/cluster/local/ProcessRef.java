@@ -24,7 +24,7 @@ public record ProcessRef(long pid, long startMs, String born) {
      */
     private static final long START_TOLERANCE_MS = 1_500;
 
-    private static final String ALONE = "kill -s \"$1\" \"$2\"";
+    private static final String SIGNAL_PROCESS_SCRIPT = "kill -s \"$1\" \"$2\"";
 
     /** The state of a process, as reported by the operating system. */
     public enum Life {
@@ -43,13 +43,16 @@ public record ProcessRef(long pid, long startMs, String born) {
 
     /** Returns a reference to the process that currently has the given pid, or empty if there is none. */
     public static Optional<ProcessRef> of(long pid) {
-        return ProcessHandle.of(pid).map(handle -> new ProcessRef(pid, startMs(handle), born(procStat(stat(pid)))));
+        return ProcessHandle.of(pid)
+                .map(handle -> new ProcessRef(pid, readStartMs(handle), readStartId(readStatFields(statPath(pid)))));
     }
 
     /** Returns false only if the machine is known to have rebooted since the process started. */
-    boolean isOfThisBoot() {
-        String now = self().born;
-        return born.isEmpty() || now.isEmpty() || born.startsWith(now.substring(0, now.indexOf('/') + 1));
+    boolean isFromCurrentBoot() {
+        String currentStartId = self().born;
+        return born.isEmpty()
+                || currentStartId.isEmpty()
+                || born.startsWith(currentStartId.substring(0, currentStartId.indexOf('/') + 1));
     }
 
     /** Queries the operating system for the current state of the process. Never throws. */
@@ -58,14 +61,15 @@ public record ProcessRef(long pid, long startMs, String born) {
         if (handle.isEmpty()) {
             return Life.GONE;
         }
-        String[] stat = procStat(stat(pid));
+        String[] stat = readStatFields(statPath(pid));
         if (stat == null) {
-            return Files.exists(Path.of("/proc/self/stat")) || !startsAt(startMs(handle.get()))
+            return Files.exists(Path.of("/proc/self/stat")) || !matchesStartTime(readStartMs(handle.get()))
                     ? Life.GONE
-                    : lifeByPs();
+                    : queryStateWithPs();
         }
-        boolean same = born.isEmpty() ? startsAt(startMs(handle.get())) : born.equals(born(stat));
-        return same ? life(stat[0].charAt(0)) : Life.GONE;
+        boolean isSameProcess =
+                born.isEmpty() ? matchesStartTime(readStartMs(handle.get())) : born.equals(readStartId(stat));
+        return isSameProcess ? parseState(stat[0].charAt(0)) : Life.GONE;
     }
 
     /**
@@ -76,8 +80,8 @@ public record ProcessRef(long pid, long startMs, String born) {
     public boolean isStill() {
         try (DirectoryStream<Path> threads = Files.newDirectoryStream(Path.of("/proc", Long.toString(pid), "task"))) {
             for (Path thread : threads) {
-                String[] stat = procStat(thread.resolve("stat"));
-                if (stat != null && life(stat[0].charAt(0)) == Life.RUNNING) {
+                String[] stat = readStatFields(thread.resolve("stat"));
+                if (stat != null && parseState(stat[0].charAt(0)) == Life.RUNNING) {
                     return false;
                 }
             }
@@ -115,12 +119,12 @@ public record ProcessRef(long pid, long startMs, String born) {
 
     /** Suspends the process (SIGSTOP). */
     public void pause() throws IOException {
-        signal("STOP", ALONE);
+        sendSignal("STOP", SIGNAL_PROCESS_SCRIPT);
     }
 
     /** Resumes the suspended process (SIGCONT). */
     public void resume() throws IOException {
-        signal("CONT", ALONE);
+        sendSignal("CONT", SIGNAL_PROCESS_SCRIPT);
     }
 
     /**
@@ -132,7 +136,7 @@ public record ProcessRef(long pid, long startMs, String born) {
     public void signalGroup(String name) throws IOException {
         try {
             // The process may not lead a process group yet.
-            signal(name, "kill -s \"$1\" -- \"-$2\" 2>/dev/null || " + ALONE);
+            sendSignal(name, "kill -s \"$1\" -- \"-$2\" 2>/dev/null || " + SIGNAL_PROCESS_SCRIPT);
         } catch (IOException e) {
             if (life() != Life.GONE) {
                 throw e;
@@ -144,7 +148,7 @@ public record ProcessRef(long pid, long startMs, String born) {
      * Sends a signal with the shell's built-in {@code kill}, because a minimal system may have no {@code kill}
      * executable.
      */
-    private void signal(String name, String script) throws IOException {
+    private void sendSignal(String name, String script) throws IOException {
         if (life() == Life.GONE) {
             throw new IOException("process " + pid + " is gone");
         }
@@ -162,15 +166,15 @@ public record ProcessRef(long pid, long startMs, String born) {
         }
     }
 
-    private boolean startsAt(long otherStartMs) {
+    private boolean matchesStartTime(long otherStartMs) {
         return Math.abs(otherStartMs - startMs) <= START_TOLERANCE_MS;
     }
 
-    private static long startMs(ProcessHandle handle) {
+    private static long readStartMs(ProcessHandle handle) {
         return handle.info().startInstant().map(java.time.Instant::toEpochMilli).orElse(0L);
     }
 
-    private static Path stat(long pid) {
+    private static Path statPath(long pid) {
         return Path.of("/proc", Long.toString(pid), "stat");
     }
 
@@ -178,7 +182,7 @@ public record ProcessRef(long pid, long startMs, String born) {
      * Returns the fields of a {@code /proc} stat file that follow the command name, which may contain spaces. Returns
      * null if the file cannot be read.
      */
-    private static String[] procStat(Path file) {
+    private static String[] readStatFields(Path file) {
         try {
             String line = Files.readString(file, StandardCharsets.ISO_8859_1);
             return line.substring(line.lastIndexOf(')') + 2).split(" ");
@@ -191,7 +195,7 @@ public record ProcessRef(long pid, long startMs, String born) {
      * Returns the boot id and start tick of a process, or an empty string if they are unknown. The start time in ticks
      * since boot is field 22 of the stat file, and {@code stat} omits the first two fields.
      */
-    private static String born(String[] stat) {
+    private static String readStartId(String[] stat) {
         if (stat == null) {
             return "";
         }
@@ -203,7 +207,7 @@ public record ProcessRef(long pid, long startMs, String born) {
         }
     }
 
-    private static Life life(char state) {
+    private static Life parseState(char state) {
         return switch (state) {
             case 'Z', 'X', 'x' -> Life.GONE;
             case 'T', 't' -> Life.PAUSED;
@@ -211,11 +215,11 @@ public record ProcessRef(long pid, long startMs, String born) {
         };
     }
 
-    private Life lifeByPs() {
+    private Life queryStateWithPs() {
         try {
             Process ps = new ProcessBuilder("ps", "-o", "state=", "-p", Long.toString(pid)).start();
             String state = new String(ps.getInputStream().readAllBytes(), StandardCharsets.US_ASCII).strip();
-            return state.isEmpty() ? Life.GONE : life(state.charAt(0));
+            return state.isEmpty() ? Life.GONE : parseState(state.charAt(0));
         } catch (IOException e) {
             return Life.RUNNING;
         }

@@ -40,13 +40,13 @@ public record ProgramHostDir(Path root) {
      *
      * @param dir the cluster's directory, or null for a remote cluster
      */
-    public static boolean isIn(ClusterDir dir) {
+    public static boolean existsIn(ClusterDir dir) {
         return dir != null && Files.isDirectory(of(dir).root);
     }
 
     /** Returns true if the cluster is local and runs an external program that listens on its own port. */
-    public static boolean hasPorts(ClusterDir dir) {
-        return isIn(dir) && StoredTopology.read(dir).program().hasPort();
+    public static boolean programHasPorts(ClusterDir dir) {
+        return existsIn(dir) && StoredTopology.read(dir).program().hasPort();
     }
 
     public Path outFile() {
@@ -66,18 +66,18 @@ public record ProgramHostDir(Path root) {
     }
 
     /** Returns the program host's process, or empty if it is not running. */
-    public Optional<ProcessRef> process() throws IOException {
+    public Optional<ProcessRef> runningProcess() throws IOException {
         try {
-            var properties = PropertyFiles.parseOwn(Files.readAllBytes(processFile()), root);
-            return Optional.of(ClusterDir.process(properties))
+            var properties = PropertyFiles.parseAndCheckOrigin(Files.readAllBytes(processFile()), root);
+            return Optional.of(ClusterDir.processFromProperties(properties))
                     .filter(process -> process.life() != ProcessRef.Life.GONE);
         } catch (NoSuchFileException | IllegalArgumentException e) {
             return Optional.empty();
         }
     }
 
-    public void write(ProcessRef process) throws IOException {
-        PropertyFiles.storeOwn(processFile(), ClusterDir.processProperties(process), root);
+    public void writeProcess(ProcessRef process) throws IOException {
+        PropertyFiles.storeWithOrigin(processFile(), ClusterDir.processToProperties(process), root);
     }
 
     /**
@@ -87,7 +87,7 @@ public record ProgramHostDir(Path root) {
      * @param first the number to use for the first check of a new cluster, whose external program may still have an
      *     earlier cluster's data stored elsewhere
      */
-    public long nextCheck(long first) throws IOException {
+    public long nextCheckNumber(long first) throws IOException {
         synchronized (ProgramHostDir.class) { // A JVM cannot hold two locks on the same file.
             try (FileChannel file = FileChannel.open(
                     root.resolve("checks"),
@@ -109,18 +109,18 @@ public record ProgramHostDir(Path root) {
      *
      * @param sinceMs the earliest time to include, in milliseconds since the epoch
      */
-    public List<ProgramDiagnostic> remarks(long sinceMs) {
-        Map<ProgramDiagnostic.Kind, ProgramDiagnostic> notable = new LinkedHashMap<>();
-        for (ProgramDiagnostic remark : ProgramDiagnostic.read(root)) {
-            if (remark.atMs() >= sinceMs) {
-                notable.merge(
-                        remark.kind(),
-                        remark,
+    public List<ProgramDiagnostic> readDiagnostics(long sinceMs) {
+        Map<ProgramDiagnostic.Kind, ProgramDiagnostic> byKind = new LinkedHashMap<>();
+        for (ProgramDiagnostic diagnostic : ProgramDiagnostic.read(root)) {
+            if (diagnostic.atMs() >= sinceMs) {
+                byKind.merge(
+                        diagnostic.kind(),
+                        diagnostic,
                         (first, later) -> later.kind() == ProgramDiagnostic.Kind.RAFT ? first : later);
             }
         }
-        List<ProgramDiagnostic> inTime = new ArrayList<>(notable.values());
-        inTime.sort(Comparator.comparingLong(ProgramDiagnostic::atMs));
-        return inTime;
+        List<ProgramDiagnostic> sorted = new ArrayList<>(byKind.values());
+        sorted.sort(Comparator.comparingLong(ProgramDiagnostic::atMs));
+        return sorted;
     }
 }

@@ -16,9 +16,9 @@ import java.util.zip.CRC32;
  */
 final class PropertyFiles {
     /** The prefix of a properties file's last line, which holds the CRC32 of the preceding content. */
-    private static final String SUM = "sum=";
+    private static final String CHECKSUM_PREFIX = "sum=";
 
-    private static final String MADE_IN = "made_in";
+    private static final String ORIGIN_KEY = "made_in";
 
     private PropertyFiles() {}
 
@@ -29,17 +29,17 @@ final class PropertyFiles {
      *
      * @throws NoSuchFileException if {@code root} is a copy of the original directory
      */
-    static Properties parseOwn(byte[] content, Path root) throws IOException {
+    static Properties parseAndCheckOrigin(byte[] content, Path root) throws IOException {
         Properties properties = parse(content);
-        String madeIn = properties.getProperty(MADE_IN, "");
-        if (!madeIn.isEmpty() && Files.exists(Path.of(madeIn)) && !Files.isSameFile(Path.of(madeIn), root)) {
+        String origin = properties.getProperty(ORIGIN_KEY, "");
+        if (!origin.isEmpty() && Files.exists(Path.of(origin)) && !Files.isSameFile(Path.of(origin), root)) {
             throw new NoSuchFileException(root.toString(), null, "is a copy");
         }
         return properties;
     }
 
-    static void storeOwn(Path file, Properties properties, Path root) throws IOException {
-        properties.setProperty(MADE_IN, root.toAbsolutePath().toString());
+    static void storeWithOrigin(Path file, Properties properties, Path root) throws IOException {
+        properties.setProperty(ORIGIN_KEY, root.toAbsolutePath().toString());
         store(file, properties);
     }
 
@@ -49,8 +49,8 @@ final class PropertyFiles {
      */
     static Properties parse(byte[] content) throws IOException {
         String text = new String(content, StandardCharsets.ISO_8859_1);
-        int end = text.lastIndexOf("\n" + SUM) + 1;
-        if (end == 0 ? !text.endsWith("\n") : !text.substring(end).equals(sum(content, end))) {
+        int end = text.lastIndexOf("\n" + CHECKSUM_PREFIX) + 1;
+        if (end == 0 ? !text.endsWith("\n") : !text.substring(end).equals(checksumLine(content, end))) {
             throw new IllegalArgumentException("it is not what was written");
         }
         Properties properties = new Properties();
@@ -58,17 +58,17 @@ final class PropertyFiles {
         return properties;
     }
 
-    private static String sum(byte[] content, int end) {
+    private static String checksumLine(byte[] content, int end) {
         CRC32 crc = new CRC32();
         crc.update(content, 0, end);
-        return SUM + Long.toHexString(crc.getValue()) + "\n";
+        return CHECKSUM_PREFIX + Long.toHexString(crc.getValue()) + "\n";
     }
 
     static void store(Path file, Properties properties) throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         properties.remove("sum");
         properties.store(bytes, null);
-        bytes.writeBytes(sum(bytes.toByteArray(), bytes.size()).getBytes(StandardCharsets.ISO_8859_1));
+        bytes.writeBytes(checksumLine(bytes.toByteArray(), bytes.size()).getBytes(StandardCharsets.ISO_8859_1));
         MirroredFile.write(file, bytes.toByteArray());
     }
 }

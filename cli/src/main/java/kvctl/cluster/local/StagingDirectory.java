@@ -35,32 +35,32 @@ public final class StagingDirectory implements AutoCloseable {
      * Files smaller than this are copied again on every pass, because the modification time of a memory-mapped file
      * does not reflect every change.
      */
-    private static final int LARGE_BYTES = 1 << 20;
+    private static final int MIN_INCREMENTAL_BYTES = 1 << 20;
 
     /**
      * The minimum age of a modification time that can be trusted. If a file was modified more recently, another change
      * might leave its timestamp the same.
      */
-    private static final long SETTLED_MS = 2_000;
+    private static final long MIN_MTIME_AGE_MS = 2_000;
 
     private final ClusterDir cluster;
-    private final ClusterDir folder;
-    private final Runnable beforeEach;
+    private final ClusterDir staging;
+    private final Runnable beforeEachFile;
     private final ByteBuffer block = ByteBuffer.allocateDirect(BLOCK_BYTES);
-    private final ByteBuffer nothing = ByteBuffer.allocateDirect(BLOCK_BYTES);
-    private final Map<Path, Long> written = new HashMap<>();
+    private final ByteBuffer zeros = ByteBuffer.allocateDirect(BLOCK_BYTES);
+    private final Map<Path, Long> bytesByFile = new HashMap<>();
 
     /**
      * Creates an empty staging directory, deleting any previous one.
      *
      * @param beforeEachFile runs before each file is copied; it can abort the copy by throwing
      */
-    public StagingDirectory(ClusterDir cluster, Runnable beforeEach) throws IOException {
+    public StagingDirectory(ClusterDir cluster, Runnable beforeEachFile) throws IOException {
         this.cluster = cluster;
-        this.folder = new ClusterDir(Checkpoint.unfinished(cluster));
-        this.beforeEach = beforeEach;
-        ClusterDir.deleteTree(folder.root());
-        ClusterDir.createDirectories(folder.root());
+        this.staging = new ClusterDir(Checkpoint.stagingPath(cluster));
+        this.beforeEachFile = beforeEachFile;
+        ClusterDir.deleteTree(staging.root());
+        ClusterDir.createDirectories(staging.root());
     }
 
     /**
@@ -77,121 +77,122 @@ public final class StagingDirectory implements AutoCloseable {
      *
      * @param topology the checkpoint's topology, with the nodes' current addresses
      */
-    void fill(Checkpoint from, Topology topology) throws IOException {
+    void fillFromCheckpoint(Checkpoint from, Topology topology) throws IOException {
         List<String> nodes =
                 topology.present().stream().map(Topology.Node::name).toList();
-        copyNodes(new ClusterDir(from.folder()), nodes, true);
-        copyApplied(new ClusterDir(from.folder()));
-        StoredTopology.write(folder, topology);
+        copyNodes(new ClusterDir(from.directory()), nodes, true);
+        copyAppliedTopology(new ClusterDir(from.directory()));
+        StoredTopology.write(staging, topology);
     }
 
     /** Adds the topology and manifest, syncs all files, and renames the staging directory to the checkpoint's name. */
-    public void keepAs(Checkpoint checkpoint, Topology topology, Manifest manifest) throws IOException {
-        copyApplied(cluster);
-        StoredTopology.write(folder, topology);
-        PropertyFiles.store(Checkpoint.manifestFile(folder.root()), manifest.toProperties());
+    public void commitAs(Checkpoint checkpoint, Topology topology, CheckpointManifest manifest) throws IOException {
+        copyAppliedTopology(cluster);
+        StoredTopology.write(staging, topology);
+        PropertyFiles.store(Checkpoint.manifestFile(staging.root()), manifest.toProperties());
         sync();
-        moveTo(checkpoint.folder());
+        moveTo(checkpoint.directory());
     }
 
     /** Returns the number of bytes that the copied files occupy on disk. */
-    public long bytes() {
-        return written.values().stream().mapToLong(Long::longValue).sum();
+    public long sizeBytes() {
+        return bytesByFile.values().stream().mapToLong(Long::longValue).sum();
     }
 
     Path root() {
-        return folder.root();
+        return staging.root();
     }
 
     /**
      * Renames the staging directory atomically and makes the rename durable. The files must already have been made
      * durable with {@link #sync}.
      */
-    void moveTo(Path place) throws IOException {
-        Files.move(folder.root(), place, StandardCopyOption.ATOMIC_MOVE);
-        AtomicFile.sync(folder.root().getParent());
-        AtomicFile.sync(place.getParent());
+    void moveTo(Path target) throws IOException {
+        Files.move(staging.root(), target, StandardCopyOption.ATOMIC_MOVE);
+        AtomicFile.sync(staging.root().getParent());
+        AtomicFile.sync(target.getParent());
     }
 
     void sync() throws IOException {
-        try (Stream<Path> paths = Files.walk(folder.root())) {
+        try (Stream<Path> paths = Files.walk(staging.root())) {
             for (Path path : (Iterable<Path>) paths::iterator) {
                 AtomicFile.sync(path);
             }
         }
     }
 
-    private void copyApplied(ClusterDir from) throws IOException {
+    private void copyAppliedTopology(ClusterDir from) throws IOException {
         if (Files.exists(from.appliedFile())) {
-            Files.copy(from.appliedFile(), folder.appliedFile(), StandardCopyOption.REPLACE_EXISTING);
+            Files.copy(from.appliedFile(), staging.appliedFile(), StandardCopyOption.REPLACE_EXISTING);
         }
     }
 
-    private void copyNodes(ClusterDir from, List<String> nodes, boolean whole) throws IOException {
+    private void copyNodes(ClusterDir from, List<String> nodes, boolean writeZeros) throws IOException {
         for (String node : nodes) {
-            copyFolder(from.nodeDir(node), folder.nodeDir(node), from.logDir(node), whole);
+            mirrorDirectory(from.nodeDir(node), staging.nodeDir(node), from.logDir(node), writeZeros);
         }
     }
 
     /** Makes the directory {@code to} a mirror of {@code from}, skipping the path {@code excluded}. */
-    private void copyFolder(Path from, Path to, Path but, boolean whole) throws IOException {
+    private void mirrorDirectory(Path from, Path to, Path excluded, boolean writeZeros) throws IOException {
         ClusterDir.createDirectories(to);
-        List<Path> found = paths(from);
-        found.remove(but);
-        for (Path path : found) {
+        List<Path> entries = listEntries(from);
+        entries.remove(excluded);
+        for (Path path : entries) {
             Path copy = to.resolve(path.getFileName());
             if (Files.isDirectory(path)) {
-                copyFolder(path, copy, but, whole);
+                mirrorDirectory(path, copy, excluded, writeZeros);
             } else {
-                copyFile(path, copy, whole);
+                copyFile(path, copy, writeZeros);
             }
         }
-        for (Path copy : paths(to)) {
+        for (Path copy : listEntries(to)) {
             if (Files.notExists(from.resolve(copy.getFileName()))) {
                 ClusterDir.deleteTree(copy);
-                written.remove(copy);
+                bytesByFile.remove(copy);
             }
         }
     }
 
-    private static List<Path> paths(Path folder) throws IOException {
-        List<Path> found = new ArrayList<>();
-        try (DirectoryStream<Path> paths = Files.newDirectoryStream(folder)) {
-            paths.forEach(found::add);
+    private static List<Path> listEntries(Path directory) throws IOException {
+        List<Path> entries = new ArrayList<>();
+        try (DirectoryStream<Path> paths = Files.newDirectoryStream(directory)) {
+            paths.forEach(entries::add);
         } catch (NoSuchFileException e) {
-            return found; // The node has never run, or it has just deleted this directory.
+            return entries; // The node has never run, or it has just deleted this directory.
         }
-        return found;
+        return entries;
     }
 
-    private void copyFile(Path from, Path to, boolean whole) throws IOException {
-        beforeEach.run();
+    private void copyFile(Path from, Path to, boolean writeZeros) throws IOException {
+        beforeEachFile.run();
         try (FileChannel in = FileChannel.open(from, StandardOpenOption.READ)) {
-            BasicFileAttributes now = Files.readAttributes(from, BasicFileAttributes.class);
-            if (now.size() >= LARGE_BYTES
-                    && written.containsKey(to)
-                    && Files.getLastModifiedTime(to).equals(now.lastModifiedTime())
-                    && Files.size(to) == now.size()) {
+            BasicFileAttributes attributes = Files.readAttributes(from, BasicFileAttributes.class);
+            if (attributes.size() >= MIN_INCREMENTAL_BYTES
+                    && bytesByFile.containsKey(to)
+                    && Files.getLastModifiedTime(to).equals(attributes.lastModifiedTime())
+                    && Files.size(to) == attributes.size()) {
                 return;
             }
-            checkRoom(now.size());
-            boolean isSettled = now.lastModifiedTime().toMillis() < System.currentTimeMillis() - SETTLED_MS;
-            written.put(to, copy(in, to, whole));
-            Files.setLastModifiedTime(to, isSettled ? now.lastModifiedTime() : FileTime.fromMillis(0));
+            checkFreeSpace(attributes.size());
+            boolean isMtimeReliable =
+                    attributes.lastModifiedTime().toMillis() < System.currentTimeMillis() - MIN_MTIME_AGE_MS;
+            bytesByFile.put(to, copyContent(in, to, writeZeros));
+            Files.setLastModifiedTime(to, isMtimeReliable ? attributes.lastModifiedTime() : FileTime.fromMillis(0));
         } catch (NoSuchFileException e) {
             return; // The node is still running and has just deleted the file.
         }
     }
 
     /** Throws if copying the given number of bytes would leave less free disk space than running nodes need. */
-    private void checkRoom(long bytes) throws IOException {
-        long left = Files.getFileStore(folder.root()).getUsableSpace();
-        if (left - bytes < DiskWatermarks.DISK_LOW_WATERMARK_BYTES) {
+    private void checkFreeSpace(long bytes) throws IOException {
+        long freeBytes = Files.getFileStore(staging.root()).getUsableSpace();
+        if (freeBytes - bytes < DiskWatermarks.DISK_LOW_WATERMARK_BYTES) {
             throw new UserException(
                     ExitCode.CONFIG,
-                    "There is not enough space on the disk: " + SizeText.format(left) + " are free at " + cluster.root()
-                            + ", and running nodes need " + SizeText.format(DiskWatermarks.DISK_LOW_WATERMARK_BYTES)
-                            + " of that.",
+                    "There is not enough space on the disk: " + SizeText.format(freeBytes) + " are free at "
+                            + cluster.root() + ", and running nodes need "
+                            + SizeText.format(DiskWatermarks.DISK_LOW_WATERMARK_BYTES) + " of that.",
                     "kvctl checkpoint list shows the size of each checkpoint");
         }
     }
@@ -204,23 +205,23 @@ public final class StagingDirectory implements AutoCloseable {
      * @param writeZeros true to write all blocks, false to create a sparse file
      * @return the number of bytes written
      */
-    private long copy(FileChannel in, Path to, boolean whole) throws IOException {
-        long at = 0;
+    private long copyContent(FileChannel in, Path to, boolean writeZeros) throws IOException {
+        long position = 0;
         long bytes = 0;
         try (FileChannel out = FileChannel.open(
                 to, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
             for (int length = in.read(block.clear()); length > 0; length = in.read(block.clear())) {
                 block.flip();
-                if (whole || !block.equals(nothing.clear().limit(length))) {
+                if (writeZeros || !block.equals(zeros.clear().limit(length))) {
                     while (block.hasRemaining()) {
-                        out.write(block, at + block.position());
+                        out.write(block, position + block.position());
                     }
                     bytes += length;
                 }
-                at += length;
+                position += length;
             }
-            if (out.size() < at) {
-                out.write(nothing.clear().limit(1), at - 1); // Preserve the file's length if it ends with a hole.
+            if (out.size() < position) {
+                out.write(zeros.clear().limit(1), position - 1); // Preserve the file's length if it ends with a hole.
             }
         }
         return bytes;
@@ -229,6 +230,6 @@ public final class StagingDirectory implements AutoCloseable {
     /** Deletes the staging directory unless it has been moved into place. */
     @Override
     public void close() throws IOException {
-        ClusterDir.deleteTree(folder.root());
+        ClusterDir.deleteTree(staging.root());
     }
 }

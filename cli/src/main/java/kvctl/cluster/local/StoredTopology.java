@@ -25,7 +25,7 @@ public final class StoredTopology {
      *
      * @param startedMs the time when the cluster was started; see {@link Endpoints}
      */
-    public static Endpoints endpoints(Topology topology, long startedMs) {
+    public static Endpoints toEndpoints(Topology topology, long startedMs) {
         return new Endpoints(
                 topology.cluster(),
                 topology.shards(),
@@ -52,11 +52,11 @@ public final class StoredTopology {
                 if (Files.exists(file)) {
                     Files.copy(file, file.resolveSibling("topology.yaml.damaged"), StandardCopyOption.REPLACE_EXISTING);
                 }
-                if (MirroredFile.restore(file)) {
+                if (MirroredFile.restoreFromBackup(file)) {
                     return Topology.read(file);
                 }
-            } catch (IOException disk) {
-                throw new UncheckedIOException(disk);
+            } catch (IOException ioError) {
+                throw new UncheckedIOException(ioError);
             }
             throw e;
         }

@@ -23,11 +23,11 @@ import java.util.jar.JarFile;
 import kvctl.client.Credentials;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Poll;
-import kvctl.cluster.view.Probe;
+import kvctl.cluster.view.StatusProbe;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.NodeStatus;
@@ -43,30 +43,31 @@ import kvctl.protocol.NodeStatus;
  * because a JVM starts more slowly with a mismatched archive than with none.
  */
 public final class CdsArchive {
-    private static final long STEP_MS = 25;
-    private static final long NODE_READY_MS = 60_000;
-    private static final long CHILD_MS = 120_000;
+    private static final long POLL_INTERVAL_MS = 25;
+    private static final long NODE_READY_TIMEOUT_MS = 60_000;
+    private static final long CHILD_EXIT_TIMEOUT_MS = 120_000;
 
     /** The first Java version that can load classes from an archive in an already linked state. */
-    private static final int LINKS = 24;
+    private static final int MIN_AOT_LINKING_VERSION = 24;
 
     /** Disables the C2 compiler, because the JVMs that record class lists exit before it would pay off. */
-    private static final String QUICK = "-XX:TieredStopAtLevel=1";
+    private static final String C1_ONLY_FLAG = "-XX:TieredStopAtLevel=1";
 
     /** Runs the background build at the lowest priority and makes it ignore terminal signals such as Ctrl-C. */
-    private static final String BESIDE = "trap '' INT HUP TSTP; exec nice -n 19 \"$@\"";
+    private static final String BACKGROUND_SCRIPT = "trap '' INT HUP TSTP; exec nice -n 19 \"$@\"";
 
     /**
      * One example of each command that runs without the full command-line parser, followed by a read of a missing key.
      * The launcher script recognizes the same commands.
      */
-    public static final List<String> PLAIN = List.of("put a 1", "append a 2", "get a", "delete a", "get a");
+    public static final List<String> FAST_PATH_COMMANDS =
+            List.of("put a 1", "append a 2", "get a", "delete a", "get a");
 
     /**
      * The topology of the temporary cluster. The first node records the classes that it loads; the second ensures that
      * these include the classes for peer connections and elections.
      */
-    private static final String TOPOLOGY = """
+    private static final String TOPOLOGY_TEMPLATE = """
             cluster: setup
             nodes: { n1: { port: %d }, n2: { port: %d } }
             controller: [n1]
@@ -80,42 +81,45 @@ public final class CdsArchive {
     public CdsArchive(Map<String, String> env, Path jar) {
         this.jar = jar;
         String cache = env.getOrDefault("XDG_CACHE_HOME", "");
-        Path base =
-                cache.isEmpty() || !Path.of(cache).isAbsolute() ? Home.user(env).resolve(".cache") : Path.of(cache);
+        Path base = cache.isEmpty() || !Path.of(cache).isAbsolute()
+                ? KvctlHome.userHome(env).resolve(".cache")
+                : Path.of(cache);
         this.dir = base.resolve("kvctl").resolve(jar.getRoot().relativize(jar));
     }
 
-    public Path node() {
-        return file("node");
+    public Path nodeArchive() {
+        return archivePath("node");
     }
 
-    public Path command() {
-        return file("command");
+    public Path commandArchive() {
+        return archivePath("command");
     }
 
     /**
      * Returns the archive for the {@link #FAST_PATH_COMMANDS}. It contains only their classes, because everything in it
      * is loaded at each start, whether needed or not.
      */
-    public Path data() {
-        return file("data");
+    public Path dataCommandArchive() {
+        return archivePath("data");
     }
 
-    private Path file(String kind) {
+    private Path archivePath(String kind) {
         return dir.resolve(kind + "-" + System.getProperty("java.version") + ".jsa");
     }
 
     /** Returns the JVM option that makes a node use its archive, or empty if there is no up-to-date archive. */
-    public Optional<String> nodeFlag() {
-        return isNewer(node()) ? Optional.of("-XX:SharedArchiveFile=" + node()) : Optional.empty();
+    public Optional<String> nodeJvmFlag() {
+        return isNewerThanJar(nodeArchive()) ? Optional.of("-XX:SharedArchiveFile=" + nodeArchive()) : Optional.empty();
     }
 
     /** Returns true if all three archives exist and are newer than the jar. */
     public boolean isComplete() {
-        return isNewer(data()) && isNewer(command()) && isNewer(node());
+        return isNewerThanJar(dataCommandArchive())
+                && isNewerThanJar(commandArchive())
+                && isNewerThanJar(nodeArchive());
     }
 
-    private boolean isNewer(Path file) {
+    private boolean isNewerThanJar(Path file) {
         try {
             return Files.getLastModifiedTime(file).compareTo(Files.getLastModifiedTime(jar)) > 0;
         } catch (IOException e) {
@@ -130,18 +134,18 @@ public final class CdsArchive {
      *
      * @return whether a build was started
      */
-    public boolean buildLater() {
-        Path tried = dir.resolve("tried-" + System.getProperty("java.version"));
-        if (isComplete() || isNewer(tried)) {
+    public boolean buildInBackground() {
+        Path attemptMarker = dir.resolve("tried-" + System.getProperty("java.version"));
+        if (isComplete() || isNewerThanJar(attemptMarker)) {
             return false;
         }
         try {
             ClusterDir.createDirectories(dir);
-            Files.deleteIfExists(tried);
-            Files.createFile(tried); // If several commands race here, only one succeeds.
-            List<String> words = new ArrayList<>(List.of("/bin/sh", "-c", BESIDE, "sh"));
-            words.addAll(List.of(java(), "-jar", jar.toString(), "setup"));
-            new ProcessBuilder(words)
+            Files.deleteIfExists(attemptMarker);
+            Files.createFile(attemptMarker); // If several commands race here, only one succeeds.
+            List<String> args = new ArrayList<>(List.of("/bin/sh", "-c", BACKGROUND_SCRIPT, "sh"));
+            args.addAll(List.of(javaExecutable(), "-jar", jar.toString(), "setup"));
+            new ProcessBuilder(args)
                     .directory(dir.toFile())
                     .redirectInput(Path.of("/dev/null").toFile())
                     .redirectOutput(ProcessBuilder.Redirect.DISCARD)
@@ -164,35 +168,38 @@ public final class CdsArchive {
             Path nodeList = temp.resolve("node.list");
             Path commandList = temp.resolve("command.list");
             Path dataList = temp.resolve("data.list");
-            listClasses(temp, nodeList, commandList, dataList);
-            dump(nodeList, node(), temp, "-XX:+UseSerialGC");
+            recordClassLists(temp, nodeList, commandList, dataList);
+            dumpArchive(nodeList, nodeArchive(), temp, "-XX:+UseSerialGC");
             // Only with G1 does an archive also include heap objects, which commands can use.
-            dump(commandList, command(), temp, "-XX:+UseG1GC", "-Xmx128m");
-            String link = Runtime.version().feature() < LINKS ? "-Xshare:dump" : "-XX:+AOTClassLinking";
-            dump(dataList, data(), temp, "-XX:+UseG1GC", "-Xmx128m", link);
+            dumpArchive(commandList, commandArchive(), temp, "-XX:+UseG1GC", "-Xmx128m");
+            String link =
+                    Runtime.version().feature() < MIN_AOT_LINKING_VERSION ? "-Xshare:dump" : "-XX:+AOTClassLinking";
+            dumpArchive(dataList, dataCommandArchive(), temp, "-XX:+UseG1GC", "-Xmx128m", link);
         } finally {
             ClusterDir.deleteTree(temp);
         }
     }
 
-    private void listClasses(Path temp, Path nodeList, Path commandList, Path dataList) throws IOException {
-        int port = freePort();
+    private void recordClassLists(Path temp, Path nodeList, Path commandList, Path dataList) throws IOException {
+        int port = findFreePort();
         Path file = Files.writeString(
-                temp.resolve("topology.yaml"), String.format(Locale.ROOT, TOPOLOGY, port, freePortBeside(port)));
+                temp.resolve("topology.yaml"),
+                String.format(Locale.ROOT, TOPOLOGY_TEMPLATE, port, findFreePortExcept(port)));
         List<Process> started = new ArrayList<>();
         try {
             started.add(startNode(temp, file, "n1", "-XX:DumpLoadedClassList=" + nodeList));
             started.add(startNode(temp, file, "n2"));
             awaitLeader(started, new Endpoints.Node(1, "n1", Topology.DEFAULT_HOST, port));
-            say(port, "GET /v1/kv/a HTTP/1.0\r\n\r\n");
-            say(port, "get a\r\nquit\r\n");
+            sendRawRequest(port, "GET /v1/kv/a HTTP/1.0\r\n\r\n");
+            sendRawRequest(port, "get a\r\nquit\r\n");
             List<Endpoints.Node> nodes = List.of(new Endpoints.Node(1, "n1", Topology.DEFAULT_HOST, port));
-            ClusterDir.of(home(temp), "setup").write(new Endpoints("", 1, 0, "", "", nodes));
+            ClusterDir.of(tempHome(temp), "setup").write(new Endpoints("", 1, 0, "", "", nodes));
             String up = "cluster up -f " + file.getFileName() + " --name plan --dry-run";
-            listCommand(temp, commandList, "--keep-going", "-e", "put a 1", "-e", "get a", "-e", "status", "-e", up);
+            recordCommandClasses(
+                    temp, commandList, "--keep-going", "-e", "put a 1", "-e", "get a", "-e", "status", "-e", up);
             Set<String> classes = new LinkedHashSet<>();
-            for (String line : PLAIN) {
-                listCommand(temp, dataList, line.split(" "));
+            for (String line : FAST_PATH_COMMANDS) {
+                recordCommandClasses(temp, dataList, line.split(" "));
                 for (String each : Files.readAllLines(dataList)) {
                     classes.add(each.replaceFirst(" id: \\d+$", "")); // Class ids are valid only within one list.
                 }
@@ -201,42 +208,43 @@ public final class CdsArchive {
         } finally {
             started.forEach(node -> ProcessRef.of(node.pid()).ifPresent(ProcessRef::terminate));
             for (Process node : started) {
-                await(node);
+                awaitExit(node);
             }
         }
     }
 
     private Process startNode(Path temp, Path topology, String name, String... options) throws IOException {
-        List<String> words = new ArrayList<>(Topology.Settings.DEFAULT.jvmFlags());
-        words.addAll(List.of(options));
-        words.addAll(List.of(QUICK, "-jar", jar.toString(), "node", "run"));
-        words.addAll(List.of("--topology", topology.toString(), "--node", name));
-        words.addAll(List.of("--data", temp.resolve(name).resolve("data").toString()));
-        words.addAll(List.of("--log", temp.resolve(name).resolve("log").toString()));
+        List<String> args = new ArrayList<>(Topology.Settings.DEFAULT.jvmFlags());
+        args.addAll(List.of(options));
+        args.addAll(List.of(C1_ONLY_FLAG, "-jar", jar.toString(), "node", "run"));
+        args.addAll(List.of("--topology", topology.toString(), "--node", name));
+        args.addAll(List.of("--data", temp.resolve(name).resolve("data").toString()));
+        args.addAll(List.of("--log", temp.resolve(name).resolve("log").toString()));
         ProcessRef self = ProcessRef.self();
-        words.addAll(List.of("--launcher", self.pid() + ":" + self.startMs()));
-        return java(temp, words);
+        args.addAll(List.of("--launcher", self.pid() + ":" + self.startMs()));
+        return startJvm(temp, args);
     }
 
     /**
      * Runs a command that locates its cluster in the normal way and records the classes that it loads. The exit code is
      * ignored, because a lookup may find nothing.
      */
-    private void listCommand(Path temp, Path list, String... command) throws IOException {
-        List<String> words = new ArrayList<>(List.of("-XX:DumpLoadedClassList=" + list, "-XX:+UseSerialGC", QUICK));
-        words.addAll(List.of("-cp", jar.toString(), mainClass()));
-        words.addAll(List.of(command));
-        await(java(temp, words));
+    private void recordCommandClasses(Path temp, Path list, String... command) throws IOException {
+        List<String> args =
+                new ArrayList<>(List.of("-XX:DumpLoadedClassList=" + list, "-XX:+UseSerialGC", C1_ONLY_FLAG));
+        args.addAll(List.of("-cp", jar.toString(), mainClass()));
+        args.addAll(List.of(command));
+        awaitExit(startJvm(temp, args));
     }
 
     /** Returns the main class named in the jar's manifest. */
     private String mainClass() throws IOException {
-        try (JarFile open = new JarFile(jar.toFile())) {
-            return open.getManifest().getMainAttributes().getValue(Attributes.Name.MAIN_CLASS);
+        try (JarFile jarFile = new JarFile(jar.toFile())) {
+            return jarFile.getManifest().getMainAttributes().getValue(Attributes.Name.MAIN_CLASS);
         }
     }
 
-    private static Path home(Path temp) {
+    private static Path tempHome(Path temp) {
         return temp.resolve("home");
     }
 
@@ -244,79 +252,80 @@ public final class CdsArchive {
      * Sends a raw HTTP or RESP request to the node, so that the classes for these protocols are archived and the first
      * such client does not wait for them to load.
      */
-    private static void say(int port, String request) throws IOException {
+    private static void sendRawRequest(int port, String request) throws IOException {
         try (Socket socket = new Socket(Topology.DEFAULT_HOST, port)) {
-            socket.setSoTimeout((int) NODE_READY_MS);
+            socket.setSoTimeout((int) NODE_READY_TIMEOUT_MS);
             socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
             socket.getInputStream().readAllBytes();
         }
     }
 
-    private static int freePort() throws IOException {
+    private static int findFreePort() throws IOException {
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName(Topology.DEFAULT_HOST))) {
             return socket.getLocalPort();
         }
     }
 
-    private static int freePortBeside(int taken) throws IOException {
-        int port = freePort();
-        return port == taken ? freePortBeside(taken) : port;
+    private static int findFreePortExcept(int taken) throws IOException {
+        int port = findFreePort();
+        return port == taken ? findFreePortExcept(taken) : port;
     }
 
     private static void awaitLeader(List<Process> processes, Endpoints.Node node) throws IOException {
-        BooleanSupplier hasEnded = () -> !processes.stream().allMatch(Process::isAlive);
-        if (!Poll.until(NODE_READY_MS, STEP_MS, () -> isReady(node) || hasEnded.getAsBoolean())
-                || hasEnded.getAsBoolean()) {
+        BooleanSupplier anyExited = () -> !processes.stream().allMatch(Process::isAlive);
+        if (!Poll.until(NODE_READY_TIMEOUT_MS, POLL_INTERVAL_MS, () -> isReady(node) || anyExited.getAsBoolean())
+                || anyExited.getAsBoolean()) {
             throw new IOException("a node that was started for a moment did not become ready");
         }
     }
 
     private static boolean isReady(Endpoints.Node node) {
         try {
-            NodeStatus status = Probe.ask(Hello.ofClient("setup", "setup"), Credentials.NONE, node, 1_000)
+            NodeStatus status = StatusProbe.fetchStatus(Hello.ofClient("setup", "setup"), Credentials.NONE, node, 1_000)
                     .status();
-            return !status.replicas().isEmpty() && ClusterView.unready(status) == null;
+            return !status.replicas().isEmpty() && ClusterView.notReadyReason(status) == null;
         } catch (IOException e) {
             return false; // The node is not listening yet.
         }
     }
 
     /** Creates an archive from a class list and moves it into place atomically. */
-    private void dump(Path classList, Path archive, Path temp, String... options) throws IOException {
+    private void dumpArchive(Path classList, Path archive, Path temp, String... options) throws IOException {
         ClusterDir.createDirectories(archive.getParent());
         // Include the pid, so that concurrent builds do not write to the same file.
-        Path made = archive.resolveSibling(
+        Path tempArchive = archive.resolveSibling(
                 archive.getFileName() + "." + ProcessHandle.current().pid());
-        List<String> words = new ArrayList<>(List.of(options));
-        words.addAll(List.of("-Xshare:dump", "-XX:SharedClassListFile=" + classList));
-        words.addAll(List.of("-XX:SharedArchiveFile=" + made, "-jar", jar.toString()));
+        List<String> args = new ArrayList<>(List.of(options));
+        args.addAll(List.of("-Xshare:dump", "-XX:SharedClassListFile=" + classList));
+        args.addAll(List.of("-XX:SharedArchiveFile=" + tempArchive, "-jar", jar.toString()));
         try {
-            runToEnd(temp, words.toArray(String[]::new));
-            Files.move(made, archive, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+            runJvm(temp, args.toArray(String[]::new));
+            Files.move(tempArchive, archive, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         } finally {
-            Files.deleteIfExists(made);
+            Files.deleteIfExists(tempArchive);
         }
     }
 
-    private static void runToEnd(Path temp, String... words) throws IOException {
-        Process process = java(temp, Arrays.asList(words));
-        await(process);
+    private static void runJvm(Path temp, String... args) throws IOException {
+        Process process = startJvm(temp, Arrays.asList(args));
+        awaitExit(process);
         if (process.exitValue() != 0) {
-            List<String> said = new LogTail(temp.resolve("out")).last(1);
-            throw new IOException(said.isEmpty() ? "java ended with exit code " + process.exitValue() : said.get(0));
+            List<String> lastLines = new LogTail(temp.resolve("out")).readLastLines(1);
+            throw new IOException(
+                    lastLines.isEmpty() ? "java ended with exit code " + process.exitValue() : lastLines.get(0));
         }
     }
 
-    private static String java() {
+    private static String javaExecutable() {
         return Path.of(System.getProperty("java.home"), "bin", "java").toString();
     }
 
-    private static Process java(Path temp, List<String> words) throws IOException {
-        List<String> command = new ArrayList<>(List.of(java()));
-        command.addAll(words);
+    private static Process startJvm(Path temp, List<String> args) throws IOException {
+        List<String> command = new ArrayList<>(List.of(javaExecutable()));
+        command.addAll(args);
         ProcessBuilder builder = new ProcessBuilder(command);
-        NodeLauncher.cleanse(builder.environment());
-        builder.environment().put("KVCTL_HOME", home(temp).toString());
+        NodeLauncher.sanitizeEnvironment(builder.environment());
+        builder.environment().put("KVCTL_HOME", tempHome(temp).toString());
         return builder.directory(temp.toFile())
                 .redirectInput(Path.of("/dev/null").toFile())
                 .redirectOutput(
@@ -325,11 +334,11 @@ public final class CdsArchive {
                 .start();
     }
 
-    private static void await(Process process) throws IOException {
+    private static void awaitExit(Process process) throws IOException {
         try {
-            if (!process.waitFor(CHILD_MS, TimeUnit.MILLISECONDS)) {
+            if (!process.waitFor(CHILD_EXIT_TIMEOUT_MS, TimeUnit.MILLISECONDS)) {
                 process.destroyForcibly();
-                throw new IOException("java did not end within " + CHILD_MS / 1000 + " s");
+                throw new IOException("java did not end within " + CHILD_EXIT_TIMEOUT_MS / 1000 + " s");
             }
         } catch (InterruptedException e) {
             process.destroyForcibly();

@@ -17,8 +17,8 @@ public final class LogTail {
     private static final int MAX_READ_BYTES = 1 << 20;
 
     private final Path file;
-    private long at;
-    private Object identity;
+    private long position;
+    private Object fileKey;
 
     public LogTail(Path file) {
         this.file = file;
@@ -29,76 +29,76 @@ public final class LogTail {
      *
      * @return at most {@code count} lines, or an empty list if the file does not exist
      */
-    public List<String> last(int count) throws IOException {
+    public List<String> readLastLines(int count) throws IOException {
         if (!Files.exists(file)) {
             return List.of();
         }
         try (RandomAccessFile in = new RandomAccessFile(file.toFile(), "r")) {
-            identity = identity();
+            fileKey = readFileKey();
             long end = in.length();
             long from = end;
-            int breaks = 0;
+            int lineBreaks = 0;
             byte[] block = new byte[BLOCK_BYTES];
             // Look for count + 1 line breaks, including the one before the first line to return.
-            while (from > 0 && breaks <= count && end - from < MAX_READ_BYTES) {
+            while (from > 0 && lineBreaks <= count && end - from < MAX_READ_BYTES) {
                 int length = (int) Math.min(BLOCK_BYTES, from);
                 from -= length;
                 in.seek(from);
                 in.readFully(block, 0, length);
                 for (int i = 0; i < length; i++) {
-                    breaks += block[i] == '\n' ? 1 : 0;
+                    lineBreaks += block[i] == '\n' ? 1 : 0;
                 }
             }
-            at = from;
-            List<String> lines = read(in);
+            position = from;
+            List<String> lines = readLines(in);
             return lines.subList(Math.max(0, lines.size() - count), lines.size());
         }
     }
 
     /** Skips the file's current content, so that only lines appended from now on are read. */
     public void skipToEnd() throws IOException {
-        at = Files.exists(file) ? Files.size(file) : 0;
-        identity = identity();
+        position = Files.exists(file) ? Files.size(file) : 0;
+        fileKey = readFileKey();
     }
 
     /** Returns the complete lines that have been appended since the last read. */
-    public List<String> more() throws IOException {
+    public List<String> readNewLines() throws IOException {
         if (!Files.exists(file)) {
             return List.of();
         }
-        Object now = identity();
-        if (identity != null && now != null && !identity.equals(now) || Files.size(file) < at) {
-            at = 0;
+        Object currentKey = readFileKey();
+        if (fileKey != null && currentKey != null && !fileKey.equals(currentKey) || Files.size(file) < position) {
+            position = 0;
         }
-        identity = now;
+        fileKey = currentKey;
         try (RandomAccessFile in = new RandomAccessFile(file.toFile(), "r")) {
-            return read(in);
+            return readLines(in);
         }
     }
 
-    private Object identity() throws IOException {
+    private Object readFileKey() throws IOException {
         return Files.exists(file)
                 ? Files.readAttributes(file, java.nio.file.attribute.BasicFileAttributes.class)
                         .fileKey()
                 : null;
     }
 
-    private List<String> read(RandomAccessFile in) throws IOException {
+    private List<String> readLines(RandomAccessFile in) throws IOException {
         List<String> lines = new ArrayList<>();
-        in.seek(at);
-        int length = (int) Math.min(in.length() - at, MAX_READ_BYTES);
+        in.seek(position);
+        int length = (int) Math.min(in.length() - position, MAX_READ_BYTES);
         if (length <= 0) {
             return lines;
         }
         byte[] bytes = new byte[length];
         in.readFully(bytes);
-        int whole = length;
-        while (whole > 0 && bytes[whole - 1] != '\n') {
-            whole--;
+        int completeBytes = length;
+        while (completeBytes > 0 && bytes[completeBytes - 1] != '\n') {
+            completeBytes--;
         }
         // A line longer than the read limit is returned in parts, without waiting for its line break.
-        int used = whole == 0 && length == MAX_READ_BYTES ? length : whole;
-        at += used;
+        int used = completeBytes == 0 && length == MAX_READ_BYTES ? length : completeBytes;
+        position += used;
         if (used > 0) {
             new String(bytes, 0, used, StandardCharsets.UTF_8).lines().forEach(lines::add);
         }

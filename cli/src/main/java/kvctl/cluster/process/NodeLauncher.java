@@ -26,36 +26,36 @@ public final class NodeLauncher {
      * process. Signals that are ignored when a JVM starts stay ignored. Because of {@code exec}, the node keeps the
      * shell's pid.
      */
-    private static final String SHIELD = "trap '' INT HUP TSTP; exec \"$@\"";
+    private static final String IGNORE_SIGNALS_SCRIPT = "trap '' INT HUP TSTP; exec \"$@\"";
 
     /**
      * A shell wrapper that ignores terminal signals and also starts a new session. Tools such as {@code timeout} and CI
      * servers kill the whole process group of a script, which would include a detached cluster that the script started.
      * macOS has no {@code setsid} command, so Perl is the fallback.
      */
-    static final String SESSION = "trap '' INT HUP TSTP; "
+    static final String NEW_SESSION_SCRIPT = "trap '' INT HUP TSTP; "
             + "command -v setsid >/dev/null && exec setsid \"$@\"; "
             + "command -v perl >/dev/null && exec perl -MPOSIX -e 'POSIX::setsid(); exec @ARGV' \"$@\"; "
             + "exec \"$@\"";
 
-    private static final String HEAP = "-Xm[nsx].*|-XX:\\w*HeapSize=.*";
-    private static final String COLLECTOR = "-XX:[+-]Use\\w*GC|-XX:\\+AggressiveHeap";
+    private static final String HEAP_OPTION_PATTERN = "-Xm[nsx].*|-XX:\\w*HeapSize=.*";
+    private static final String GC_OPTION_PATTERN = "-XX:[+-]Use\\w*GC|-XX:\\+AggressiveHeap";
 
     /**
      * With this many CPUs or fewer, the C2 compiler and its profiling take CPU time that the nodes need, so C2 is
      * disabled.
      */
-    private static final int FEW_PROCESSORS = 4;
+    private static final int MAX_CPUS_FOR_C1_ONLY = 4;
 
     /**
      * JVM options that disable C2 and raise the compile threshold. Most code that runs a few hundred times during
      * startup never runs again and is not worth compiling.
      */
-    private static final List<String> ONE_COMPILER =
+    private static final List<String> C1_ONLY_FLAGS =
             List.of("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=2");
 
     /** The heap limit of the program host, which buffers the pending messages of all external programs. */
-    private static final String STAGE_HEAP = "-Xmx1g";
+    private static final String PROGRAM_HOST_HEAP_FLAG = "-Xmx1g";
 
     private final ClusterDir dir;
     private final Launch launch;
@@ -73,56 +73,56 @@ public final class NodeLauncher {
     }
 
     /** Returns the command line of a node, without the shell wrapper that ignores terminal signals. */
-    public List<String> command(Topology topology, Topology.Node node) {
+    public List<String> commandLine(Topology topology, Topology.Node node) {
         if (topology.program() != null) {
             return List.of(
                     "/bin/sh",
                     "-c",
                     ProgramCommand.of(dir, topology, node, Map.of()).line());
         }
-        List<String> words = java(topology, node);
-        words.addAll(List.of("-jar", jar().toString(), "node", "run"));
-        words.addAll(List.of("--topology", dir.topologyFile().toString()));
-        words.addAll(List.of("--node", node.name()));
-        words.addAll(List.of("--data", dir.dataDir(node.name()).toString()));
-        words.addAll(List.of("--log", dir.logDir(node.name()).toString()));
+        List<String> args = jvmCommand(topology, node);
+        args.addAll(List.of("-jar", jarPath().toString(), "node", "run"));
+        args.addAll(List.of("--topology", dir.topologyFile().toString()));
+        args.addAll(List.of("--node", node.name()));
+        args.addAll(List.of("--data", dir.dataDir(node.name()).toString()));
+        args.addAll(List.of("--log", dir.logDir(node.name()).toString()));
         if (dir.hasToken()) {
-            words.addAll(List.of("--tokens", dir.tokensDir().toString()));
+            args.addAll(List.of("--tokens", dir.tokensDir().toString()));
         }
         if (launch.insecure()) {
-            words.add("--insecure");
+            args.add("--insecure");
         }
         // Omit the launcher's start time. Each process derives start times from the wall clock at its own start, so two
         // processes may disagree.
-        launch.launcher().ifPresent(ref -> words.addAll(List.of("--launcher", ref.pid() + ":0")));
-        return words;
+        launch.launcher().ifPresent(ref -> args.addAll(List.of("--launcher", ref.pid() + ":0")));
+        return args;
     }
 
-    private List<String> java(Topology topology, Topology.Node node) {
-        List<String> words = new ArrayList<>();
-        words.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-        words.addAll(node.settings().jvmFlags());
+    private List<String> jvmCommand(Topology topology, Topology.Node node) {
+        List<String> args = new ArrayList<>();
+        args.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+        args.addAll(node.settings().jvmFlags());
         if (topology.program() != null) {
-            words.add(STAGE_HEAP);
+            args.add(PROGRAM_HOST_HEAP_FLAG);
         }
         // Keep C2 when TLS is on, because only C2 uses the CPU's cryptographic instructions.
-        if (Runtime.getRuntime().availableProcessors() <= FEW_PROCESSORS
+        if (Runtime.getRuntime().availableProcessors() <= MAX_CPUS_FOR_C1_ONLY
                 && topology.service().tls().isEmpty()) {
-            words.addAll(ONE_COMPILER);
+            args.addAll(C1_ONLY_FLAGS);
         }
-        if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(HEAP))) {
-            words.removeIf(word -> word.startsWith("-Xms")); // The default may exceed the user's maximum heap.
+        if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(HEAP_OPTION_PATTERN))) {
+            args.removeIf(flag -> flag.startsWith("-Xms")); // The default may exceed the user's maximum heap.
         }
-        new CdsArchive(env, jar()).nodeFlag().ifPresent(words::add);
-        if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(COLLECTOR))) {
-            words.removeIf(word -> word.matches(COLLECTOR)); // The JVM rejects two collectors.
+        new CdsArchive(env, jarPath()).nodeJvmFlag().ifPresent(args::add);
+        if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(GC_OPTION_PATTERN))) {
+            args.removeIf(flag -> flag.matches(GC_OPTION_PATTERN)); // The JVM rejects two collectors.
         }
-        words.addAll(launch.jvmArgs());
-        return words;
+        args.addAll(launch.jvmArgs());
+        return args;
     }
 
     /** Starts a node and records its process in the node's run file. */
-    public Started start(Topology topology, Topology.Node node) throws IOException {
+    public StartedProcess start(Topology topology, Topology.Node node) throws IOException {
         Path out = outFile(dir, node.name());
         ClusterDir.createDirectories(out.getParent());
         ClusterDir.createDirectories(dir.dataDir(node.name()));
@@ -130,14 +130,14 @@ public final class NodeLauncher {
             ClusterDir.writeAtomically(out, new byte[0]);
         }
         if (topology.program() != null) {
-            return new ProgramHostLauncher(dir).start(node.name(), java(topology, node));
+            return new ProgramHostLauncher(dir).start(node.name(), jvmCommand(topology, node));
         }
-        List<String> words =
-                new ArrayList<>(List.of("/bin/sh", "-c", launch.launcher().isPresent() ? SHIELD : SESSION, "sh"));
-        words.addAll(command(topology, node));
-        Process process = start(new ProcessBuilder(words), out);
-        record(dir, node.name(), process);
-        return new Started.Child(process);
+        List<String> args = new ArrayList<>(List.of(
+                "/bin/sh", "-c", launch.launcher().isPresent() ? IGNORE_SIGNALS_SCRIPT : NEW_SESSION_SCRIPT, "sh"));
+        args.addAll(commandLine(topology, node));
+        Process process = start(new ProcessBuilder(args), out);
+        recordStart(dir, node.name(), process);
+        return new StartedProcess.ChildProcess(process);
     }
 
     /**
@@ -146,7 +146,7 @@ public final class NodeLauncher {
      * @param out the file to which standard output and standard error are appended
      */
     static Process start(ProcessBuilder builder, Path out) throws IOException {
-        cleanse(builder.environment());
+        sanitizeEnvironment(builder.environment());
         return builder.directory(out.getParent().toFile())
                 .redirectInput(ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()))
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(out.toFile()))
@@ -154,12 +154,12 @@ public final class NodeLauncher {
                 .start();
     }
 
-    static ProcessRef ref(Process process) {
+    static ProcessRef toProcessRef(Process process) {
         return ProcessRef.of(process.pid()).orElse(new ProcessRef(process.pid(), 0, ""));
     }
 
-    static void record(ClusterDir dir, String node, Process process) throws IOException {
-        ProcessRef ref = ref(process);
+    static void recordStart(ClusterDir dir, String node, Process process) throws IOException {
+        ProcessRef ref = toProcessRef(process);
         long nowMs = System.currentTimeMillis();
         dir.write(
                 node,
@@ -173,14 +173,14 @@ public final class NodeLauncher {
      * commands, and any JVM options that conflict with the node's heap and garbage collector settings. Other site-wide
      * Java options are kept. The launcher script does the same for commands.
      */
-    public static void cleanse(Map<String, String> environment) {
+    public static void sanitizeEnvironment(Map<String, String> environment) {
         environment.keySet().removeIf(name -> name.startsWith("KVCTL_"));
         for (String name : List.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")) {
             environment.computeIfPresent(name, (key, options) -> {
-                String kept = Stream.of(options.split(" "))
-                        .filter(option -> !option.matches(HEAP + "|" + COLLECTOR))
+                String remaining = Stream.of(options.split(" "))
+                        .filter(option -> !option.matches(HEAP_OPTION_PATTERN + "|" + GC_OPTION_PATTERN))
                         .collect(Collectors.joining(" "));
-                return kept.isEmpty() ? null : kept;
+                return remaining.isEmpty() ? null : remaining;
             });
         }
     }
@@ -198,7 +198,7 @@ public final class NodeLauncher {
      * Returns the jar that kvctl is running from. Nodes must run from the jar, because they need access rights that
      * only its manifest grants.
      */
-    public static Path jar() {
+    public static Path jarPath() {
         try {
             Path path = Path.of(NodeLauncher.class
                     .getProtectionDomain()

@@ -15,11 +15,11 @@ import kvctl.cluster.local.ProcessRef;
  */
 public record OrphanProcess(long pid, Path dataDir) {
     /** Returns all node processes of the current user on this machine. */
-    public static List<OrphanProcess> all() {
+    public static List<OrphanProcess> findAll() {
         List<OrphanProcess> found = new ArrayList<>();
         ProcessHandle.allProcesses()
                 .forEach(handle -> ProcessRef.commandLine(handle.pid())
-                        .flatMap(OrphanProcess::dataDir)
+                        .flatMap(OrphanProcess::parseDataDir)
                         .filter(dir -> ProcessRef.of(handle.pid())
                                 .map(ref -> ref.life() != ProcessRef.Life.GONE)
                                 .orElse(false))
@@ -28,22 +28,24 @@ public record OrphanProcess(long pid, Path dataDir) {
     }
 
     /** Returns the node process that was started with the given data directory, if any. */
-    public static Optional<OrphanProcess> of(Path dataDir) {
-        return all().stream().filter(found -> found.dataDir().equals(dataDir)).findFirst();
+    public static Optional<OrphanProcess> findByDataDir(Path dataDir) {
+        return findAll().stream()
+                .filter(found -> found.dataDir().equals(dataDir))
+                .findFirst();
     }
 
     /**
      * Returns the value of {@code --data} in a command line of the form
      * {@code ... -jar kvctl node run ... --data DIR ...}, or empty for any other command line.
      */
-    public static Optional<Path> dataDir(String[] command) {
-        List<String> words = Arrays.asList(command);
-        int node = words.indexOf("node");
-        int data = words.indexOf("--data");
-        boolean runs =
-                node > 0 && node + 1 < words.size() && words.get(node + 1).equals("run");
-        return runs && data > node && data + 1 < words.size()
-                ? Optional.of(Path.of(words.get(data + 1)))
+    public static Optional<Path> parseDataDir(String[] command) {
+        List<String> args = Arrays.asList(command);
+        int node = args.indexOf("node");
+        int data = args.indexOf("--data");
+        boolean isNodeRun =
+                node > 0 && node + 1 < args.size() && args.get(node + 1).equals("run");
+        return isNodeRun && data > node && data + 1 < args.size()
+                ? Optional.of(Path.of(args.get(data + 1)))
                 : Optional.empty();
     }
 }

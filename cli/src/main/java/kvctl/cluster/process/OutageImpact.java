@@ -13,8 +13,8 @@ import kvctl.protocol.ShardMap;
  * @param groupsLosingLeader the groups that one of the affected nodes was leading
  * @param groupsLosingQuorum the groups that no longer have a majority without the affected nodes
  */
-public record OutageImpact(List<String> leaderOf, List<String> noQuorum) {
-    public static final OutageImpact NOTHING = new OutageImpact(List.of(), List.of());
+public record OutageImpact(List<String> groupsLosingLeader, List<String> groupsLosingQuorum) {
+    public static final OutageImpact NONE = new OutageImpact(List.of(), List.of());
 
     /**
      * Computes the effect of an outage of the given nodes.
@@ -25,26 +25,26 @@ public record OutageImpact(List<String> leaderOf, List<String> noQuorum) {
      * @param staysDown true if the nodes do not come back automatically
      */
     public static OutageImpact of(
-            Topology topology, Survey before, Set<String> lost, Set<String> working, boolean forGood) {
-        List<String> leaderOf = new ArrayList<>();
-        List<String> noQuorum = new ArrayList<>();
+            Topology topology, Survey before, Set<String> lost, Set<String> working, boolean staysDown) {
+        List<String> groupsLosingLeader = new ArrayList<>();
+        List<String> groupsLosingQuorum = new ArrayList<>();
         for (ShardMap.Group group : before.mapOr(topology).groups()) {
             String leader = before.leader(group.name());
             if (leader != null && lost.contains(leader)) {
-                leaderOf.add(group.name());
+                groupsLosingLeader.add(group.name());
             }
             List<String> voters =
                     group.nodeIds().stream().map(id -> topology.node(id).name()).toList();
-            long left = voters.stream()
+            long remaining = voters.stream()
                     .filter(name -> working.contains(name) && !lost.contains(name))
                     .count();
-            boolean touched = forGood && voters.stream().anyMatch(lost::contains);
+            boolean isAffected = staysDown && voters.stream().anyMatch(lost::contains);
             boolean needsMajority =
                     topology.program() == null || !topology.program().hasPort();
-            if (needsMajority && touched && left < group.majority()) {
-                noQuorum.add(group.name());
+            if (needsMajority && isAffected && remaining < group.majority()) {
+                groupsLosingQuorum.add(group.name());
             }
         }
-        return new OutageImpact(leaderOf, noQuorum);
+        return new OutageImpact(groupsLosingLeader, groupsLosingQuorum);
     }
 }

@@ -24,7 +24,7 @@ public record PortHolder(long pid, String command) {
      *
      * @throws IOException with the operating system's error if binding fails for any other reason
      */
-    public static boolean free(String host, int port) throws IOException {
+    public static boolean isPortFree(String host, int port) throws IOException {
         InetSocketAddress address = new InetSocketAddress(host, port);
         if (address.isUnresolved()) {
             throw new IOException("the host name '" + host + "' is unknown");
@@ -41,7 +41,7 @@ public record PortHolder(long pid, String command) {
         }
     }
 
-    public static Optional<PortHolder> of(int port) {
+    public static Optional<PortHolder> findByPort(int port) {
         Set<String> sockets = PortOwner.findListeners(port).stream()
                 .map(listener -> "socket:[" + listener.inode() + "]")
                 .collect(Collectors.toSet());
@@ -50,9 +50,9 @@ public record PortHolder(long pid, String command) {
         }
         try (DirectoryStream<Path> processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
             for (Path process : processes) {
-                if (hasOpen(process, sockets)) {
+                if (hasOpenSocket(process, sockets)) {
                     long pid = Long.parseLong(process.getFileName().toString());
-                    return Optional.of(new PortHolder(pid, command(process)));
+                    return Optional.of(new PortHolder(pid, readCommandName(process)));
                 }
             }
         } catch (IOException e) {
@@ -61,10 +61,10 @@ public record PortHolder(long pid, String command) {
         return Optional.empty();
     }
 
-    private static boolean hasOpen(Path process, Set<String> sockets) {
+    private static boolean hasOpenSocket(Path process, Set<String> sockets) {
         try (DirectoryStream<Path> files = Files.newDirectoryStream(process.resolve("fd"))) {
             for (Path file : files) {
-                if (sockets.contains(target(file))) {
+                if (sockets.contains(readLinkTarget(file))) {
                     return true;
                 }
             }
@@ -74,7 +74,7 @@ public record PortHolder(long pid, String command) {
         return false;
     }
 
-    private static String target(Path link) {
+    private static String readLinkTarget(Path link) {
         try {
             return Files.readSymbolicLink(link).toString();
         } catch (IOException e) {
@@ -82,7 +82,7 @@ public record PortHolder(long pid, String command) {
         }
     }
 
-    private static String command(Path process) {
+    private static String readCommandName(Path process) {
         try {
             return Files.readString(process.resolve("comm")).strip();
         } catch (IOException e) {

@@ -13,16 +13,16 @@ import kvctl.cluster.view.Poll;
  * never left suspended.
  */
 public final class ProcessFreezer implements AutoCloseable {
-    private static final String GUARD =
+    private static final String GUARD_SCRIPT =
             "trap '' PIPE; kill -s STOP -- \"$@\" 2>/dev/null; echo; read -r end; kill -s CONT -- \"$@\" 2>/dev/null";
 
-    private static final long STEP_MS = 1;
+    private static final long POLL_INTERVAL_MS = 1;
 
     /**
      * How long to wait for all threads to stop. It is safe to continue without a thread that is blocked on disk I/O for
      * longer, because nothing that depends on that I/O has been acknowledged.
      */
-    private static final long STILL_MS = 2_000;
+    private static final long SUSPEND_TIMEOUT_MS = 2_000;
 
     private final long startNs = System.nanoTime();
     private final Process guard;
@@ -42,15 +42,18 @@ public final class ProcessFreezer implements AutoCloseable {
             guard = null;
             return;
         }
-        List<String> words =
-                new ArrayList<>(List.of("/bin/sh", "-c", NodeLauncher.SESSION, "sh", "/bin/sh", "-c", GUARD, "sh"));
-        processes.forEach(process -> words.add((areGroups ? "-" : "") + process.pid()));
-        guard = new ProcessBuilder(words).start();
+        List<String> args = new ArrayList<>(
+                List.of("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh", "/bin/sh", "-c", GUARD_SCRIPT, "sh"));
+        processes.forEach(process -> args.add((areGroups ? "-" : "") + process.pid()));
+        guard = new ProcessBuilder(args).start();
         try {
             if (guard.getInputStream().read() < 0) {
                 throw new IOException("the nodes could not be paused: /bin/sh failed");
             }
-            Poll.until(STILL_MS, STEP_MS, () -> processes.stream().allMatch(ProcessRef::isStill));
+            Poll.until(
+                    SUSPEND_TIMEOUT_MS,
+                    POLL_INTERVAL_MS,
+                    () -> processes.stream().allMatch(ProcessRef::isStill));
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -58,7 +61,7 @@ public final class ProcessFreezer implements AutoCloseable {
     }
 
     /** Returns the time since the processes were suspended, in milliseconds. */
-    public long ms() {
+    public long elapsedMs() {
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs);
     }
 

@@ -18,13 +18,13 @@ import kvctl.node.topology.Topology;
  * a crash.
  */
 public final class ProcessManager {
-    private static final long STEP_MS = 10;
+    private static final long POLL_INTERVAL_MS = 10;
 
     /**
      * How long to wait for a signal to take effect. Even a killed process does not exit until its pending disk I/O
      * completes.
      */
-    private static final long KILL_WAIT_MS = 30_000;
+    private static final long SIGNAL_TIMEOUT_MS = 30_000;
 
     private final ClusterDir dir;
 
@@ -44,20 +44,21 @@ public final class ProcessManager {
                 .orElse(0L);
     }
 
-    public List<String> alive(List<String> nodes) {
+    public List<String> filterAlive(List<String> nodes) {
         return nodes.stream().filter(node -> state(node).alive()).toList();
     }
 
     /** Kills the nodes (SIGKILL) and waits until their processes have exited. */
     public void kill(List<String> nodes) throws IOException {
-        List<NodeRun> runs = record(nodes, State.KILLED);
+        List<NodeRun> runs = recordState(nodes, State.KILLED);
         for (NodeRun run : runs) {
-            signalProgram(run, "KILL");
+            signalProgramGroup(run, "KILL");
             run.process().kill();
         }
-        List<NodeRun> left = awaitGone(runs, KILL_WAIT_MS);
-        if (!left.isEmpty()) {
-            throw new IOException("process " + left.get(0).process().pid() + " did not end although it was killed");
+        List<NodeRun> survivors = awaitExit(runs, SIGNAL_TIMEOUT_MS);
+        if (!survivors.isEmpty()) {
+            throw new IOException(
+                    "process " + survivors.get(0).process().pid() + " did not end although it was killed");
         }
     }
 
@@ -67,19 +68,19 @@ public final class ProcessManager {
      * @return the names of the nodes that had to be killed
      */
     public List<String> stop(List<String> nodes, long waitMs) throws IOException {
-        List<NodeRun> runs = record(nodes, State.STOPPED);
+        List<NodeRun> runs = recordState(nodes, State.STOPPED);
         for (NodeRun run : runs) {
-            if (!signalProgram(run, "TERM")) {
+            if (!signalProgramGroup(run, "TERM")) {
                 run.process().terminate();
             }
-            if (run.process().life() == ProcessRef.Life.PAUSED && !signalProgram(run, "CONT")) {
+            if (run.process().life() == ProcessRef.Life.PAUSED && !signalProgramGroup(run, "CONT")) {
                 run.process().resume();
             }
         }
-        awaitGone(runs, waitMs);
-        List<String> stubborn = alive(nodes);
-        kill(stubborn);
-        return stubborn;
+        awaitExit(runs, waitMs);
+        List<String> survivors = filterAlive(nodes);
+        kill(survivors);
+        return survivors;
     }
 
     /**
@@ -88,21 +89,21 @@ public final class ProcessManager {
      *
      * @return false if the node does not run an external program, in which case no signal is sent
      */
-    private boolean signalProgram(NodeRun run, String name) throws IOException {
-        if (ProgramHostDir.isIn(dir)) {
+    private boolean signalProgramGroup(NodeRun run, String name) throws IOException {
+        if (ProgramHostDir.existsIn(dir)) {
             run.process().signalGroup(name);
         }
-        return ProgramHostDir.isIn(dir);
+        return ProgramHostDir.existsIn(dir);
     }
 
     /**
      * Stops the program host, and with it any external programs that are still running. The next node start launches a
      * new host.
      */
-    public void endStage() throws IOException {
-        Optional<ProcessRef> stage = ProgramHostDir.of(dir).process();
-        if (stage.isPresent()) {
-            end(stage.get(), KILL_WAIT_MS);
+    public void stopProgramHost() throws IOException {
+        Optional<ProcessRef> host = ProgramHostDir.of(dir).runningProcess();
+        if (host.isPresent()) {
+            stopProcess(host.get(), SIGNAL_TIMEOUT_MS);
         }
     }
 
@@ -111,7 +112,7 @@ public final class ProcessManager {
      *
      * @param running all node processes on this machine
      */
-    public List<ProcessRef> unrecorded(String node, List<OrphanProcess> running) {
+    public List<ProcessRef> findUnrecordedProcesses(String node, List<OrphanProcess> running) {
         return running.stream()
                 .filter(found -> found.dataDir().equals(dir.dataDir(node)) && found.pid() != pid(node))
                 .flatMap(found -> ProcessRef.of(found.pid()).stream())
@@ -119,15 +120,15 @@ public final class ProcessManager {
     }
 
     /** Stops a process that has no run file with SIGTERM, and kills it if it has not exited within {@code waitMs}. */
-    public static void end(ProcessRef process, long waitMs) throws IOException {
+    public static void stopProcess(ProcessRef process, long waitMs) throws IOException {
         NodeRun run = new NodeRun(process, State.STOPPED, 0);
         process.terminate();
         if (process.life() == ProcessRef.Life.PAUSED) {
             process.resume();
         }
-        if (!awaitGone(List.of(run), waitMs).isEmpty()) {
+        if (!awaitExit(List.of(run), waitMs).isEmpty()) {
             process.kill();
-            awaitGone(List.of(run), KILL_WAIT_MS);
+            awaitExit(List.of(run), SIGNAL_TIMEOUT_MS);
         }
     }
 
@@ -138,42 +139,43 @@ public final class ProcessManager {
      *
      * @return false if nothing was deleted
      */
-    public boolean forget(Topology topology) throws IOException {
+    public boolean clearInMemoryClusterData(Topology topology) throws IOException {
         List<String> nodes =
                 topology.present().stream().map(Topology.Node::name).toList();
-        if (!topology.isInMemory() || !alive(nodes).isEmpty()) {
+        if (!topology.isInMemory() || !filterAlive(nodes).isEmpty()) {
             return false;
         }
-        boolean found = false;
+        boolean deleted = false;
         for (String node : nodes) {
-            found |= dir.forgetData(node);
+            deleted |= dir.forgetData(node);
         }
-        return found;
+        return deleted;
     }
 
     public void pause(String node) throws IOException {
-        signal(node, State.PAUSED, ProcessRef.Life.PAUSED);
+        pauseOrResume(node, State.PAUSED, ProcessRef.Life.PAUSED);
     }
 
     public void resume(String node) throws IOException {
-        signal(node, State.RUNNING, ProcessRef.Life.RUNNING);
+        pauseOrResume(node, State.RUNNING, ProcessRef.Life.RUNNING);
     }
 
-    private void signal(String node, State wanted, ProcessRef.Life life) throws IOException {
-        for (NodeRun run : record(List.of(node), wanted)) {
-            if (ProgramHostDir.isIn(dir)) {
-                run.process().signalGroup(wanted == State.PAUSED ? "STOP" : "CONT");
-            } else if (wanted == State.PAUSED) {
+    private void pauseOrResume(String node, State targetState, ProcessRef.Life life) throws IOException {
+        for (NodeRun run : recordState(List.of(node), targetState)) {
+            if (ProgramHostDir.existsIn(dir)) {
+                run.process().signalGroup(targetState == State.PAUSED ? "STOP" : "CONT");
+            } else if (targetState == State.PAUSED) {
                 run.process().pause();
             } else {
                 run.process().resume();
             }
-            List<ProcessRef.Life> ends = List.of(life, ProcessRef.Life.GONE); // Signals take effect asynchronously.
-            Poll.until(KILL_WAIT_MS, STEP_MS, run.process()::life, ends::contains);
+            List<ProcessRef.Life> finalStates =
+                    List.of(life, ProcessRef.Life.GONE); // Signals take effect asynchronously.
+            Poll.until(SIGNAL_TIMEOUT_MS, POLL_INTERVAL_MS, run.process()::life, finalStates::contains);
         }
     }
 
-    private List<NodeRun> record(List<String> nodes, State state) throws IOException {
+    private List<NodeRun> recordState(List<String> nodes, State state) throws IOException {
         List<NodeRun> runs = new ArrayList<>();
         for (String node : nodes) {
             Optional<NodeRun> run = dir.run(node);
@@ -185,10 +187,10 @@ public final class ProcessManager {
         return runs;
     }
 
-    private static List<NodeRun> awaitGone(List<NodeRun> runs, long waitMs) {
+    private static List<NodeRun> awaitExit(List<NodeRun> runs, long waitMs) {
         return Poll.until(
                 waitMs,
-                STEP_MS,
+                POLL_INTERVAL_MS,
                 () -> runs.stream()
                         .filter(run -> run.process().life() != ProcessRef.Life.GONE)
                         .toList(),

@@ -19,16 +19,16 @@ import kvctl.text.UserException;
  * The caller must hold the cluster's lock.
  */
 final class ProgramHostLauncher {
-    private static final long STEP_MS = 5;
-    private static final long START_MS = 60_000;
-    private static final int KILLED = 128 + 9;
+    private static final long POLL_INTERVAL_MS = 5;
+    private static final long START_TIMEOUT_MS = 60_000;
+    private static final int SIGKILL_EXIT_CODE = 128 + 9;
 
     private final ClusterDir dir;
-    private final ProgramHostDir stage;
+    private final ProgramHostDir hostDir;
 
     ProgramHostLauncher(ClusterDir dir) {
         this.dir = dir;
-        this.stage = ProgramHostDir.of(dir);
+        this.hostDir = ProgramHostDir.of(dir);
     }
 
     /**
@@ -36,32 +36,37 @@ final class ProgramHostLauncher {
      *
      * @param jvmCommand the executable and options with which to launch the host's JVM
      */
-    Started start(String node, List<String> java) throws IOException {
-        ClusterDir.createDirectories(stage.root());
-        Optional<ProcessRef> running = stage.process();
-        ProcessRef process = running.isPresent() ? running.get() : begin(java);
-        Path wish = Files.write(stage.startFile(node), new byte[0]);
-        Poll.until(START_MS, STEP_MS, () -> Files.notExists(wish) || process.life() == ProcessRef.Life.GONE);
-        if (Files.deleteIfExists(wish)) {
-            List<String> said = new LogTail(stage.outFile()).last(1);
-            String why = said.isEmpty() ? "the process that runs the programs does not respond." : said.get(0);
-            throw new UserException(ExitCode.CONFIG, node + " did not start: " + why, "see " + stage.outFile());
+    StartedProcess start(String node, List<String> jvmCommand) throws IOException {
+        ClusterDir.createDirectories(hostDir.root());
+        Optional<ProcessRef> running = hostDir.runningProcess();
+        ProcessRef process = running.isPresent() ? running.get() : launchHost(jvmCommand);
+        Path startRequest = Files.write(hostDir.startFile(node), new byte[0]);
+        Poll.until(
+                START_TIMEOUT_MS,
+                POLL_INTERVAL_MS,
+                () -> Files.notExists(startRequest) || process.life() == ProcessRef.Life.GONE);
+        if (Files.deleteIfExists(startRequest)) {
+            List<String> lastLines = new LogTail(hostDir.outFile()).readLastLines(1);
+            String reason =
+                    lastLines.isEmpty() ? "the process that runs the programs does not respond." : lastLines.get(0);
+            throw new UserException(ExitCode.CONFIG, node + " did not start: " + reason, "see " + hostDir.outFile());
         }
-        return new OnStage(dir.run(node).map(NodeRun::process).orElseThrow().pid(), stage.exitFile(node), process);
+        return new HostedProcess(
+                dir.run(node).map(NodeRun::process).orElseThrow().pid(), hostDir.exitFile(node), process);
     }
 
-    private ProcessRef begin(List<String> java) throws IOException {
-        Files.write(stage.outFile(), new byte[0]);
+    private ProcessRef launchHost(List<String> jvmCommand) throws IOException {
+        Files.write(hostDir.outFile(), new byte[0]);
         for (var node : dir.endpoints().nodes()) {
-            Files.deleteIfExists(stage.startFile(node.name())); // Left by an interrupted command.
+            Files.deleteIfExists(hostDir.startFile(node.name())); // Left by an interrupted command.
         }
-        List<String> main = List.of("-cp", NodeLauncher.jar().toString(), ProgramHostMain.class.getName());
-        ProcessBuilder builder = new ProcessBuilder("/bin/sh", "-c", NodeLauncher.SESSION, "sh");
-        builder.command().addAll(java);
+        List<String> main = List.of("-cp", NodeLauncher.jarPath().toString(), ProgramHostMain.class.getName());
+        ProcessBuilder builder = new ProcessBuilder("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh");
+        builder.command().addAll(jvmCommand);
         builder.command().addAll(main);
         builder.command().add(dir.root().toAbsolutePath().toString());
-        ProcessRef process = NodeLauncher.ref(NodeLauncher.start(builder, stage.outFile()));
-        stage.write(process);
+        ProcessRef process = NodeLauncher.toProcessRef(NodeLauncher.start(builder, hostDir.outFile()));
+        hostDir.writeProcess(process);
         return process;
     }
 
@@ -69,24 +74,24 @@ final class ProgramHostLauncher {
      * An external program started by the program host. Only the host, as the parent process, receives the exit code. It
      * writes the code to the exit file after reporting the reason for the exit.
      */
-    private record OnStage(long pid, Path exitFile, ProcessRef stage) implements Started {
+    private record HostedProcess(long pid, Path exitFile, ProcessRef host) implements StartedProcess {
         @Override
-        public OptionalInt exitCode(long waitMs) {
-            return Poll.until(waitMs, STEP_MS, this::written, OptionalInt::isPresent);
+        public OptionalInt awaitExitCode(long waitMs) {
+            return Poll.until(waitMs, POLL_INTERVAL_MS, this::readExitCode, OptionalInt::isPresent);
         }
 
-        private OptionalInt written() {
-            boolean isOrphan = stage.life() == ProcessRef.Life.GONE;
+        private OptionalInt readExitCode() {
+            boolean hostExited = host.life() == ProcessRef.Life.GONE;
             try {
-                String[] words = Files.readString(exitFile).strip().split(" ");
-                if (words.length == 2 && words[0].equals(Long.toString(pid))) {
-                    return OptionalInt.of(Integer.parseInt(words[1]));
+                String[] fields = Files.readString(exitFile).strip().split(" ");
+                if (fields.length == 2 && fields[0].equals(Long.toString(pid))) {
+                    return OptionalInt.of(Integer.parseInt(fields[1]));
                 }
             } catch (IOException e) {
                 // No process of this node has exited yet.
-                return isOrphan ? OptionalInt.of(KILLED) : OptionalInt.empty();
+                return hostExited ? OptionalInt.of(SIGKILL_EXIT_CODE) : OptionalInt.empty();
             }
-            return isOrphan ? OptionalInt.of(KILLED) : OptionalInt.empty();
+            return hostExited ? OptionalInt.of(SIGKILL_EXIT_CODE) : OptionalInt.empty();
         }
     }
 }

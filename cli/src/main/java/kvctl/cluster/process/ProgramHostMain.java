@@ -28,30 +28,30 @@ import kvctl.node.topology.Topology;
  * signal the programs directly, and request starts by creating files in the {@link ProgramHostDir}.
  */
 public final class ProgramHostMain {
-    private static final long STEP_MS = 20;
-    private static final int STEPS_A_LOOK = 25;
-    private static final long STOP_MS = 3_000;
+    private static final long POLL_INTERVAL_MS = 20;
+    private static final int POLLS_PER_EXIT_CHECK = 25;
+    private static final long STOP_TIMEOUT_MS = 3_000;
 
     private final ClusterDir dir;
     private final Topology topology;
-    private final ProgramHost stage;
+    private final ProgramHost host;
 
     /** The programs' port assignments, or null unless the programs listen on their own ports. */
     private final ProgramPorts ports;
 
     private final Map<String, ProgramRun> runs = new ConcurrentHashMap<>();
-    private long steps;
+    private long pollCount;
 
     private ProgramHostMain(ClusterDir dir) throws IOException {
         this.dir = dir;
         this.topology = StoredTopology.read(dir);
-        Path folder = ProgramHostDir.of(dir).root();
-        this.ports = topology.program().hasPort() ? new ProgramPorts(topology, folder) : null;
-        this.stage = new ProgramHost(
+        Path hostDir = ProgramHostDir.of(dir).root();
+        this.ports = topology.program().hasPort() ? new ProgramPorts(topology, hostDir) : null;
+        this.host = new ProgramHost(
                 topology,
                 AccessPolicy.read(dir.tokensDir()),
-                folder,
-                ports == null ? null : made -> new TcpProgramDriver(made, ports));
+                hostDir,
+                ports == null ? null : programHost -> new TcpProgramDriver(programHost, ports));
     }
 
     /**
@@ -63,8 +63,8 @@ public final class ProgramHostMain {
         Locale.setDefault(Locale.ROOT); // Other programs parse the output, so it must not depend on the locale.
         NodeMain.initProgramHostProcess();
         ProgramHostMain main = new ProgramHostMain(new ClusterDir(Path.of(args[0])));
-        Runtime.getRuntime().addShutdownHook(new Thread(main::end, "stage-exit"));
-        Poll.until(Time.FOREVER_MS, STEP_MS, main::step);
+        Runtime.getRuntime().addShutdownHook(new Thread(main::shutdown, "stage-exit"));
+        Poll.until(Time.FOREVER_MS, POLL_INTERVAL_MS, main::poll);
         System.exit(0);
     }
 
@@ -73,17 +73,17 @@ public final class ProgramHostMain {
      *
      * @return true if the host should exit
      */
-    private boolean step() throws IOException {
+    private boolean poll() throws IOException {
         for (Topology.Node node : topology.nodes()) {
-            Path wish = ProgramHostDir.of(dir).startFile(node.name());
-            ProgramRun before = runs.get(node.name());
-            if (wish.toFile().exists() && (before == null || before.isOver())) {
-                Map<String, String> words = ports == null ? Map.of() : ports.resolvePlaceholders(node.name());
-                runs.put(node.name(), ProgramRun.start(dir, topology, node, words, stage));
-                Files.deleteIfExists(wish);
+            Path startRequest = ProgramHostDir.of(dir).startFile(node.name());
+            ProgramRun previous = runs.get(node.name());
+            if (startRequest.toFile().exists() && (previous == null || previous.isFinished())) {
+                Map<String, String> hostValues = ports == null ? Map.of() : ports.resolvePlaceholders(node.name());
+                runs.put(node.name(), ProgramRun.start(dir, topology, node, hostValues, host));
+                Files.deleteIfExists(startRequest);
             }
         }
-        return ++steps % STEPS_A_LOOK == 0 && !isWanted();
+        return ++pollCount % POLLS_PER_EXIT_CHECK == 0 && !shouldKeepRunning();
     }
 
     /**
@@ -91,13 +91,13 @@ public final class ProgramHostMain {
      * first and then gives the programs time to stop, so without that file the host keeps running until they have
      * exited.
      */
-    private boolean isWanted() {
+    private boolean shouldKeepRunning() {
         Optional<Launch> launch = dir.launch();
         return launch.isEmpty()
-                ? ProgramHostDir.isIn(dir) && !runs.values().stream().allMatch(ProgramRun::isOver)
+                ? ProgramHostDir.existsIn(dir) && !runs.values().stream().allMatch(ProgramRun::isFinished)
                 : launch.get()
                         .launcher()
-                        .filter(tie -> tie.life() == ProcessRef.Life.GONE)
+                        .filter(launcher -> launcher.life() == ProcessRef.Life.GONE)
                         .isEmpty();
     }
 
@@ -105,12 +105,12 @@ public final class ProgramHostMain {
      * Stops the programs gracefully and closes the host. Any program that outlives this process is killed by its guard
      * shell.
      */
-    private void end() {
+    private void shutdown() {
         try {
-            new ProcessManager(dir).stop(List.copyOf(runs.keySet()), STOP_MS);
+            new ProcessManager(dir).stop(List.copyOf(runs.keySet()), STOP_TIMEOUT_MS);
         } catch (IOException e) {
             System.err.println("The programs could not be stopped in order: " + e.getMessage());
         }
-        stage.close();
+        host.close();
     }
 }

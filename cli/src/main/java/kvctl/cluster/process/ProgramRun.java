@@ -28,51 +28,52 @@ import kvctl.node.topology.Topology;
  * which the operating system does however this JVM exits.
  */
 final class ProgramRun {
-    private static final String GUARD = "read -r end; kill -s KILL -- \"-$1\" 2>/dev/null";
+    private static final String GUARD_SCRIPT = "read -r end; kill -s KILL -- \"-$1\" 2>/dev/null";
 
     /** The size at which the program's log is rotated. The current and the previous file are kept. */
-    private static final long LOG_BYTES = 10 << 20;
+    private static final long MAX_LOG_BYTES = 10 << 20;
 
     /** The time that a script's child processes get to exit cleanly after the script has exited. */
-    private static final long CHILDREN_MS = 1_000;
+    private static final long CHILD_EXIT_GRACE_MS = 1_000;
 
-    private static final long LOOK_MS = 2_000;
-    private static final int LAST_LINES = 40;
-    private static final int COUNTED_FILES = 1_000;
+    private static final long HEALTH_CHECK_INTERVAL_MS = 2_000;
+    private static final int TAIL_LINES = 40;
+    private static final int MAX_COUNTED_FILES = 1_000;
 
     private final ClusterDir dir;
     private final String node;
     private final ProgramCommand command;
-    private final ProgramHost stage;
+    private final ProgramHost host;
     private final Process process;
     private final Process guard;
-    private final InputStream logged;
-    private final Thread logger = new Thread(this::log);
+    private final InputStream logStream;
+    private final Thread logThread = new Thread(this::copyOutputToLog);
 
     /** The line that separates this run's log output from that of the previous run. */
-    private final String mark =
+    private final String restartMarker =
             "--- started again at " + ProgramDiagnostic.formatTimeOfDay(System.currentTimeMillis()) + " ---";
 
     private volatile boolean hasLogged;
-    private volatile boolean isOver;
+    private volatile boolean finished;
 
-    private ProgramRun(ClusterDir dir, String node, ProgramCommand command, ProgramHost stage, boolean logsOutput)
+    private ProgramRun(ClusterDir dir, String node, ProgramCommand command, ProgramHost host, boolean logsOutput)
             throws IOException {
         this.dir = dir;
         this.node = node;
         this.command = command;
-        this.stage = stage;
-        String inFolder = "cd -- \"$1\" && exec /bin/sh -c \"$2\"";
-        this.process = inSession(inFolder, command.folder(), command.line())
+        this.host = host;
+        String script = "cd -- \"$1\" && exec /bin/sh -c \"$2\"";
+        this.process = newSessionBuilder(script, command.workingDir(), command.line())
                 .redirectErrorStream(logsOutput)
                 .start();
-        this.logged = logsOutput ? process.getInputStream() : process.getErrorStream();
-        this.guard = inSession(GUARD, Long.toString(process.pid())).start();
+        this.logStream = logsOutput ? process.getInputStream() : process.getErrorStream();
+        this.guard =
+                newSessionBuilder(GUARD_SCRIPT, Long.toString(process.pid())).start();
     }
 
-    private static ProcessBuilder inSession(String script, String... arguments) {
+    private static ProcessBuilder newSessionBuilder(String script, String... arguments) {
         ProcessBuilder builder =
-                new ProcessBuilder("/bin/sh", "-c", NodeLauncher.SESSION, "sh", "/bin/sh", "-c", script);
+                new ProcessBuilder("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh", "/bin/sh", "-c", script);
         builder.command().add("sh");
         builder.command().addAll(List.of(arguments));
         return builder;
@@ -84,65 +85,65 @@ final class ProgramRun {
      * @param hostValues the program host's values for placeholders in the command
      */
     static ProgramRun start(
-            ClusterDir dir, Topology topology, Topology.Node node, Map<String, String> words, ProgramHost stage)
+            ClusterDir dir, Topology topology, Topology.Node node, Map<String, String> hostValues, ProgramHost host)
             throws IOException {
         ProgramRun run = new ProgramRun(
                 dir,
                 node.name(),
-                ProgramCommand.of(dir, topology, node, words),
-                stage,
+                ProgramCommand.of(dir, topology, node, hostValues),
+                host,
                 topology.program().hasPort());
-        NodeLauncher.record(dir, node.name(), run.process);
-        run.logger.setDaemon(true);
-        run.logger.start();
-        Thread thread = new Thread(() -> run.lookAfter(topology.program().startMs()), node.name());
+        NodeLauncher.recordStart(dir, node.name(), run.process);
+        run.logThread.setDaemon(true);
+        run.logThread.start();
+        Thread thread = new Thread(() -> run.supervise(topology.program().startMs()), node.name());
         thread.setDaemon(true);
         thread.start();
         return run;
     }
 
     /** Returns true once all processes of this run have exited, so that the node can be started again. */
-    boolean isOver() {
-        return isOver;
+    boolean isFinished() {
+        return finished;
     }
 
-    private void lookAfter(long startMs) {
+    private void supervise(long startTimeoutMs) {
         try {
-            ProgramNode actor =
-                    stage.registerProcess(node, new ProgramNode.ProcessInfo(process, this::isPaused, this::dataBytes));
-            String problem = actor.bindWhenReady(startMs);
-            boolean hasBegun = problem == null && process.isAlive();
-            while (problem == null && !process.waitFor(LOOK_MS, TimeUnit.MILLISECONDS)) {
-                problem = actor.findTerminationReason();
+            ProgramNode programNode =
+                    host.registerProcess(node, new ProgramNode.ProcessInfo(process, this::isPaused, this::dataBytes));
+            String problem = programNode.bindWhenReady(startTimeoutMs);
+            boolean wasReady = problem == null && process.isAlive();
+            while (problem == null && !process.waitFor(HEALTH_CHECK_INTERVAL_MS, TimeUnit.MILLISECONDS)) {
+                problem = programNode.findTerminationReason();
             }
             if (problem != null) {
                 guard.getOutputStream().close();
                 process.destroyForcibly();
             }
             int code = process.waitFor();
-            boolean isWanted = !recorded().alive();
-            actor.unregister();
-            logger.join(CHILDREN_MS);
+            boolean wasRequested = !recordedState().alive();
+            programNode.unregister();
+            logThread.join(CHILD_EXIT_GRACE_MS);
             guard.getOutputStream().close();
             guard.waitFor();
-            if (!isWanted) {
-                tell(problem != null ? problem : command.whyEnded(node, code, hasBegun, lastLines()));
+            if (!wasRequested) {
+                reportExit(problem != null ? problem : command.describeExit(node, code, wasReady, readLastLogLines()));
             }
             Files.writeString(ProgramHostDir.of(dir).exitFile(node), process.pid() + " " + code + "\n");
         } catch (IOException | UncheckedIOException | InterruptedException e) {
             System.err.println("The end of " + node + " could not be written down: " + e);
         } finally {
-            isOver = true;
+            finished = true;
         }
     }
 
-    private NodeRun.State recorded() {
+    private NodeRun.State recordedState() {
         return dir.run(node).map(NodeRun::state).orElse(NodeRun.State.STOPPED);
     }
 
     private boolean isPaused() {
         try {
-            return recorded() == NodeRun.State.PAUSED;
+            return recordedState() == NodeRun.State.PAUSED;
         } catch (UncheckedIOException e) {
             return false;
         }
@@ -150,7 +151,7 @@ final class ProgramRun {
 
     private long dataBytes() {
         try (Stream<Path> files = Files.walk(dir.dataDir(node))) {
-            return files.limit(COUNTED_FILES)
+            return files.limit(MAX_COUNTED_FILES)
                     .map(Path::toFile)
                     .filter(File::isFile)
                     .mapToLong(File::length)
@@ -160,29 +161,30 @@ final class ProgramRun {
         }
     }
 
-    private List<String> lastLines() throws IOException {
-        List<String> lines = hasLogged ? new LogTail(NodeLauncher.logFile(dir, node)).last(LAST_LINES) : List.of();
-        return lines.subList(lines.lastIndexOf(mark) + 1, lines.size());
+    private List<String> readLastLogLines() throws IOException {
+        List<String> lines =
+                hasLogged ? new LogTail(NodeLauncher.logFile(dir, node)).readLastLines(TAIL_LINES) : List.of();
+        return lines.subList(lines.lastIndexOf(restartMarker) + 1, lines.size());
     }
 
-    private void tell(String why) throws IOException {
-        stage.reportUnexpectedExit(node, why.replace(ProgramCommand.HINT, " Try: "));
-        Files.writeString(NodeLauncher.outFile(dir, node), why + "\n", StandardOpenOption.APPEND);
+    private void reportExit(String reason) throws IOException {
+        host.reportUnexpectedExit(node, reason.replace(ProgramCommand.HINT_SEPARATOR, " Try: "));
+        Files.writeString(NodeLauncher.outFile(dir, node), reason + "\n", StandardOpenOption.APPEND);
     }
 
     /**
      * Copies the program's output to its log file. If writing fails, the output is still read and discarded, because
      * the program would otherwise block on a full pipe.
      */
-    private void log() {
+    private void copyOutputToLog() {
         Path file = NodeLauncher.logFile(dir, node);
-        try (InputStream errors = logged) {
+        try (InputStream in = logStream) {
             try {
-                while (fill(file, errors)) {
+                while (appendUntilFull(file, in)) {
                     Files.move(file, file.resolveSibling("node.1.log"), StandardCopyOption.REPLACE_EXISTING);
                 }
             } catch (IOException e) {
-                errors.transferTo(OutputStream.nullOutputStream());
+                in.transferTo(OutputStream.nullOutputStream());
             }
         } catch (IOException e) {
             System.err.println("The log of " + node + " ends early: " + e);
@@ -194,16 +196,16 @@ final class ProgramRun {
      *
      * @return true if the file is full, false if the stream has ended
      */
-    private boolean fill(Path file, InputStream errors) throws IOException {
+    private boolean appendUntilFull(Path file, InputStream in) throws IOException {
         byte[] chunk = new byte[1 << 16];
         try (OutputStream out = Files.newOutputStream(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
-            for (long size = Files.size(file); size < LOG_BYTES; ) {
-                int length = errors.read(chunk);
+            for (long size = Files.size(file); size < MAX_LOG_BYTES; ) {
+                int length = in.read(chunk);
                 if (length < 0) {
                     return false;
                 }
                 if (!hasLogged && size > 0) {
-                    out.write(("\n" + mark + "\n").getBytes(StandardCharsets.UTF_8));
+                    out.write(("\n" + restartMarker + "\n").getBytes(StandardCharsets.UTF_8));
                 }
                 hasLogged = true;
                 out.write(chunk, 0, length);

@@ -31,50 +31,50 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
      * @param prefix the text before the group names, which states the problem
      * @param suffix the text after the group names, which gives the cause and starts with a separator
      */
-    private record Obstacle(String what, String why) {}
+    private record Obstacle(String prefix, String suffix) {}
 
     /**
      * Returns the groups of the started nodes that have no leader, or whose leader a started node does not follow yet.
      */
-    public List<ShardMap.Group> open() {
+    public List<ShardMap.Group> pendingGroups() {
         return map.groups().stream()
-                .filter(group -> own(group).stream().anyMatch(node -> isOpen(group, node)))
+                .filter(group -> startedMembers(group).stream().anyMatch(node -> isPending(group, node)))
                 .toList();
     }
 
-    private boolean isOpen(ShardMap.Group group, String node) {
+    private boolean isPending(ShardMap.Group group, String node) {
         NodeStatus.Replica replica = survey.replica(node, group.name());
-        boolean isUntold = replica != null && replica.is(Role.UNTOLD);
-        return !isUntold && (survey.leader(group.name()) == null || isOutside(group, node));
+        boolean isRoleUnreported = replica != null && replica.is(Role.UNTOLD);
+        return !isRoleUnreported && (survey.leader(group.name()) == null || hasNotJoined(group, node));
     }
 
-    private boolean isOutside(ShardMap.Group group, String node) {
+    private boolean hasNotJoined(ShardMap.Group group, String node) {
         NodeStatus.Replica replica = survey.replica(node, group.name());
-        return replica != null && (replica.leaderId() == 0 || isForgetful(replica));
+        return replica != null && (replica.leaderId() == 0 || isRecovering(replica));
     }
 
-    private static boolean isForgetful(NodeStatus.Replica replica) {
+    private static boolean isRecovering(NodeStatus.Replica replica) {
         return replica.is(Role.FORGETFUL);
     }
 
-    private List<String> members(ShardMap.Group group) {
+    private List<String> memberNames(ShardMap.Group group) {
         return group.nodeIds().stream().map(map::nodeName).toList();
     }
 
-    private List<String> own(ShardMap.Group group) {
-        return members(group).stream().filter(started::contains).toList();
+    private List<String> startedMembers(ShardMap.Group group) {
+        return memberNames(group).stream().filter(started::contains).toList();
     }
 
     /** Describes what the pending groups are still missing, for the timeout error. */
-    public String missing() {
-        List<String> leaderless = open().stream()
+    public String describeMissing() {
+        List<String> leaderless = pendingGroups().stream()
                 .map(ShardMap.Group::name)
                 .filter(group -> survey.leader(group) == null)
                 .toList();
         return leaderless.isEmpty()
                 ? started.stream()
-                        .map(node -> ClusterView.unready(survey.answers().get(node)))
-                        .filter(lack -> lack != null)
+                        .map(node -> ClusterView.notReadyReason(survey.answers().get(node)))
+                        .filter(reason -> reason != null)
                         .findFirst()
                         .orElse("not every node knows the leaders of its groups")
                 : "no leader in " + String.join(", ", leaderless);
@@ -88,19 +88,21 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
      * @param timedOut true if the wait has timed out, in which case faults that only slow things down also count as
      *     causes
      */
-    public List<String> obstacles(List<FaultStatus> faults, boolean isLate) {
-        Map<Obstacle, List<String>> found = new LinkedHashMap<>();
-        for (ShardMap.Group group : open()) {
-            Obstacle obstacle = obstacle(group, faults, isLate);
+    public List<String> findObstacles(List<FaultStatus> faults, boolean timedOut) {
+        Map<Obstacle, List<String>> groupsByObstacle = new LinkedHashMap<>();
+        for (ShardMap.Group group : pendingGroups()) {
+            Obstacle obstacle = findObstacle(group, faults, timedOut);
             if (obstacle == null) {
                 return List.of();
             }
-            found.computeIfAbsent(obstacle, each -> new ArrayList<>()).add(group.name());
+            groupsByObstacle
+                    .computeIfAbsent(obstacle, each -> new ArrayList<>())
+                    .add(group.name());
         }
-        return found.entrySet().stream()
-                .map(each -> each.getKey().what()
+        return groupsByObstacle.entrySet().stream()
+                .map(each -> each.getKey().prefix()
                         + String.join(", ", each.getValue())
-                        + each.getKey().why())
+                        + each.getKey().suffix())
                 .toList();
     }
 
@@ -108,55 +110,58 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
      * Returns true if the group's membership is changing: a node that is not a member in the shard map still has a
      * replica, so the previous members may still elect a leader.
      */
-    private boolean isOnItsWay(ShardMap.Group group) {
+    private boolean isChangingMembership(ShardMap.Group group) {
         return survey.answers().keySet().stream()
-                .anyMatch(node -> !members(group).contains(node) && survey.replica(node, group.name()) != null);
+                .anyMatch(node -> !memberNames(group).contains(node) && survey.replica(node, group.name()) != null);
     }
 
-    private Obstacle obstacle(ShardMap.Group group, List<FaultStatus> faults, boolean isLate) {
-        List<String> able =
-                members(group).stream().filter(node -> isAble(group, node)).toList();
+    private Obstacle findObstacle(ShardMap.Group group, List<FaultStatus> faults, boolean timedOut) {
+        List<String> voters =
+                memberNames(group).stream().filter(node -> canVote(group, node)).toList();
         String leader = survey.leader(group.name());
-        if (leader == null && isOnItsWay(group)) {
+        if (leader == null && isChangingMembership(group)) {
             return null;
         }
-        if (leader == null && able.size() < group.majority()) {
-            return new Obstacle("no leader in ", ": " + absent(group));
+        if (leader == null && voters.size() < group.majority()) {
+            return new Obstacle("no leader in ", ": " + describeUnavailableMembers(group));
         }
-        List<String> waiting =
-                own(group).stream().filter(node -> isOpen(group, node)).toList();
-        if (waiting.stream().anyMatch(node -> isCopying(group, node))) {
+        List<String> waiting = startedMembers(group).stream()
+                .filter(node -> isPending(group, node))
+                .toList();
+        if (waiting.stream().anyMatch(node -> isAwaitingRecovery(group, node))) {
             return null;
         }
         // The sets of nodes that need connectivity: a majority of the voters if there is no leader, otherwise each
         // waiting node and its leader.
-        List<List<Integer>> bonds = leader == null
-                ? List.of(able.stream().map(this::id).toList())
-                : waiting.stream().map(node -> List.of(id(node), id(leader))).toList();
+        List<List<Integer>> requiredSets = leader == null
+                ? List.of(voters.stream().map(this::nodeId).toList())
+                : waiting.stream()
+                        .map(node -> List.of(nodeId(node), nodeId(leader)))
+                        .toList();
         int needed = leader == null ? group.majority() : 2;
-        List<Fault> rules = Partitions.rules(faults, isLate);
-        if (bonds.stream().anyMatch(bond -> QuorumHealth.maxConnectedNodes(rules, bond) >= needed)) {
+        List<Fault> rules = Partitions.blockingRules(faults, timedOut);
+        if (requiredSets.stream().anyMatch(nodeIds -> QuorumHealth.maxConnectedNodes(rules, nodeIds) >= needed)) {
             return null;
         }
-        List<FaultStatus> guilty = faults.stream()
-                .filter(fault -> bonds.stream()
-                        .anyMatch(bond -> !Partitions.between(List.of(fault), isLate, bond)
+        List<FaultStatus> blockingFaults = faults.stream()
+                .filter(fault -> requiredSets.stream()
+                        .anyMatch(nodeIds -> !Partitions.faultsBetween(List.of(fault), timedOut, nodeIds)
                                 .isEmpty()))
                 .toList();
         return new Obstacle(
                 "no leader can be reached by " + String.join(", ", waiting) + " in ",
-                "; " + Partitions.inForce(guilty));
+                "; " + Partitions.describeActiveFaults(blockingFaults));
     }
 
     /**
      * Returns true if the node can vote in the group. A node that is running but does not respond is assumed to be busy
      * and counts as a voter.
      */
-    private boolean isAble(ShardMap.Group group, String node) {
+    private boolean canVote(ShardMap.Group group, String node) {
         NodeStatus.Replica replica = survey.replica(node, group.name());
-        boolean answers = survey.answers().containsKey(node);
+        boolean responded = survey.answers().containsKey(node);
         return running.contains(node)
-                && (!answers || replica != null && Role.of(replica.role()).votes());
+                && (!responded || replica != null && Role.of(replica.role()).votes());
     }
 
     /**
@@ -164,26 +169,27 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
      * awaited even if it knows no leader, because the user who is repairing it expects confirmation that the recovery
      * is complete.
      */
-    private boolean isCopying(ShardMap.Group group, String node) {
+    private boolean isAwaitingRecovery(ShardMap.Group group, String node) {
         NodeStatus.Replica replica = survey.replica(node, group.name());
         return replica != null
-                && isForgetful(replica)
+                && isRecovering(replica)
                 && (replica.leaderId() != 0
                         || survey.answers().get(node).store().lasts());
     }
 
-    private String absent(ShardMap.Group group) {
-        String down =
-                members(group).stream().filter(node -> !running.contains(node)).collect(Collectors.joining(", "));
-        String empty = members(group).stream()
-                .filter(node -> running.contains(node) && !isAble(group, node))
+    private String describeUnavailableMembers(ShardMap.Group group) {
+        String down = memberNames(group).stream()
+                .filter(node -> !running.contains(node))
+                .collect(Collectors.joining(", "));
+        String withoutData = memberNames(group).stream()
+                .filter(node -> running.contains(node) && !canVote(group, node))
                 .collect(Collectors.joining(", "));
         return (down.isEmpty() ? "" : down + " down")
-                + (down.isEmpty() || empty.isEmpty() ? "" : ", ")
-                + (empty.isEmpty() ? "" : empty + " without its data");
+                + (down.isEmpty() || withoutData.isEmpty() ? "" : ", ")
+                + (withoutData.isEmpty() ? "" : withoutData + " without its data");
     }
 
-    private int id(String node) {
+    private int nodeId(String node) {
         return map.nodes().stream()
                 .filter(each -> each.name().equals(node))
                 .mapToInt(ShardMap.Node::nodeId)

@@ -22,18 +22,18 @@ import kvctl.protocol.Voice;
  * @param nodes the result for each node, in shard map order
  * @param activeFaults the details of the faults that {@link #faultIds} lists
  */
-public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inForce) {
+public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> activeFaults) {
     /**
      * The default timeout for each node. It is short so that one unresponsive node does not delay the whole status
      * poll.
      */
-    public static final long NODE_MS = 1_000;
+    public static final long NODE_TIMEOUT_MS = 1_000;
 
     /**
      * How long to allow for an election. On a busy machine, it can take a while for replicas to follow the new leader
      * and for nodes to respond.
      */
-    public static final long ELECTION_MS = 10_000;
+    public static final long ELECTION_WAIT_MS = 10_000;
 
     public ClusterView(ShardMap map, List<Node> nodes) {
         this(map, nodes, List.of());
@@ -46,7 +46,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
      * @param status the node's status, or null if it did not respond
      * @param problem the reason why the node did not respond, or null if it did
      */
-    public record Node(ShardMap.Node place, NodeStatus status, KvException problem) {
+    public record Node(ShardMap.Node info, NodeStatus status, KvException problem) {
         public boolean isUp() {
             return status != null;
         }
@@ -55,7 +55,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
          * Returns {@code GROUP:ROLE:TERM} for this node's replica if it does not follow the group's leader. Returns
          * null if it does, if the group has no leader, or if the node reported no such replica.
          */
-        public String apart(int groupId, int leaderId) {
+        public String describeIfNotFollowing(int groupId, int leaderId) {
             NodeStatus.Replica replica = replica(groupId);
             return replica == null ? null : Survey.apart(replica, leaderId);
         }
@@ -76,8 +76,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
      * Queries the status of every node in the shard map. The future fails with a {@link KvException} only if the map
      * cannot be fetched and {@code fallbackMap} is null.
      */
-    public static CompletableFuture<ClusterView> ask(KvClient client, ShardMap known) {
-        return ask(client, known, NODE_MS);
+    public static CompletableFuture<ClusterView> fetch(KvClient client, ShardMap fallbackMap) {
+        return fetch(client, fallbackMap, NODE_TIMEOUT_MS);
     }
 
     /**
@@ -85,35 +85,34 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
      *
      * @param nodeTimeoutMs the timeout for each node
      */
-    public static CompletableFuture<ClusterView> ask(KvClient client, ShardMap known, long nodeMs) {
+    public static CompletableFuture<ClusterView> fetch(KvClient client, ShardMap fallbackMap, long nodeTimeoutMs) {
         return client.mapAsync()
                 .exceptionally(error -> {
-                    if (known == null) {
+                    if (fallbackMap == null) {
                         throw KvClient.failure(error);
                     }
-                    return known;
+                    return fallbackMap;
                 })
-                .thenCompose(map -> askNodes(client, map, nodeMs));
+                .thenCompose(map -> fetchStatuses(client, map, nodeTimeoutMs));
     }
 
-    private static CompletableFuture<ClusterView> askNodes(KvClient client, ShardMap map, long nodeMs) {
-        List<CompletableFuture<Node>> asked = new ArrayList<>();
-        for (ShardMap.Node place : map.nodes()) {
-            asked.add(client.statusAsync(place.nodeId(), nodeMs)
-                    .handle((status, error) ->
-                            new Node(place, status, error == null ? null : KvClient.failure(error))));
+    private static CompletableFuture<ClusterView> fetchStatuses(KvClient client, ShardMap map, long nodeTimeoutMs) {
+        List<CompletableFuture<Node>> futures = new ArrayList<>();
+        for (ShardMap.Node info : map.nodes()) {
+            futures.add(client.statusAsync(info.nodeId(), nodeTimeoutMs)
+                    .handle((status, error) -> new Node(info, status, error == null ? null : KvClient.failure(error))));
         }
-        return CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new))
+        return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
                 .thenApply(done -> new ClusterView(
-                        map, asked.stream().map(CompletableFuture::join).toList()))
+                        map, futures.stream().map(CompletableFuture::join).toList()))
                 .thenCompose(view -> {
                     List<Integer> faulty = view.nodes().stream()
                             .filter(node ->
                                     node.isUp() && !node.status().faults().isEmpty())
-                            .map(node -> node.place().nodeId())
+                            .map(node -> node.info().nodeId())
                             .toList();
-                    return Partitions.ask(client, faulty, nodeMs)
-                            .thenApply(made -> new ClusterView(map, view.nodes, made));
+                    return Partitions.fetchFaults(client, faulty, nodeTimeoutMs)
+                            .thenApply(faults -> new ClusterView(map, view.nodes, faults));
                 });
     }
 
@@ -123,24 +122,24 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
      * @param request sends the request to the node with the given id
      * @return the responses by node id, in shard map order; nodes whose request fails or returns null are omitted
      */
-    public <T> CompletableFuture<Map<Integer, T>> askEach(IntFunction<CompletableFuture<T>> question) {
-        Map<Integer, CompletableFuture<T>> asked = new LinkedHashMap<>();
+    public <T> CompletableFuture<Map<Integer, T>> queryEachNode(IntFunction<CompletableFuture<T>> request) {
+        Map<Integer, CompletableFuture<T>> futures = new LinkedHashMap<>();
         nodes.stream()
                 .filter(Node::isUp)
-                .map(node -> node.place().nodeId())
-                .forEach(id -> asked.put(id, question.apply(id).exceptionally(untold -> null)));
-        return CompletableFuture.allOf(asked.values().toArray(CompletableFuture<?>[]::new))
+                .map(node -> node.info().nodeId())
+                .forEach(id -> futures.put(id, request.apply(id).exceptionally(error -> null)));
+        return CompletableFuture.allOf(futures.values().toArray(CompletableFuture<?>[]::new))
                 .thenApply(done -> {
-                    Map<Integer, T> answers = new LinkedHashMap<>();
-                    asked.forEach((id, answer) -> answers.computeIfAbsent(id, none -> answer.join()));
-                    return answers;
+                    Map<Integer, T> responses = new LinkedHashMap<>();
+                    futures.forEach((id, future) -> responses.computeIfAbsent(id, none -> future.join()));
+                    return responses;
                 });
     }
 
     /** Converts a map keyed by node id to one keyed by node name, preserving its order. */
-    public <T> Map<String, T> byName(Map<Integer, T> byId) {
+    public <T> Map<String, T> keyByNodeName(Map<Integer, T> byId) {
         Map<String, T> named = new LinkedHashMap<>();
-        byId.forEach((id, each) -> named.put(node(id).place().name(), each));
+        byId.forEach((id, each) -> named.put(node(id).info().name(), each));
         return named;
     }
 
@@ -148,8 +147,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
      * Fetches the release that each node runs, by node id. Nodes that do not respond or are too old to report their
      * release are omitted.
      */
-    public CompletableFuture<Map<Integer, String>> versions(KvClient client, long nodeMs) {
-        return askEach(id -> client.versionAsync(id, nodeMs));
+    public CompletableFuture<Map<Integer, String>> fetchVersions(KvClient client, long nodeTimeoutMs) {
+        return queryEachNode(id -> client.versionAsync(id, nodeTimeoutMs));
     }
 
     /**
@@ -167,26 +166,26 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
         for (Node node : nodes) {
             NodeStatus.Replica replica = node.replica(groupId);
             if (replica != null) {
-                replicas.put(node.place().nodeId(), replica);
+                replicas.put(node.info().nodeId(), replica);
             }
         }
         return replicas;
     }
 
     /** Returns the group's quorum health: whether it can commit writes, and how many more nodes it can lose. */
-    public QuorumHealth quorum(ShardMap.Group group) {
-        return QuorumHealth.of(group, replicas(group.groupId()), Partitions.rules(inForce, false));
+    public QuorumHealth quorumHealth(ShardMap.Group group) {
+        return QuorumHealth.of(group, replicas(group.groupId()), Partitions.blockingRules(activeFaults, false));
     }
 
     /** Returns the node id of the group's leader, or 0 if there is none. */
     public int leaderId(int groupId) {
         Node leader = leader(groupId);
-        return leader == null ? 0 : leader.place().nodeId();
+        return leader == null ? 0 : leader.info().nodeId();
     }
 
     public Node node(int nodeId) {
         for (Node node : nodes) {
-            if (node.place().nodeId() == nodeId) {
+            if (node.info().nodeId() == nodeId) {
                 return node;
             }
         }
@@ -194,7 +193,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
     }
 
     /** Returns the ids of the faults that are active on any node. */
-    public List<String> faults() {
+    public List<String> faultIds() {
         return nodes.stream()
                 .filter(Node::isUp)
                 .flatMap(node -> node.status().faults().stream())
@@ -208,23 +207,25 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
      *
      * @param includeSlowdowns whether faults that only slow things down also count
      */
-    public List<FaultStatus> walls(ShardMap.Group group, boolean isLate) {
-        List<Integer> able = group.nodeIds().stream()
+    public List<FaultStatus> partitioningFaults(ShardMap.Group group, boolean includeSlowdowns) {
+        List<Integer> upNodeIds = group.nodeIds().stream()
                 .filter(id -> node(id) != null && node(id).isUp())
                 .toList();
-        return able.size() >= group.majority()
-                        && QuorumHealth.maxConnectedNodes(Partitions.rules(inForce, isLate), able) < group.majority()
-                ? Partitions.between(inForce, isLate, able)
+        return upNodeIds.size() >= group.majority()
+                        && QuorumHealth.maxConnectedNodes(
+                                        Partitions.blockingRules(activeFaults, includeSlowdowns), upNodeIds)
+                                < group.majority()
+                ? Partitions.faultsBetween(activeFaults, includeSlowdowns, upNodeIds)
                 : List.of();
     }
 
-    public int up() {
+    public int upCount() {
         return (int) nodes.stream().filter(Node::isUp).count();
     }
 
     /** Returns the number of shards whose group has a leader. */
-    public int servedShards() {
-        if (map.isOfPrograms() && quorum(map.groups().get(0)).rolesUnknown()) {
+    public int servedShardCount() {
+        if (map.isOfPrograms() && quorumHealth(map.groups().get(0)).rolesUnknown()) {
             return 1; // The external program reports no roles, so assume that it serves its shard.
         }
         int served = 0;
@@ -242,7 +243,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
     }
 
     /** Returns the groups that have no leader because too many of their replicas lost their data. */
-    public LostQuorums lost() {
+    public LostQuorums lostQuorums() {
         return LostQuorums.of(this);
     }
 
@@ -251,11 +252,11 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
      * their leader without needing a snapshot or recovery.
      */
     public boolean isHealthy() {
-        return unhealthy() == null;
+        return unhealthyReason() == null;
     }
 
     /** Returns the reason why a node is not ready according to its own status, or null if it is ready. */
-    public static String unready(NodeStatus status) {
+    public static String notReadyReason(NodeStatus status) {
         for (NodeStatus.Replica replica : status.replicas()) {
             if (replica.lacksLeader()) {
                 return status.name() + " knows no leader of " + replica.group();
@@ -268,15 +269,15 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
     }
 
     /** Returns the reason why the cluster is unhealthy, or null if it is healthy. */
-    public String unhealthy() {
+    public String unhealthyReason() {
         for (Node node : nodes) {
             if (!node.isUp()) {
-                return node.place().name() + " does not respond";
+                return node.info().name() + " does not respond";
             }
         }
         for (ShardMap.Group group : groups()) {
             Node leader = leader(group.groupId());
-            if (quorum(group).rolesUnknown()) {
+            if (quorumHealth(group).rolesUnknown()) {
                 continue;
             } else if (leader == null) {
                 return group.name() + " has no leader";
@@ -284,17 +285,17 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> inFo
             for (int nodeId : group.nodeIds()) {
                 Node node = node(nodeId);
                 NodeStatus.Replica replica = node == null ? null : node.replica(group.groupId());
-                int leaderId = leader.place().nodeId();
+                int leaderId = leader.info().nodeId();
                 if (replica == null
                         || replica.leaderId() != leaderId
-                        || Partitions.silence(Partitions.rules(inForce, false), leaderId, nodeId)) {
+                        || Partitions.isLinkBlocked(Partitions.blockingRules(activeFaults, false), leaderId, nodeId)) {
                     // The follower will soon notice that it is cut off.
-                    return (node == null ? "node " + nodeId : node.place().name()) + " does not follow "
-                            + leader.place().name() + " in " + group.name();
+                    return (node == null ? "node " + nodeId : node.info().name()) + " does not follow "
+                            + leader.info().name() + " in " + group.name();
                 }
                 if (replica.is(Role.FORGETFUL)
                         || leader.replica(group.groupId()).owesSnapshot(nodeId)) {
-                    return node.place().name() + " is still copying " + group.name() + " from the others";
+                    return node.info().name() + " is still copying " + group.name() + " from the others";
                 }
             }
         }

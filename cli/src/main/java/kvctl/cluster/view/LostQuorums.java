@@ -17,13 +17,13 @@ import kvctl.protocol.ShardMap;
  * @param survivors for each affected data group, the node with the most recent remaining copy; empty if no copy remains
  * @param unresponsive the members of these groups that do not respond, so that it is unknown what data they have
  */
-public record LostQuorums(List<String> groups, List<String> keepers, List<String> silent) {
+public record LostQuorums(List<String> groups, List<String> survivors, List<String> unresponsive) {
     static LostQuorums of(ClusterView view) {
         List<ShardMap.Group> lost = view.groups().stream()
                 .filter(group -> view.leader(group.groupId()) == null
                         && 2
                                         * replicas(view, group)
-                                                .filter(LostQuorums::isEmpty)
+                                                .filter(LostQuorums::hasLostData)
                                                 .count()
                                 >= group.nodeIds().size())
                 .toList();
@@ -31,8 +31,8 @@ public record LostQuorums(List<String> groups, List<String> keepers, List<String
                 lost.stream().map(ShardMap.Group::name).toList(),
                 lost.stream()
                         .filter(group -> group.groupId() != ShardMap.CONTROLLER)
-                        .flatMap(group -> keeper(view.nodes(), group.groupId()).stream())
-                        .map(node -> node.place().name())
+                        .flatMap(group -> findMostUpToDateNode(view.nodes(), group.groupId()).stream())
+                        .map(node -> node.info().name())
                         .distinct()
                         .toList(),
                 lost.stream()
@@ -40,12 +40,12 @@ public record LostQuorums(List<String> groups, List<String> keepers, List<String
                         .map(view::node)
                         .filter(Objects::nonNull)
                         .filter(node -> !node.isUp())
-                        .map(node -> node.place().name())
+                        .map(node -> node.info().name())
                         .distinct()
                         .toList());
     }
 
-    private static boolean isEmpty(NodeStatus.Replica replica) {
+    private static boolean hasLostData(NodeStatus.Replica replica) {
         return replica.is(Role.FORGETFUL) || replica.is(Role.WIPED);
     }
 
@@ -57,32 +57,33 @@ public record LostQuorums(List<String> groups, List<String> keepers, List<String
      * Returns the node among the given ones whose replica of the group has applied the most entries, ignoring replicas
      * that lost their data.
      */
-    public static Optional<ClusterView.Node> keeper(List<ClusterView.Node> nodes, int groupId) {
+    public static Optional<ClusterView.Node> findMostUpToDateNode(List<ClusterView.Node> nodes, int groupId) {
         return nodes.stream()
-                .filter(node -> node.replica(groupId) != null && !isEmpty(node.replica(groupId)))
+                .filter(node -> node.replica(groupId) != null && !hasLostData(node.replica(groupId)))
                 .max(Comparator.comparingLong(node -> node.replica(groupId).lastApplied()));
     }
 
-    public boolean isNothing() {
+    public boolean isEmpty() {
         return groups.isEmpty();
     }
 
     /** Returns true if a group has lost its quorum and no unresponsive node remains that could restore it. */
-    public boolean isForGood() {
-        return !isNothing() && silent.isEmpty();
+    public boolean isPermanent() {
+        return !isEmpty() && unresponsive.isEmpty();
     }
 
-    public String text() {
+    public String describe() {
         String names = String.join(", ", groups);
-        String most =
+        String summary =
                 names + (groups.size() == 1 ? " has lost most of its disks. " : " have lost most of their disks. ");
-        if (!silent.isEmpty()) {
-            return most + "Start " + String.join(", ", silent) + " first: " + (silent.size() == 1 ? "it" : "they")
-                    + " may still have the data.";
+        if (!unresponsive.isEmpty()) {
+            return summary + "Start " + String.join(", ", unresponsive) + " first: "
+                    + (unresponsive.size() == 1 ? "it" : "they") + " may still have the data.";
         }
-        return keepers.isEmpty()
+        return survivors.isEmpty()
                 ? "The data of " + names + " is lost for good: too few nodes still have a copy."
-                : most + String.join(", ", keepers) + " still " + (keepers.size() == 1 ? "has a copy" : "have copies")
+                : summary + String.join(", ", survivors) + " still "
+                        + (survivors.size() == 1 ? "has a copy" : "have copies")
                         + ", perhaps without the latest writes.";
     }
 
@@ -91,34 +92,34 @@ public record LostQuorums(List<String> groups, List<String> keepers, List<String
      *
      * @param cluster the cluster's name, or its address if it does not run on this machine
      */
-    public String wayOut(String cluster) {
+    public String recoveryHint(String cluster) {
         if (cluster.contains(":")) {
-            return wayOutElsewhere(cluster);
+            return remoteRecoveryHint(cluster);
         }
-        if (!silent.isEmpty()) {
-            return "kvctl start " + String.join(" ", silent);
+        if (!unresponsive.isEmpty()) {
+            return "kvctl start " + String.join(" ", unresponsive);
         }
         String file = cluster + ".backup";
-        return keepers.isEmpty()
+        return survivors.isEmpty()
                 ? "kvctl cluster down " + cluster
                         + " --purge, then kvctl cluster up starts again empty; first save the other groups, because "
                         + "this deletes their data, too"
                 : "save it and load it into a new cluster (add -f FILE to cluster up if a topology describes this one):\n  kvctl backup "
                         + file + " --from "
-                        + String.join(",", keepers) + "\n  kvctl cluster down " + cluster
+                        + String.join(",", survivors) + "\n  kvctl cluster down " + cluster
                         + " && kvctl cluster up --name "
                         + cluster + "-2 --detach && kvctl restore " + file;
     }
 
-    private String wayOutElsewhere(String address) {
-        if (!silent.isEmpty()) {
-            return "start " + String.join(", ", silent) + " on "
-                    + (silent.size() == 1 ? "its machine" : "their machines");
+    private String remoteRecoveryHint(String address) {
+        if (!unresponsive.isEmpty()) {
+            return "start " + String.join(", ", unresponsive) + " on "
+                    + (unresponsive.size() == 1 ? "its machine" : "their machines");
         }
-        String anew = "start all nodes with empty data directories and a new cluster name, and restore ";
-        return keepers.isEmpty()
-                ? anew + "the last backup"
-                : "save it with 'kvctl -c " + address + " backup rest.backup --from " + String.join(",", keepers)
-                        + "', then " + anew + "that file";
+        String rebuildStep = "start all nodes with empty data directories and a new cluster name, and restore ";
+        return survivors.isEmpty()
+                ? rebuildStep + "the last backup"
+                : "save it with 'kvctl -c " + address + " backup rest.backup --from " + String.join(",", survivors)
+                        + "', then " + rebuildStep + "that file";
     }
 }

@@ -15,15 +15,16 @@ public final class Partitions {
     private Partitions() {}
 
     /** Fetches the faults that the given nodes enforce. Nodes that do not respond are skipped. */
-    static CompletableFuture<List<FaultStatus>> ask(KvClient client, List<Integer> nodeIds, long nodeMs) {
-        List<CompletableFuture<List<FaultStatus>>> asked = nodeIds.stream()
-                .map(id -> client.faultsAsync(id, new Request.ListFaults(), nodeMs)
+    static CompletableFuture<List<FaultStatus>> fetchFaults(
+            KvClient client, List<Integer> nodeIds, long nodeTimeoutMs) {
+        List<CompletableFuture<List<FaultStatus>>> futures = nodeIds.stream()
+                .map(id -> client.faultsAsync(id, new Request.ListFaults(), nodeTimeoutMs)
                         .thenApply(reply -> ((Response.FaultsReply) reply).faults())
-                        .exceptionally(silent -> List.of()))
+                        .exceptionally(error -> List.of()))
                 .toList();
-        return CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new))
+        return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
                 .thenApply(done ->
-                        asked.stream().flatMap(each -> each.join().stream()).toList());
+                        futures.stream().flatMap(each -> each.join().stream()).toList());
     }
 
     /**
@@ -31,15 +32,15 @@ public final class Partitions {
      *
      * @param includeSlowdowns true to return all rules, including those that only slow things down
      */
-    public static List<Fault> rules(Collection<FaultStatus> faults, boolean isLate) {
+    public static List<Fault> blockingRules(Collection<FaultStatus> faults, boolean includeSlowdowns) {
         return faults.stream()
                 .flatMap(fault -> fault.rules().stream())
                 .map(FaultStatus.Rule::fault)
-                .filter(rule -> isLate || isWall(rule))
+                .filter(rule -> includeSlowdowns || blocksAllMessages(rule))
                 .toList();
     }
 
-    private static boolean isWall(Fault rule) {
+    private static boolean blocksAllMessages(Fault rule) {
         return rule instanceof Fault.Cut
                 || rule instanceof Fault.Clog
                 || rule instanceof Fault.Drop drop && drop.chance() == Fault.CERTAIN;
@@ -49,22 +50,23 @@ public final class Partitions {
      * Returns true if one of the blocking rules applies to the link from node {@code from} to node {@code to}, so that
      * no message gets through.
      */
-    static boolean silence(Collection<Fault> rules, int from, int to) {
+    static boolean isLinkBlocked(Collection<Fault> rules, int from, int to) {
         return rules.stream()
                 .anyMatch(rule -> rule instanceof Fault.OfLink link && link.from() == from && link.to() == to);
     }
 
     /** Returns the faults that prevent some of the given nodes from reaching each other. */
-    public static List<FaultStatus> between(List<FaultStatus> faults, boolean isLate, Collection<Integer> nodeIds) {
+    public static List<FaultStatus> faultsBetween(
+            List<FaultStatus> faults, boolean includeSlowdowns, Collection<Integer> nodeIds) {
         return faults.stream()
-                .filter(fault -> rules(List.of(fault), isLate).stream()
+                .filter(fault -> blockingRules(List.of(fault), includeSlowdowns).stream()
                         .anyMatch(rule ->
                                 nodeIds.stream().anyMatch(a -> nodeIds.stream().anyMatch(b -> rule.parts(a, b)))))
                 .toList();
     }
 
     /** Returns a message that lists the active faults and explains how to remove them. It has no final period. */
-    public static String inForce(Collection<FaultStatus> faults) {
+    public static String describeActiveFaults(Collection<FaultStatus> faults) {
         List<String> names = faults.stream()
                 .map(fault -> fault.id()
                         + (fault.description().isEmpty()
@@ -73,8 +75,8 @@ public final class Partitions {
                 .distinct()
                 .toList();
         boolean isOne = names.size() == 1;
-        String them = isOne ? "it" : "them";
+        String pronoun = isOne ? "it" : "them";
         return (isOne ? "active fault: " : "active faults: ") + String.join(", ", names) + ". 'kvctl faults' lists "
-                + them + ", 'kvctl heal' ends " + them;
+                + pronoun + ", 'kvctl heal' ends " + pronoun;
     }
 }

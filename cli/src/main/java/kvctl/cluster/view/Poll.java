@@ -8,8 +8,8 @@ public final class Poll {
     private Poll() {}
 
     /** Supplies the current value of the state that is being polled. */
-    public interface Look<T, E extends Exception> {
-        T look() throws E;
+    public interface CheckedSupplier<T, E extends Exception> {
+        T get() throws E;
     }
 
     /**
@@ -19,8 +19,8 @@ public final class Poll {
      * @return the last polled value
      */
     public static <T, E extends Exception> T until(
-            long limitMs, long everyMs, Look<T, E> look, Predicate<? super T> isEnough) throws E {
-        return until(Time.REAL, limitMs, everyMs, look, isEnough, Poll::sleep);
+            long timeoutMs, long intervalMs, CheckedSupplier<T, E> supplier, Predicate<? super T> isDone) throws E {
+        return until(Time.REAL, timeoutMs, intervalMs, supplier, isDone, Poll::sleep);
     }
 
     /**
@@ -28,8 +28,9 @@ public final class Poll {
      *
      * @return false if the timeout elapsed or the thread was interrupted first
      */
-    public static <E extends Exception> boolean until(long limitMs, long everyMs, Look<Boolean, E> isSo) throws E {
-        return until(limitMs, everyMs, isSo, is -> is);
+    public static <E extends Exception> boolean until(
+            long timeoutMs, long intervalMs, CheckedSupplier<Boolean, E> condition) throws E {
+        return until(timeoutMs, intervalMs, condition, result -> result);
     }
 
     /**
@@ -39,14 +40,19 @@ public final class Poll {
      * @param pause sleeps for the given number of milliseconds and returns false to end the wait
      */
     public static <T, E extends Exception> T until(
-            Time time, long limitMs, long everyMs, Look<T, E> look, Predicate<? super T> isEnough, LongPredicate pause)
+            Time time,
+            long timeoutMs,
+            long intervalMs,
+            CheckedSupplier<T, E> supplier,
+            Predicate<? super T> isDone,
+            LongPredicate pause)
             throws E {
         long startNs = time.nowNs();
-        T seen = look.look();
-        while (!isEnough.test(seen) && (time.nowNs() - startNs) / 1_000_000 < limitMs && pause.test(everyMs)) {
-            seen = look.look();
+        T value = supplier.get();
+        while (!isDone.test(value) && (time.nowNs() - startNs) / 1_000_000 < timeoutMs && pause.test(intervalMs)) {
+            value = supplier.get();
         }
-        return seen;
+        return value;
     }
 
     /**

@@ -47,33 +47,34 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
             return new Survey(answers, null);
         }
         credentials.open(); // Fail early if the credentials are invalid.
-        ExecutorService threads = Executors.newFixedThreadPool(Math.min(nodes.size(), MAX_THREADS), Survey::daemon);
+        ExecutorService executor =
+                Executors.newFixedThreadPool(Math.min(nodes.size(), MAX_THREADS), Survey::newDaemonThread);
         try {
-            List<Future<Probe.Answer>> asked = new ArrayList<>();
+            List<Future<StatusProbe.Result>> futures = new ArrayList<>();
             for (Endpoints.Node node : nodes) {
-                asked.add(threads.submit(
-                        () -> Probe.ask(hello, credentials, node, (int) Math.min(timeoutMs, Integer.MAX_VALUE))));
+                futures.add(executor.submit(() -> StatusProbe.fetchStatus(
+                        hello, credentials, node, (int) Math.min(timeoutMs, Integer.MAX_VALUE))));
             }
             for (int i = 0; i < nodes.size(); i++) {
-                Probe.Answer answer = answerOf(asked.get(i));
-                if (answer != null) {
-                    answers.put(nodes.get(i).name(), answer.status());
+                StatusProbe.Result result = awaitResult(futures.get(i));
+                if (result != null) {
+                    answers.put(nodes.get(i).name(), result.status());
                     boolean newer =
-                            map == null || answer.map() != null && answer.map().revision() > map.revision();
-                    map = newer ? answer.map() : map;
+                            map == null || result.map() != null && result.map().revision() > map.revision();
+                    map = newer ? result.map() : map;
                 }
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {
-            threads.shutdownNow();
+            executor.shutdownNow();
         }
         return new Survey(answers, map);
     }
 
-    private static Probe.Answer answerOf(Future<Probe.Answer> asked) throws InterruptedException {
+    private static StatusProbe.Result awaitResult(Future<StatusProbe.Result> future) throws InterruptedException {
         try {
-            return asked.get();
+            return future.get();
         } catch (ExecutionException e) {
             if (e.getCause() instanceof IOException) {
                 return null;
@@ -82,7 +83,7 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
         }
     }
 
-    private static Thread daemon(Runnable task) {
+    private static Thread newDaemonThread(Runnable task) {
         Thread thread = new Thread(task, "kvctl-survey");
         thread.setDaemon(true);
         return thread;
@@ -92,8 +93,8 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
      * Returns the newest shard map, or the map of the initial topology if no node responded. The polled map is
      * preferred because groups may have joined or left.
      */
-    public ShardMap mapOr(Topology beginning) {
-        return map == null ? beginning.shardMap() : map;
+    public ShardMap mapOr(Topology initialTopology) {
+        return map == null ? initialTopology.shardMap() : map;
     }
 
     /** Returns the node's replica of the group, or null if the node did not respond or has no such replica. */
@@ -146,9 +147,10 @@ public record Survey(Map<String, NodeStatus> answers, ShardMap map) {
         List<String> apart = new ArrayList<>();
         for (NodeStatus.Replica replica : answers.get(node).replicas()) {
             String leader = leader(replica.group());
-            String own = apart(replica, leader == null ? 0 : answers.get(leader).nodeId());
-            if (own != null) {
-                apart.add(own);
+            String description =
+                    apart(replica, leader == null ? 0 : answers.get(leader).nodeId());
+            if (description != null) {
+                apart.add(description);
             }
         }
         return apart;

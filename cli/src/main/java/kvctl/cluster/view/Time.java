@@ -24,7 +24,7 @@ public interface Time {
      *
      * @return false if the future has not completed after {@code ms} milliseconds
      */
-    boolean await(CompletableFuture<?> end, long ms) throws InterruptedException;
+    boolean await(CompletableFuture<?> future, long ms) throws InterruptedException;
 
     /** Schedules a task to run after {@code ms} milliseconds, on an unspecified thread. */
     void later(long ms, Runnable task);
@@ -33,11 +33,11 @@ public interface Time {
      * Waits without a timeout for a future that is certain to complete. An interrupt does not end the wait, and the
      * thread's interrupt status is preserved.
      */
-    default void join(CompletableFuture<?> end) {
+    default void join(CompletableFuture<?> future) {
         boolean isInterrupted = false;
-        while (!end.isDone()) {
+        while (!future.isDone()) {
             try {
-                await(end, FOREVER_MS);
+                await(future, FOREVER_MS);
             } catch (InterruptedException e) {
                 isInterrupted = true;
             }
@@ -55,14 +55,14 @@ public interface Time {
         }
 
         @Override
-        public boolean await(CompletableFuture<?> end, long ms) throws InterruptedException {
+        public boolean await(CompletableFuture<?> future, long ms) throws InterruptedException {
             try {
-                end.get(ms, TimeUnit.MILLISECONDS);
+                future.get(ms, TimeUnit.MILLISECONDS);
                 return true;
             } catch (ExecutionException e) {
                 return true;
             } catch (TimeoutException e) {
-                return end.isDone();
+                return future.isDone();
             }
         }
 

@@ -13,7 +13,7 @@ public final class WipedNode {
     private WipedNode() {}
 
     /** Returns true if the node is running with an empty data directory and its peers have not yet readmitted it. */
-    public static boolean is(NodeStatus status) {
+    public static boolean isWiped(NodeStatus status) {
         return status.replicas().stream().anyMatch(replica -> replica.is(Role.WIPED));
     }
 
@@ -30,30 +30,30 @@ public final class WipedNode {
      *
      * @param dir the cluster's local state directory, or null for a remote cluster
      */
-    public static List<String> among(ClusterView view, ClusterDir dir) {
+    public static List<String> findWipedNodes(ClusterView view, ClusterDir dir) {
         return view.nodes().stream()
                 .filter(node -> !node.isUp()
                         && dir != null
-                        && NodeMain.hasLostData(dir.dataDir(node.place().name())))
-                .map(node -> node.place().name())
+                        && NodeMain.hasLostData(dir.dataDir(node.info().name())))
+                .map(node -> node.info().name())
                 .toList();
     }
 
-    public static String text(String node) {
+    public static String message(String node) {
         return node + " has lost its data directory.";
     }
 
-    public static String hint(String node) {
+    public static String recoveryHint(String node) {
         return "if the directory was moved, move it back and start " + node
                 + " again; if it is lost, kvctl node replace " + node + " makes it copy everything from the others";
     }
 
     /** Returns the message and the recovery hint on two lines, to be shown in addition to a command's normal output. */
-    public static String note(String node) {
-        return text(node) + "\n" + hint(node);
+    public static String messageWithHint(String node) {
+        return message(node) + "\n" + recoveryHint(node);
     }
 
-    public static UserException error(ExitCode code, String node) {
-        return new UserException(code, text(node), hint(node));
+    public static UserException toException(ExitCode code, String node) {
+        return new UserException(code, message(node), recoveryHint(node));
     }
 }

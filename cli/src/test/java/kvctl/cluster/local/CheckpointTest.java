@@ -31,15 +31,15 @@ final class CheckpointTest {
     private ClusterDir dir;
 
     @BeforeEach
-    void makeACluster() throws IOException {
+    void createCluster() throws IOException {
         dir = ClusterDir.of(home, "demo");
         StoredTopology.write(dir, TOPOLOGY);
-        dir.write(StoredTopology.endpoints(TOPOLOGY, 1));
-        write("then");
+        dir.write(StoredTopology.toEndpoints(TOPOLOGY, 1));
+        writeNodeFiles("then");
         Files.writeString(Files.createDirectories(dir.logDir("n1")).resolve("node.log"), "1");
     }
 
-    private void write(String content) throws IOException {
+    private void writeNodeFiles(String content) throws IOException {
         for (String node : NODES) {
             Path env = Files.createDirectories(dir.dataDir(node).resolve("env"));
             Files.writeString(env.resolve("0.xd"), content + " " + node);
@@ -47,19 +47,20 @@ final class CheckpointTest {
         }
     }
 
-    private Checkpoint save(String name) throws IOException {
+    private Checkpoint saveCheckpoint(String name) throws IOException {
         Checkpoint checkpoint = Checkpoint.of(dir, name);
-        try (StagingDirectory draft = new StagingDirectory(dir, () -> {})) {
-            draft.copyNodes(NODES);
-            draft.keepAs(
+        try (StagingDirectory staging = new StagingDirectory(dir, () -> {})) {
+            staging.copyNodes(NODES);
+            staging.commitAs(
                     checkpoint,
                     TOPOLOGY,
-                    new Manifest(1, draft.bytes(), Launch.PLAIN, Map.of("n1", State.RUNNING), Map.of(), List.of()));
+                    new CheckpointManifest(
+                            1, staging.sizeBytes(), Launch.PLAIN, Map.of("n1", State.RUNNING), Map.of(), List.of()));
         }
         return checkpoint;
     }
 
-    private void assertIs(String content) throws IOException {
+    private void assertNodeFilesContain(String content) throws IOException {
         for (String node : NODES) {
             assertThat(dir.dataDir(node).resolve("env").resolve("0.xd")).hasContent(content + " " + node);
             assertThat(dir.nodeDir(node).resolve("origin")).hasContent(content);
@@ -67,35 +68,35 @@ final class CheckpointTest {
     }
 
     @Test
-    void bringsBackWhatNodesHadButNotTheirLogs() throws IOException {
-        Checkpoint checkpoint = save("a");
-        write("now");
+    void restoreReplacesNodeDataButKeepsLogFiles() throws IOException {
+        Checkpoint checkpoint = saveCheckpoint("a");
+        writeNodeFiles("now");
         Files.writeString(dir.dataDir("n2").resolve("later"), "");
         Files.writeString(dir.logDir("n1").resolve("node.log"), "12");
-        for (int time = 0; time < 2; time++) {
-            try (Swap swap = new Swap(checkpoint, TOPOLOGY, () -> {})) {
-                assertIs("now");
-                swap.run();
+        for (int round = 0; round < 2; round++) {
+            try (CheckpointRestore restore = new CheckpointRestore(checkpoint, TOPOLOGY, () -> {})) {
+                assertNodeFilesContain("now");
+                restore.commit();
             }
-            assertIs("then");
+            assertNodeFilesContain("then");
             assertThat(dir.dataDir("n2").resolve("later")).doesNotExist();
             assertThat(dir.logDir("n1").resolve("node.log")).hasContent("12");
             assertThat(dir.restoredMs()).isPositive();
-            write("now");
+            writeNodeFiles("now");
         }
-        assertThat(Checkpoint.all(dir)).containsExactly(checkpoint);
+        assertThat(Checkpoint.listAll(dir)).containsExactly(checkpoint);
         checkpoint.delete();
-        assertThat(Checkpoint.all(dir)).isEmpty();
+        assertThat(Checkpoint.listAll(dir)).isEmpty();
     }
 
     @Test
-    void eachRestoreGivesAllNodesAHigherVersionFloorEvenIfTheClockWasSetBack() throws IOException {
-        Checkpoint checkpoint = save("a");
+    void eachRestoreRaisesVersionFloorEvenIfClockWasSetBack() throws IOException {
+        Checkpoint checkpoint = saveCheckpoint("a");
         long previous = 1L << 51;
         Files.writeString(VersionFloor.file(dir.dataDir("n2")), previous + "\n");
-        for (int time = 0; time < 2; time++) {
-            try (Swap swap = new Swap(checkpoint, TOPOLOGY, () -> {})) {
-                swap.run();
+        for (int round = 0; round < 2; round++) {
+            try (CheckpointRestore restore = new CheckpointRestore(checkpoint, TOPOLOGY, () -> {})) {
+                restore.commit();
             }
             long floor = VersionFloor.read(dir.dataDir("n1"));
             assertThat(floor).isGreaterThan(previous).isEqualTo(VersionFloor.read(dir.dataDir("n2")));
@@ -105,18 +106,20 @@ final class CheckpointTest {
 
     /** Simulates a crash between each pair of steps of a {@link CheckpointRestore}. */
     @Test
-    void whatWasCutShortIsFinishedByTheNext() throws IOException {
+    void interruptedRestoreIsCompletedByNextCommand() throws IOException {
         Path incoming = dir.root().resolve("restoring");
         Path nodes = dir.root().resolve("nodes");
         for (int steps = 0; steps <= 3; steps++) {
-            write("then");
-            Checkpoint checkpoint = save("at-" + steps);
-            write("now");
-            StagingDirectory draft = new StagingDirectory(dir, () -> {});
-            draft.fill(checkpoint, TOPOLOGY);
-            assertThat(Swap.finish(dir)).as("nothing is decided yet").isEmpty();
-            assertIs("now");
-            draft.moveTo(incoming);
+            writeNodeFiles("then");
+            Checkpoint checkpoint = saveCheckpoint("at-" + steps);
+            writeNodeFiles("now");
+            StagingDirectory staging = new StagingDirectory(dir, () -> {});
+            staging.fillFromCheckpoint(checkpoint, TOPOLOGY);
+            assertThat(CheckpointRestore.completePending(dir))
+                    .as("nothing is decided yet")
+                    .isEmpty();
+            assertNodeFilesContain("now");
+            staging.moveTo(incoming);
             Files.writeString(incoming.resolve("checkpoint"), checkpoint.name());
             if (steps > 0) {
                 Files.move(
@@ -129,25 +132,25 @@ final class CheckpointTest {
             if (steps > 2) {
                 Files.move(incoming.resolve("nodes"), nodes);
             }
-            assertThat(Swap.finish(dir)).contains(checkpoint.name());
-            assertIs("then");
+            assertThat(CheckpointRestore.completePending(dir)).contains(checkpoint.name());
+            assertNodeFilesContain("then");
             assertThat(dir.logDir("n1").resolve("node.log")).hasContent("1");
             assertThat(incoming).doesNotExist();
-            assertThat(Swap.finish(dir)).isEmpty();
+            assertThat(CheckpointRestore.completePending(dir)).isEmpty();
         }
     }
 
     @Test
-    void aHalfWrittenOneDoesNotCountAndIsInNobodysWay() throws IOException {
+    void partialCheckpointIsIgnoredAndDoesNotBlockNextSave() throws IOException {
         new StagingDirectory(dir, () -> {}).copyNodes(NODES);
-        assertThat(Checkpoint.all(dir)).isEmpty();
-        assertThat(Checkpoint.unfinished(dir)).exists();
-        assertThat(save("a").topology()).isEqualTo(TOPOLOGY);
-        assertThat(Checkpoint.unfinished(dir)).doesNotExist();
+        assertThat(Checkpoint.listAll(dir)).isEmpty();
+        assertThat(Checkpoint.stagingPath(dir)).exists();
+        assertThat(saveCheckpoint("a").topology()).isEqualTo(TOPOLOGY);
+        assertThat(Checkpoint.stagingPath(dir)).doesNotExist();
     }
 
     @Test
-    void theSecondGoTakesOverWhatChangedSinceTheFirst() throws IOException {
+    void secondCopyPassPicksUpChangesSinceFirstPass() throws IOException {
         Path env = dir.dataDir("n1").resolve("env");
         Path large = env.resolve("large");
         byte[] content = new byte[3 << 20];
@@ -155,9 +158,9 @@ final class CheckpointTest {
         Files.write(large, content);
         Files.setLastModifiedTime(large, FileTime.fromMillis(1_000_000));
         Checkpoint checkpoint = Checkpoint.of(dir, "a");
-        try (StagingDirectory draft = new StagingDirectory(dir, () -> {})) {
-            draft.copyNodes(NODES);
-            assertThat(draft.bytes()).as("holes take no room").isBetween(1L << 20, (1L << 20) + 1_000);
+        try (StagingDirectory staging = new StagingDirectory(dir, () -> {})) {
+            staging.copyNodes(NODES);
+            assertThat(staging.sizeBytes()).as("holes take no room").isBetween(1L << 20, (1L << 20) + 1_000);
             Files.delete(env.resolve("0.xd"));
             Files.writeString(env.resolve("1.xd"), "new");
             try (RandomAccessFile file = new RandomAccessFile(large.toFile(), "rw")) {
@@ -165,11 +168,12 @@ final class CheckpointTest {
                 file.write(9);
             }
             content[5] = 9;
-            draft.copyNodes(NODES);
-            draft.keepAs(checkpoint, TOPOLOGY, new Manifest(1, 1, Launch.PLAIN, Map.of(), Map.of(), List.of()));
+            staging.copyNodes(NODES);
+            staging.commitAs(
+                    checkpoint, TOPOLOGY, new CheckpointManifest(1, 1, Launch.PLAIN, Map.of(), Map.of(), List.of()));
         }
         Path copy = checkpoint
-                .folder()
+                .directory()
                 .resolve("nodes")
                 .resolve("n1")
                 .resolve("data")
@@ -180,17 +184,17 @@ final class CheckpointTest {
     }
 
     @Test
-    void oneThatIsNotThereOrDamagedIsNamed() throws IOException {
-        Checkpoint checkpoint = save("a");
-        assertThatThrownBy(() -> Checkpoint.known(dir, "b"))
+    void missingOrCorruptCheckpointIsNamedInError() throws IOException {
+        Checkpoint checkpoint = saveCheckpoint("a");
+        assertThatThrownBy(() -> Checkpoint.requireExisting(dir, "b"))
                 .isInstanceOf(UserException.class)
                 .hasMessage("Cluster 'demo' has no checkpoint 'b', only a.");
         assertThatThrownBy(() -> Checkpoint.of(dir, "../a")).isInstanceOf(UserException.class);
-        Path file = Checkpoint.manifestFile(checkpoint.folder());
+        Path file = Checkpoint.manifestFile(checkpoint.directory());
         Files.write(file, "format=1".getBytes(UTF_8));
         assertThat(checkpoint.manifest().savedMs()).as("there is a copy").isEqualTo(1);
         Files.write(file, new byte[0]);
-        Files.write(MirroredFile.copy(file), new byte[0]);
+        Files.write(MirroredFile.backupPath(file), new byte[0]);
         assertThatThrownBy(checkpoint::manifest).hasMessageContaining("Checkpoint 'a' is damaged");
     }
 }

@@ -32,7 +32,7 @@ class ClusterDirTest {
     Path temp;
 
     @Test
-    void namesThatCouldLeaveTheDirectoryAreRefused() {
+    void rejectsNamesThatCouldEscapeTheDirectory() {
         for (String name : List.of("", ".", "..", "../x", "a/b", "-x", "a b", "x".repeat(64))) {
             assertThatThrownBy(() -> ClusterDir.of(temp, name)).isInstanceOf(kvctl.text.UserException.class);
         }
@@ -40,9 +40,9 @@ class ClusterDirTest {
     }
 
     @Test
-    void endpointsComeBackAsTheyWereWritten() throws IOException {
+    void endpointsSurviveRoundTrip() throws IOException {
         ClusterDir dir = ClusterDir.of(temp.resolve("with space"), "demo");
-        Endpoints written = endpoints(7, "n1", "n=2 \u00fc");
+        Endpoints written = createEndpoints(7, "n1", "n=2 \u00fc");
         dir.write(written);
         assertThat(dir.endpoints()).isEqualTo(written);
         assertThat(dir.endpoints().node("n1").address()).isEqualTo("127.0.0.1:7101");
@@ -50,7 +50,7 @@ class ClusterDirTest {
     }
 
     @Test
-    void aDamagedFileIsNamed() throws IOException {
+    void corruptFileIsNamedInError() throws IOException {
         ClusterDir dir = ClusterDir.of(temp, "demo");
         ClusterDir.writeAtomically(dir.endpointsFile(), "nodes=2\n".getBytes(java.nio.charset.StandardCharsets.UTF_8));
         assertThatThrownBy(dir::endpoints)
@@ -59,9 +59,9 @@ class ClusterDirTest {
     }
 
     @Test
-    void onlyTheUserMayReadWhatIsWritten() throws IOException {
+    void filesAreAccessibleOnlyToOwner() throws IOException {
         ClusterDir dir = ClusterDir.of(temp.resolve("home"), "demo");
-        dir.write(endpoints(1, "n1"));
+        dir.write(createEndpoints(1, "n1"));
         dir.write("n1", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 5));
         try (Stream<Path> paths = Files.walk(temp.resolve("home"))) {
             for (Path path : paths.toList()) {
@@ -73,20 +73,21 @@ class ClusterDirTest {
     }
 
     @Test
-    void replacingAFileLeavesNothingBeside() throws IOException {
+    void replacingFileLeavesNoTemporaryFiles() throws IOException {
         ClusterDir dir = ClusterDir.of(temp, "demo");
-        dir.write(endpoints(1, "n1"));
-        dir.write(endpoints(2, "n1"));
+        dir.write(createEndpoints(1, "n1"));
+        dir.write(createEndpoints(2, "n1"));
         assertThat(dir.endpoints().startedMs()).isEqualTo(2);
         try (Stream<Path> paths = Files.list(dir.root())) {
-            assertThat(paths).containsExactlyInAnyOrder(dir.endpointsFile(), MirroredFile.copy(dir.endpointsFile()));
+            assertThat(paths)
+                    .containsExactlyInAnyOrder(dir.endpointsFile(), MirroredFile.backupPath(dir.endpointsFile()));
         }
     }
 
     @Test
-    void whatIsDamagedOrLostComesBackFromItsCopy() throws IOException {
+    void corruptOrMissingFileIsRestoredFromBackupCopy() throws IOException {
         ClusterDir dir = ClusterDir.of(temp, "demo");
-        Endpoints endpoints = endpoints(1, "n1", "n2");
+        Endpoints endpoints = createEndpoints(1, "n1", "n2");
         NodeRun run = new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 5);
         Launch launch = new Launch(Optional.empty(), List.of("-Da=b"), true);
         dir.write(endpoints);
@@ -129,12 +130,12 @@ class ClusterDirTest {
     }
 
     @Test
-    void currentIsTheRunningClusterElseTheOneStartedLast() throws IOException {
+    void currentClusterIsTheRunningOneOrElseTheLastStarted() throws IOException {
         assertThat(ClusterDir.current(temp)).isEmpty();
         ClusterDir early = ClusterDir.of(temp, "early");
         ClusterDir late = ClusterDir.of(temp, "late");
-        early.write(endpoints(1, "n1"));
-        late.write(endpoints(2, "n1"));
+        early.write(createEndpoints(1, "n1"));
+        late.write(createEndpoints(2, "n1"));
         Files.createDirectories(ClusterDir.of(temp, "no-cluster-in-it").root());
         assertThat(ClusterDir.current(temp)).contains(late);
 
@@ -147,12 +148,12 @@ class ClusterDirTest {
 
     /** If killing all nodes changed the current cluster, the next write would go to a different cluster. */
     @Test
-    void whoseNodesWereKilledStaysTheCurrentOneUntilItIsBroughtDown() throws IOException {
+    void clusterWithKilledNodesStaysCurrentUntilBroughtDown() throws IOException {
         ClusterDir early = ClusterDir.of(temp, "early");
         ClusterDir late = ClusterDir.of(temp, "late");
-        early.write(endpoints(1, "n1"));
+        early.write(createEndpoints(1, "n1"));
         early.write("n1", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
-        late.write(endpoints(2, "n1"));
+        late.write(createEndpoints(2, "n1"));
         late.write(Launch.PLAIN);
         String born = ProcessRef.self().born();
         late.write("n1", new NodeRun(new ProcessRef(999_999_999, 0, born), NodeRun.State.KILLED, 0));
@@ -165,17 +166,17 @@ class ClusterDirTest {
     }
 
     @Test
-    void theChosenClusterIsTheCurrentOneWhateverRuns() throws IOException {
+    void selectedClusterIsCurrentEvenIfAnotherIsRunning() throws IOException {
         ClusterDir early = ClusterDir.of(temp, "early");
         ClusterDir late = ClusterDir.of(temp, "late");
-        early.write(endpoints(1, "n1"));
-        late.write(endpoints(2, "n1"));
+        early.write(createEndpoints(1, "n1"));
+        late.write(createEndpoints(2, "n1"));
         late.write("n1", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
         early.choose();
         assertThat(ClusterDir.current(temp)).contains(early);
         early.delete();
         assertThat(ClusterDir.current(temp)).contains(late);
-        early.write(endpoints(1, "n1"));
+        early.write(createEndpoints(1, "n1"));
         ClusterDir.chooseNone(temp);
         assertThat(ClusterDir.current(temp)).contains(late);
     }
@@ -184,12 +185,12 @@ class ClusterDirTest {
      * New clusters all use the same default ports, and a command that selects its cluster by address may delete data.
      */
     @Test
-    void anAddressMeansTheClusterThatRunsThere() throws IOException {
+    void addressSelectsTheClusterRunningAtThatAddress() throws IOException {
         ClusterDir down = ClusterDir.of(temp, "a-down");
         ClusterDir up = ClusterDir.of(temp, "up");
-        down.write(endpoints(1, "n1"));
-        up.write(endpoints(2, "n1", "n2"));
-        assertThat(said("-c", "127.0.0.1:7101", "cluster", "down", "--purge", "--yes"))
+        down.write(createEndpoints(1, "n1"));
+        up.write(createEndpoints(2, "n1", "n2"));
+        assertThat(runCommand("-c", "127.0.0.1:7101", "cluster", "down", "--purge", "--yes"))
                 .startsWith("None of your nodes on this machine runs at 127.0.0.1:7101.");
         up.write("n1", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
         assertThat(ClusterDir.selected(temp, "http://localhost:7101/,localhost:7102"))
@@ -203,8 +204,8 @@ class ClusterDirTest {
      * lost.
      */
     @Test
-    void whoseClusterIsDownIsToldHowToStartThatOneAndNoOther() throws IOException {
-        assertThat(said("get", "a")).isEqualTo("No cluster is running here.\nhint: kvctl cluster up\n");
+    void hintForStoppedClusterShowsHowToStartThatCluster() throws IOException {
+        assertThat(runCommand("get", "a")).isEqualTo("No cluster is running here.\nhint: kvctl cluster up\n");
         int port;
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             port = socket.getLocalPort();
@@ -213,63 +214,65 @@ class ClusterDirTest {
         lab.write(new Endpoints("c-1", 16, 2, "", "", List.of(new Endpoints.Node(1, "n1", "127.0.0.1", port))));
         lab.write(Launch.PLAIN);
         lab.write("n1", new NodeRun(new ProcessRef(999_999_999, 0, "earlier-boot/1"), NodeRun.State.RUNNING, 0));
-        assertThat(said("get", "a")).isEqualTo("No cluster 'lab' is running here.\nhint: kvctl cluster up lab\n");
-        ClusterDir.of(temp, "old").write(endpoints(1, "n1"));
-        assertThat(said("get", "a")).endsWith("hint: kvctl cluster up lab; other clusters here: old\n");
-        assertThat(said("cluster", "up", "lob"))
+        assertThat(runCommand("get", "a")).isEqualTo("No cluster 'lab' is running here.\nhint: kvctl cluster up lab\n");
+        ClusterDir.of(temp, "old").write(createEndpoints(1, "n1"));
+        assertThat(runCommand("get", "a")).endsWith("hint: kvctl cluster up lab; other clusters here: old\n");
+        assertThat(runCommand("cluster", "up", "lob"))
                 .startsWith("There is no cluster 'lob' here, only lab, old.\nhint: ")
                 .contains("-f FILE");
-        assertThat(said("cluster", "use", "old"))
+        assertThat(runCommand("cluster", "use", "old"))
                 .isEqualTo("Commands without -c now go to 'old'. It is not running; kvctl cluster up old starts it.\n");
-        assertThat(said("cluster", "list", "--no-header", "-o", "csv")).contains("*,old,", ",lab,");
+        assertThat(runCommand("cluster", "list", "--no-header", "-o", "csv")).contains("*,old,", ",lab,");
     }
 
     @Test
-    void whoKilledAllNodesIsToldHowToStartThem() throws IOException {
+    void hintSuggestsStartAllWhenAllNodesWereKilled() throws IOException {
         ClusterDir lab = ClusterDir.of(temp, "lab");
-        lab.write(endpoints(1, "n1"));
+        lab.write(createEndpoints(1, "n1"));
         lab.write(Launch.PLAIN);
         NodeRun killed =
                 new NodeRun(new ProcessRef(999_999_999, 0, ProcessRef.self().born()), NodeRun.State.KILLED, 0);
         lab.write("n1", killed);
         assertThat(ClusterDir.noneRuns(temp, "lab", null).hint()).isEqualTo("kvctl start all");
-        ClusterDir.of(temp, "old").write(endpoints(1, "n1"));
+        ClusterDir.of(temp, "old").write(createEndpoints(1, "n1"));
         ClusterDir.of(temp, "old").choose();
         assertThat(ClusterDir.noneRuns(temp, "lab", null).hint())
                 .isEqualTo("kvctl -c lab start all; other clusters here: old");
     }
 
     @Test
-    void nobodyLeadsAClusterThatIsDown() throws IOException {
+    void roleSelectorsReportThatClusterIsNotRunning() throws IOException {
         ClusterDir lab = ClusterDir.of(temp, "lab");
-        lab.write(endpoints(1, "n1"));
+        lab.write(createEndpoints(1, "n1"));
         StoredTopology.write(lab, Topology.parse("t", "cluster: lab\nnodes: { n1: }\ngroups: { g1: [n1] }\n"));
         for (String node : List.of("leader-of:city", "follower:g1")) {
-            assertThat(said("kill", node)).isEqualTo("No cluster 'lab' is running here.\nhint: kvctl cluster up lab\n");
+            assertThat(runCommand("kill", node))
+                    .isEqualTo("No cluster 'lab' is running here.\nhint: kvctl cluster up lab\n");
         }
     }
 
     @Test
-    void cleaningAsksBeforeItDeletesData() throws IOException {
+    void cleanRequiresConfirmationBeforeDeletingData() throws IOException {
         ClusterDir dir = ClusterDir.of(temp, "lab");
         ClusterDir.createDirectories(dir.dataDir("n1"));
         Path data = Files.writeString(dir.dataDir("n1").resolve("log"), "x");
-        assertThat(said("cluster", "clean")).startsWith("Not confirmed: nothing was removed.");
+        assertThat(runCommand("cluster", "clean")).startsWith("Not confirmed: nothing was removed.");
         assertThat(data).exists();
-        assertThat(said("cluster", "clean", "--yes")).contains("data without a cluster\t" + dir.root() + "\ttrue");
+        assertThat(runCommand("cluster", "clean", "--yes"))
+                .contains("data without a cluster\t" + dir.root() + "\ttrue");
         assertThat(dir.root()).doesNotExist();
     }
 
     /** Runs a command and returns its combined standard output and standard error. */
-    private String said(String... words) {
-        ByteArrayOutputStream all = new ByteArrayOutputStream();
+    private String runCommand(String... args) {
+        ByteArrayOutputStream output = new ByteArrayOutputStream();
         Map<String, String> env = Map.of("KVCTL_HOME", temp.toString());
-        Main.run(new Console(InputStream.nullInputStream(), all, all, Console.Terminals.NONE, env), words);
-        return all.toString(StandardCharsets.UTF_8);
+        Main.run(new Console(InputStream.nullInputStream(), output, output, Console.TtyFlags.NONE, env), args);
+        return output.toString(StandardCharsets.UTF_8);
     }
 
     @Test
-    void howItWasBroughtUpIsKeptUntilItIsBroughtDown() throws IOException {
+    void launchOptionsAreStoredUntilClusterIsBroughtDown() throws IOException {
         ClusterDir dir = ClusterDir.of(temp, "demo");
         assertThat(dir.launch()).isEmpty();
         Launch attached = new Launch(Optional.of(ProcessRef.self()), List.of("-Xlog:gc", "-Da=b c"), true);
@@ -282,18 +285,18 @@ class ClusterDirTest {
     }
 
     @Test
-    void onlyOneCommandAtATimeChangesACluster() throws IOException {
+    void clusterLockIsExclusive() throws IOException {
         ClusterDir dir = ClusterDir.of(temp, "demo");
-        try (ClusterLock first = ClusterLock.take(dir).orElseThrow()) {
+        try (ClusterLock first = ClusterLock.tryAcquire(dir).orElseThrow()) {
             assertThat(first).isNotNull();
-            assertThat(ClusterLock.take(dir)).isEmpty();
+            assertThat(ClusterLock.tryAcquire(dir)).isEmpty();
         }
-        try (ClusterLock again = ClusterLock.take(dir).orElseThrow()) {
+        try (ClusterLock again = ClusterLock.tryAcquire(dir).orElseThrow()) {
             assertThat(again).isNotNull();
         }
     }
 
-    private static Endpoints endpoints(long startedMs, String... names) {
+    private static Endpoints createEndpoints(long startedMs, String... names) {
         List<Endpoints.Node> nodes = new java.util.ArrayList<>();
         for (String name : names) {
             nodes.add(new Endpoints.Node(nodes.size() + 1, name, "127.0.0.1", 7101 + nodes.size()));

@@ -9,9 +9,9 @@ import org.junit.jupiter.api.Test;
 
 /** Tests deriving a new cluster's topology from a cluster whose nodes or groups have changed. */
 class InitialTopologyTest {
-    private static final Topology THREE = Topology.defaults("t", 3, 2, 7101);
+    private static final Topology THREE_NODES = Topology.defaults("t", 3, 2, 7101);
 
-    private static List<String> shape(Topology topology) {
+    private static List<String> describe(Topology topology) {
         List<String> lines = new java.util.ArrayList<>();
         topology.nodes().forEach(node -> lines.add(node.id() + " " + node.name() + " " + node.port()));
         lines.add("controller " + topology.controller());
@@ -20,21 +20,21 @@ class InitialTopologyTest {
     }
 
     @Test
-    void aTopologyWhoseNodesStayedIsLeftAsItIs() {
-        Topology own = Topology.parse("t", """
+    void topologyWithoutMembershipChangesIsUnchanged() {
+        Topology topology = Topology.parse("t", """
                 cluster: t
                 nodes: { a: { heap: 96m }, b: , c: }
                 controller: [c, a]
                 groups: { g: [c, b], h: [b] }
                 """);
-        assertThat(InitialTopology.of(own)).isEqualTo(own);
-        assertThat(InitialTopology.of(own, own.shardMap())).isEqualTo(own);
+        assertThat(InitialTopology.of(topology)).isEqualTo(topology);
+        assertThat(InitialTopology.of(topology, topology.shardMap())).isEqualTo(topology);
     }
 
     @Test
-    void whoCameBeginsItAndTakesThePlaceOfWhoWent() {
-        Topology grown = THREE.adding(4, "n4", "127.0.0.1", 7104);
-        assertThat(shape(InitialTopology.of(grown)))
+    void addedNodesBecomeFoundingMembersAndReplaceRemovedNodes() {
+        Topology grown = THREE_NODES.adding(4, "n4", "127.0.0.1", 7104);
+        assertThat(describe(InitialTopology.of(grown)))
                 .containsExactly(
                         "1 n1 7101",
                         "2 n2 7102",
@@ -48,7 +48,7 @@ class InitialTopologyTest {
         assertThat(InitialTopology.of(other).nodes())
                 .noneMatch(Topology.Node::added)
                 .noneMatch(Topology.Node::removed);
-        assertThat(shape(InitialTopology.of(other)))
+        assertThat(describe(InitialTopology.of(other)))
                 .containsExactly(
                         "1 n3 7103",
                         "2 n4 7104",
@@ -57,14 +57,14 @@ class InitialTopologyTest {
                         "controller [1, 2, 3]",
                         "1 g1 [1, 2, 3]",
                         "2 g2 [1, 2, 4]");
-        assertThat(shape(InitialTopology.of(THREE.removing(2))))
+        assertThat(describe(InitialTopology.of(THREE_NODES.removing(2))))
                 .containsExactly("1 n1 7101", "2 n3 7103", "controller [1, 2]", "1 g1 [1, 2]", "2 g2 [1, 2]");
     }
 
     @Test
-    void groupsThatJoinedAndLeftAreAsTheyAreNow() {
-        Topology recorded = THREE.adding(4, "n4", "127.0.0.1", 7104).removing(2);
-        ShardMap now = new ShardMap(
+    void groupsAreTakenFromCurrentShardMap() {
+        Topology recorded = THREE_NODES.adding(4, "n4", "127.0.0.1", 7104).removing(2);
+        ShardMap currentMap = new ShardMap(
                 9,
                 4,
                 "t",
@@ -79,7 +79,7 @@ class InitialTopologyTest {
                         new ShardMap.Node(1, "n1", "127.0.0.1", 7101),
                         new ShardMap.Node(3, "n3", "127.0.0.1", 7103)),
                 ShardMap.Steering.FREE);
-        assertThat(shape(InitialTopology.of(recorded, now)))
+        assertThat(describe(InitialTopology.of(recorded, currentMap)))
                 .containsExactly(
                         "1 n1 7101", "2 n3 7103", "3 n4 7104", "controller [1, 2, 3]", "1 g1 [1, 2, 3]", "2 g3 [2, 3]");
     }

@@ -18,15 +18,15 @@ class ProcessRefTest {
     private Process child;
 
     @AfterEach
-    void end() throws InterruptedException {
+    void killChild() throws InterruptedException {
         if (child != null) {
             child.destroyForcibly().waitFor();
         }
     }
 
     @Test
-    void aProcessIsRunningUntilItEnds() throws Exception {
-        ProcessRef ref = start();
+    void processIsRunningUntilItExits() throws Exception {
+        ProcessRef ref = startChild();
         assertThat(ref.life()).isEqualTo(Life.RUNNING);
         ref.kill();
         assertThat(child.waitFor(10, TimeUnit.SECONDS)).isTrue();
@@ -34,39 +34,42 @@ class ProcessRefTest {
     }
 
     @Test
-    void aRecycledPidIsAnotherProcess() throws Exception {
-        ProcessRef now = start();
-        ProcessRef before = new ProcessRef(now.pid(), now.startMs() - 600_000, olderTick(now.born()));
-        assertThat(before.life()).isEqualTo(Life.GONE);
-        before.kill();
-        before.terminate();
-        assertThatThrownBy(before::pause).isInstanceOf(IOException.class);
-        assertThat(now.life()).isEqualTo(Life.RUNNING);
+    void reusedPidIsTreatedAsDifferentProcess() throws Exception {
+        ProcessRef current = startChild();
+        ProcessRef stale =
+                new ProcessRef(current.pid(), current.startMs() - 600_000, withEarlierStartTick(current.born()));
+        assertThat(stale.life()).isEqualTo(Life.GONE);
+        stale.kill();
+        stale.terminate();
+        assertThatThrownBy(stale::pause).isInstanceOf(IOException.class);
+        assertThat(current.life()).isEqualTo(Life.RUNNING);
         assertThat(child.isAlive()).isTrue();
     }
 
     @Test
-    void nobodysProcessIsGone() {
+    void pidZeroIsReportedAsExited() {
         assertThat(new ProcessRef(0, 0, "").life()).isEqualTo(Life.GONE);
     }
 
     @Test
-    void withoutATickTheStartTimeTellsProcessesApart() throws Exception {
-        ProcessRef now = start();
-        assertThat(new ProcessRef(now.pid(), now.startMs() + 1_000, "").life()).isEqualTo(Life.RUNNING);
-        assertThat(new ProcessRef(now.pid(), now.startMs() - 60_000, "").life()).isEqualTo(Life.GONE);
+    void startTimeIdentifiesProcessWhenStartTickIsUnknown() throws Exception {
+        ProcessRef current = startChild();
+        assertThat(new ProcessRef(current.pid(), current.startMs() + 1_000, "").life())
+                .isEqualTo(Life.RUNNING);
+        assertThat(new ProcessRef(current.pid(), current.startMs() - 60_000, "").life())
+                .isEqualTo(Life.GONE);
     }
 
     @Test
-    void aStepOfTheWallClockDoesNotMakeAProcessAnother() throws Exception {
-        ProcessRef now = start();
-        assertThat(new ProcessRef(now.pid(), now.startMs() - 3_600_000, now.born()).life())
+    void wallClockJumpDoesNotChangeProcessIdentity() throws Exception {
+        ProcessRef current = startChild();
+        assertThat(new ProcessRef(current.pid(), current.startMs() - 3_600_000, current.born()).life())
                 .isEqualTo(Life.RUNNING);
     }
 
     @Test
-    void aPausedProcessIsSeenAsPausedAndGoesOnWhenResumed() throws Exception {
-        ProcessRef ref = start();
+    void pauseAndResumeAreReflectedInProcessState() throws Exception {
+        ProcessRef ref = startChild();
         ref.pause();
         await().until(() -> ref.life() == Life.PAUSED);
         ref.resume();
@@ -74,8 +77,8 @@ class ProcessRefTest {
     }
 
     @Test
-    void whatWasRecordedIsCorrectedByWhatIs() throws Exception {
-        ProcessRef ref = start();
+    void recordedStateIsReconciledWithActualProcessState() throws Exception {
+        ProcessRef ref = startChild();
         NodeRun run = new NodeRun(ref, NodeRun.State.RUNNING, 0);
         ref.pause();
         await().until(() -> run.now() == NodeRun.State.PAUSED);
@@ -87,29 +90,29 @@ class ProcessRefTest {
     }
 
     @Test
-    void theHolderOfAPortIsFound() throws Exception {
+    void findsProcessListeningOnPort() throws Exception {
         int port;
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             port = socket.getLocalPort();
-            assertThat(PortHolder.free("127.0.0.1", port)).isFalse();
-            assertThat(PortHolder.of(port).orElseThrow().pid())
+            assertThat(PortHolder.isPortFree("127.0.0.1", port)).isFalse();
+            assertThat(PortHolder.findByPort(port).orElseThrow().pid())
                     .isEqualTo(ProcessHandle.current().pid());
         }
-        assertThat(PortHolder.free("127.0.0.1", port)).isTrue();
-        assertThat(PortHolder.of(port)).isEmpty();
+        assertThat(PortHolder.isPortFree("127.0.0.1", port)).isTrue();
+        assertThat(PortHolder.findByPort(port)).isEmpty();
     }
 
     @Test
-    void aHostThatIsNotThisMachineIsNoPortInUse() {
-        assertThatThrownBy(() -> PortHolder.free("192.0.2.1", 7101)).isInstanceOf(IOException.class);
+    void nonLocalAddressFailsInsteadOfReportingPortInUse() {
+        assertThatThrownBy(() -> PortHolder.isPortFree("192.0.2.1", 7101)).isInstanceOf(IOException.class);
     }
 
-    private ProcessRef start() throws IOException {
+    private ProcessRef startChild() throws IOException {
         child = new ProcessBuilder("/bin/sh", "-c", "while :; do sleep 0.1; done").start();
         return ProcessRef.of(child.pid()).orElseThrow();
     }
 
-    private static String olderTick(String born) {
+    private static String withEarlierStartTick(String born) {
         int slash = born.indexOf('/');
         return born.substring(0, slash + 1) + (Long.parseLong(born.substring(slash + 1)) - 60_000);
     }

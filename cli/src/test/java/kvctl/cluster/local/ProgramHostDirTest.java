@@ -14,33 +14,33 @@ class ProgramHostDirTest {
     @TempDir
     Path temp;
 
-    private ProgramHostDir stage;
+    private ProgramHostDir hostDir;
 
     @BeforeEach
-    void recordAStage() throws IOException {
-        stage = stageIn(temp.resolve("home"));
-        stage.write(ProcessRef.self());
+    void recordHostProcess() throws IOException {
+        hostDir = hostDirIn(temp.resolve("home"));
+        hostDir.writeProcess(ProcessRef.self());
     }
 
     /** If the host were not found through a symbolic link, the next node start would launch a second host. */
     @Test
-    void aStageIsFoundThroughALinkToItsHome() throws IOException {
-        ProgramHostDir linked = stageIn(Files.createSymbolicLink(temp.resolve("link"), temp.resolve("home")));
-        assertThat(linked.process()).contains(ProcessRef.self());
-        linked.write(ProcessRef.self());
-        assertThat(stage.process()).contains(ProcessRef.self());
+    void hostIsFoundThroughSymlinkToStateDirectory() throws IOException {
+        ProgramHostDir linked = hostDirIn(Files.createSymbolicLink(temp.resolve("link"), temp.resolve("home")));
+        assertThat(linked.runningProcess()).contains(ProcessRef.self());
+        linked.writeProcess(ProcessRef.self());
+        assertThat(hostDir.runningProcess()).contains(ProcessRef.self());
     }
 
     @Test
-    void aCopyOfTheDirectoryHasNoStage() throws IOException {
-        ProgramHostDir copy = stageIn(temp.resolve("copy"));
+    void copiedDirectoryHasNoRunningHost() throws IOException {
+        ProgramHostDir copy = hostDirIn(temp.resolve("copy"));
         Files.copy(
-                stage.root().resolve("process.properties"),
+                hostDir.root().resolve("process.properties"),
                 Files.createDirectories(copy.root()).resolve("process.properties"));
-        assertThat(copy.process()).isEmpty();
+        assertThat(copy.runningProcess()).isEmpty();
     }
 
-    private static ProgramHostDir stageIn(Path home) {
+    private static ProgramHostDir hostDirIn(Path home) {
         return ProgramHostDir.of(ClusterDir.of(home, "program"));
     }
 }

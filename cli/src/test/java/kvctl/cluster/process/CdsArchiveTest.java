@@ -16,39 +16,39 @@ class CdsArchiveTest {
     Path temp;
 
     @Test
-    void onlyAnArchiveThatIsNewerThanTheJarIsUsed() throws IOException {
+    void archiveIsUsedOnlyIfNewerThanJar() throws IOException {
         Path jar = Files.writeString(temp.resolve("kvctl"), "jar");
         CdsArchive archive =
                 new CdsArchive(Map.of("XDG_CACHE_HOME", temp.resolve("cache").toString()), jar);
-        assertThat(archive.nodeFlag()).isEmpty();
-        Files.createDirectories(archive.node().getParent());
-        Files.writeString(archive.node(), "archive");
+        assertThat(archive.nodeJvmFlag()).isEmpty();
+        Files.createDirectories(archive.nodeArchive().getParent());
+        Files.writeString(archive.nodeArchive(), "archive");
         Files.setLastModifiedTime(jar, FileTime.fromMillis(1_000));
-        assertThat(archive.nodeFlag()).contains("-XX:SharedArchiveFile=" + archive.node());
-        Files.setLastModifiedTime(archive.node(), FileTime.fromMillis(500));
-        assertThat(archive.nodeFlag()).isEmpty();
+        assertThat(archive.nodeJvmFlag()).contains("-XX:SharedArchiveFile=" + archive.nodeArchive());
+        Files.setLastModifiedTime(archive.nodeArchive(), FileTime.fromMillis(500));
+        assertThat(archive.nodeJvmFlag()).isEmpty();
     }
 
     @Test
-    void archivesAreMadeByThemselvesOnceForEachJar() throws IOException {
+    void backgroundBuildIsAttemptedOncePerJar() throws IOException {
         Path jar = Files.writeString(temp.resolve("kvctl"), "no jar, so it comes to nothing");
         Files.setLastModifiedTime(jar, FileTime.fromMillis(1_000));
         Path cache = temp.resolve("cache");
         CdsArchive archive = new CdsArchive(Map.of("XDG_CACHE_HOME", cache.toString()), jar);
-        assertThat(archive.buildLater()).isTrue();
-        assertThat(archive.buildLater()).as("it was tried").isFalse();
+        assertThat(archive.buildInBackground()).isTrue();
+        assertThat(archive.buildInBackground()).as("it was tried").isFalse();
         Files.setLastModifiedTime(jar, FileTime.fromMillis(System.currentTimeMillis() + 60_000));
-        assertThat(archive.buildLater()).as("another jar").isTrue();
+        assertThat(archive.buildInBackground()).as("another jar").isTrue();
 
         Path file = Files.writeString(temp.resolve("file"), "no folder can be made in it");
-        assertThat(new CdsArchive(Map.of("XDG_CACHE_HOME", file.toString()), jar).buildLater())
+        assertThat(new CdsArchive(Map.of("XDG_CACHE_HOME", file.toString()), jar).buildInBackground())
                 .isFalse();
     }
 
     @Test
-    void eachJarAndEachJavaHasItsOwn() throws IOException {
+    void archivePathDependsOnJarAndJavaVersion() throws IOException {
         Map<String, String> env = Map.of("XDG_CACHE_HOME", temp.toString());
-        Path node = new CdsArchive(env, Path.of("/opt/a b/kvctl")).node();
+        Path node = new CdsArchive(env, Path.of("/opt/a b/kvctl")).nodeArchive();
         assertThat(node.getParent()).isEqualTo(temp.resolve("kvctl/opt/a b/kvctl"));
         assertThat(node.getFileName().toString()).isEqualTo("node-" + System.getProperty("java.version") + ".jsa");
     }

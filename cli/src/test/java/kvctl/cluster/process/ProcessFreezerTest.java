@@ -14,53 +14,53 @@ import org.junit.jupiter.api.Test;
 
 /** Tests that suspended processes resume when the freezer is closed or its JVM is killed. */
 final class ProcessFreezerTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private Process process;
     private ProcessRef ref;
 
     @BeforeEach
-    void start() throws Exception {
+    void startProcess() throws Exception {
         process = new ProcessBuilder("sleep", "100").start();
         ref = ProcessRef.of(process.pid()).orElseThrow();
     }
 
     @AfterEach
-    void end() {
+    void killProcess() {
         process.destroyForcibly();
     }
 
     @Test
-    void lastsUntilItIsClosed() throws Exception {
+    void processStaysSuspendedUntilFreezerIsClosed() throws Exception {
         assertThat(ref.isStill()).isFalse();
-        try (ProcessFreezer standstill = new ProcessFreezer(List.of(new ProcessRef(999_999_999, 0, ""), ref))) {
+        try (ProcessFreezer freezer = new ProcessFreezer(List.of(new ProcessRef(999_999_999, 0, ""), ref))) {
             assertThat(ref.isStill()).isTrue();
-            assertThat(standstill.ms()).isNotNegative();
+            assertThat(freezer.elapsedMs()).isNotNegative();
         }
         assertThat(ref.life()).isEqualTo(Life.RUNNING);
     }
 
     @Test
-    void endsAlsoWithItsMakerHoweverThatEnds() throws Exception {
-        Process maker = new ProcessBuilder(
+    void processResumesWhenOwningJvmIsKilled() throws Exception {
+        Process owner = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "-cp",
                         System.getProperty("java.class.path"),
-                        Maker.class.getName(),
+                        FreezerOwner.class.getName(),
                         Long.toString(process.pid()))
                 .inheritIO()
                 .start();
         try {
-            await().atMost(PATIENCE).until(() -> ref.life() == Life.PAUSED);
+            await().atMost(TIMEOUT).until(() -> ref.life() == Life.PAUSED);
         } finally {
-            maker.destroyForcibly().waitFor();
+            owner.destroyForcibly().waitFor();
         }
-        await().atMost(PATIENCE).until(() -> ref.life() == Life.RUNNING);
+        await().atMost(TIMEOUT).until(() -> ref.life() == Life.RUNNING);
     }
 
     /** A helper program that suspends a process and never resumes it. */
-    static final class Maker {
-        private Maker() {}
+    static final class FreezerOwner {
+        private FreezerOwner() {}
 
         public static void main(String[] args) throws Exception {
             new ProcessFreezer(List.of(ProcessRef.of(Long.parseLong(args[0])).orElseThrow()));

@@ -15,50 +15,55 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests placeholder substitution in an external program's command, and the messages that explain its exit. */
 final class ProgramCommandTest {
     @TempDir
-    Path folder;
+    Path workingDir;
 
     @ParameterizedTest
     @ValueSource(strings = {"/plain", "/with blank", "/it's", "/\"$HOME\" `id` \\ *", "/{name}"})
-    void aShellReadsAPathAsItIsBetweenAnyQuotes(String path) throws Exception {
+    void substitutedPathIsReadLiterallyInsideAnyQuotes(String path) throws Exception {
         String command = "printf '%s|' {data} \"a {data}/x\" 'b {data}' \\\" {data} {other} ${data}";
-        String line = ProgramCommand.filled(command, Map.of("data", path, "name", "n1"));
-        byte[] said = new ProcessBuilder("/bin/sh", "-c", line)
+        String line = ProgramCommand.substitutePlaceholders(command, Map.of("data", path, "name", "n1"));
+        byte[] output = new ProcessBuilder("/bin/sh", "-c", line)
                 .start()
                 .getInputStream()
                 .readAllBytes();
-        assertThat(new String(said, UTF_8)).isEqualTo("%1$s|a %1$s/x|b %1$s|\"|%1$s|{other}|".formatted(path));
+        assertThat(new String(output, UTF_8)).isEqualTo("%1$s|a %1$s/x|b %1$s|\"|%1$s|{other}|".formatted(path));
     }
 
     @Test
-    void aProgramThatCannotRunIsToldWhy() throws Exception {
-        Files.writeString(folder.resolve("plain.py"), "#!/bin/sh\n");
-        Files.writeString(folder.resolve("crlf.py"), "#!/bin/sh\r\n").toFile().setExecutable(true);
-        Files.writeString(folder.resolve("odd.py"), "#!/no/python\n").toFile().setExecutable(true);
-        assertThat(why("./gone x")).isEqualTo("n1 can't run: there is no ./gone in " + folder + ".");
-        assertThat(why("./plain.py"))
+    void explainsWhyProgramCannotRun() throws Exception {
+        Files.writeString(workingDir.resolve("plain.py"), "#!/bin/sh\n");
+        Files.writeString(workingDir.resolve("crlf.py"), "#!/bin/sh\r\n")
+                .toFile()
+                .setExecutable(true);
+        Files.writeString(workingDir.resolve("odd.py"), "#!/no/python\n")
+                .toFile()
+                .setExecutable(true);
+        assertThat(runAndDescribeExit("./gone x")).isEqualTo("n1 can't run: there is no ./gone in " + workingDir + ".");
+        assertThat(runAndDescribeExit("./plain.py"))
                 .isEqualTo("n1 can't run: ./plain.py is not executable.\nhint: chmod +x ./plain.py");
-        assertThat(why("plain.py")).contains("write ./plain.py");
-        assertThat(why("'./crlf.py'")).contains("./crlf.py has Windows line ends.");
-        assertThat(why("./odd.py")).contains("names /no/python, which does not exist");
-        assertThat(why("exit 3")).endsWith("exit code 3 before it was ready, and wrote nothing to standard error.");
+        assertThat(runAndDescribeExit("plain.py")).contains("write ./plain.py");
+        assertThat(runAndDescribeExit("'./crlf.py'")).contains("./crlf.py has Windows line ends.");
+        assertThat(runAndDescribeExit("./odd.py")).contains("names /no/python, which does not exist");
+        assertThat(runAndDescribeExit("exit 3"))
+                .endsWith("exit code 3 before it was ready, and wrote nothing to standard error.");
     }
 
     @Test
-    void theLastWordsAreThoseOfTheError() {
-        ProgramCommand command = new ProgramCommand("node a.js", folder.toString());
+    void exitMessageQuotesErrorLineFromLog() {
+        ProgramCommand command = new ProgramCommand("node a.js", workingDir.toString());
         List<String> log = List.of("TypeError: x is undefined", "    at error (a.js:1)", "", "Node.js v20");
-        assertThat(command.whyEnded("n1", 1, true, log))
+        assertThat(command.describeExit("n1", 1, true, log))
                 .isEqualTo("n1 ended with exit code 1. Its last words: TypeError: x is undefined");
-        assertThat(command.whyEnded("n1", 139, true, List.of("\u001b[2Jbye")))
+        assertThat(command.describeExit("n1", 139, true, List.of("\u001b[2Jbye")))
                 .startsWith("n1 was ended by signal 11.")
                 .doesNotContain("\u001b");
     }
 
-    private String why(String line) throws Exception {
+    private String runAndDescribeExit(String line) throws Exception {
         int code = new ProcessBuilder("/bin/sh", "-c", line)
-                .directory(folder.toFile())
+                .directory(workingDir.toFile())
                 .start()
                 .waitFor();
-        return new ProgramCommand(line, folder.toString()).whyEnded("n1", code, false, List.of());
+        return new ProgramCommand(line, workingDir.toString()).describeExit("n1", code, false, List.of());
     }
 }

@@ -14,7 +14,7 @@ sealed interface BackupBlock {
     /** The first line of every backup file, which identifies the file type. */
     byte[] MAGIC = {'k', 'v', 'c', 't', 'l', ' ', 'b', 'a', 'c', 'k', 'u', 'p', '\n'};
 
-    int FORMAT = 1;
+    int FORMAT_VERSION = 1;
 
     /** The size of a block's header, which holds the length of the body and the checksum. */
     int HEADER_BYTES = 8;
@@ -25,46 +25,46 @@ sealed interface BackupBlock {
      * @param release the kvctl release that wrote the file
      * @param createdMs the creation time in milliseconds since the epoch
      */
-    record Head(String cluster, String release, long createdMs, int shards) implements BackupBlock {}
+    record FileHeader(String cluster, String release, long createdMs, int shards) implements BackupBlock {}
 
     /**
      * Marks the start of a shard's rows. Earlier rows of the same shard come from a failed attempt and must be ignored.
      */
-    record Shard(int id, long version) implements BackupBlock {}
+    record ShardStart(int id, long version) implements BackupBlock {}
 
     /** A page of keys and values that belong to the shard of the preceding {@link ShardStart}. */
     record Rows(List<Response.Row> rows) implements BackupBlock {}
 
     /** The last block of a backup file. A file without it is truncated. */
-    record End() implements BackupBlock {}
+    record EndMarker() implements BackupBlock {}
 
     /**
      * Encodes the header and body of this block. The checksum covers {@code blockIndex}, the block's position in the
      * file.
      */
-    default byte[] toBytes(long number) {
+    default byte[] toBytes(long blockIndex) {
         BytesWriter out = new BytesWriter();
         out.u64(0);
-        if (this instanceof Head head) {
+        if (this instanceof FileHeader head) {
             out.u8(1);
-            out.varint(FORMAT);
+            out.varint(FORMAT_VERSION);
             out.string(head.cluster());
             out.string(head.release());
             out.varint(head.createdMs());
             out.varint(head.shards());
-        } else if (this instanceof Shard shard) {
+        } else if (this instanceof ShardStart shard) {
             out.u8(2);
             out.varint(shard.id());
             out.varint(shard.version());
         } else if (this instanceof Rows rows) {
             // If no key has a TTL, the older block type is used so that earlier releases can read the file.
-            boolean hasEnds = Response.Row.anyEnds(rows.rows());
-            out.u8(hasEnds ? 5 : 3);
+            boolean hasTtls = Response.Row.anyEnds(rows.rows());
+            out.u8(hasTtls ? 5 : 3);
             for (Response.Row row : rows.rows()) {
                 out.bytes(row.key());
                 out.bytes(row.value());
                 out.varint(row.version());
-                if (hasEnds) {
+                if (hasTtls) {
                     out.varint(row.ttlMs());
                 }
             }
@@ -72,15 +72,15 @@ sealed interface BackupBlock {
             out.u8(4);
         }
         out.setU32(0, out.size() - HEADER_BYTES);
-        out.setU32(4, crc(number, out.array(), HEADER_BYTES, out.size() - HEADER_BYTES));
+        out.setU32(4, computeChecksum(blockIndex, out.array(), HEADER_BYTES, out.size() - HEADER_BYTES));
         return out.toBytes();
     }
 
-    static int crc(long number, byte[] bytes, int from, int length) {
-        BytesWriter place = new BytesWriter(8);
-        place.u64(number);
+    static int computeChecksum(long blockIndex, byte[] bytes, int from, int length) {
+        BytesWriter indexBytes = new BytesWriter(8);
+        indexBytes.u64(blockIndex);
         CRC32C crc = new CRC32C();
-        crc.update(place.array(), 0, place.size());
+        crc.update(indexBytes.array(), 0, indexBytes.size());
         crc.update(bytes, from, length);
         return (int) crc.getValue();
     }
@@ -90,32 +90,32 @@ sealed interface BackupBlock {
      *
      * @throws ProtocolException if a later release wrote the block in a format that this release cannot read
      */
-    static BackupBlock read(byte[] body) throws ProtocolException {
+    static BackupBlock decode(byte[] body) throws ProtocolException {
         BytesReader in = new BytesReader(body);
         int kind = in.u8();
-        BackupBlock part = switch (kind) {
-            case 1 -> readHead(in);
-            case 2 -> new Shard(in.varint(Limits.MAX_SHARDS - 1), in.varint());
+        BackupBlock block = switch (kind) {
+            case 1 -> readFileHeader(in);
+            case 2 -> new ShardStart(in.varint(Limits.MAX_SHARDS - 1), in.varint());
             case 3, 5 -> readRows(in, kind == 5);
-            case 4 -> new End();
+            case 4 -> new EndMarker();
             default -> throw new ProtocolException("it has parts of the kind " + kind);
         };
         in.end();
-        return part;
+        return block;
     }
 
-    private static Head readHead(BytesReader in) throws ProtocolException {
+    private static FileHeader readFileHeader(BytesReader in) throws ProtocolException {
         long format = in.varint();
-        if (format != FORMAT) {
+        if (format != FORMAT_VERSION) {
             throw new ProtocolException("its format is " + format);
         }
-        return new Head(in.string(), in.string(), in.varint(), in.varint(Limits.MAX_SHARDS));
+        return new FileHeader(in.string(), in.string(), in.varint(), in.varint(Limits.MAX_SHARDS));
     }
 
-    private static Rows readRows(BytesReader in, boolean hasEnds) throws ProtocolException {
+    private static Rows readRows(BytesReader in, boolean hasTtls) throws ProtocolException {
         List<Response.Row> rows = new ArrayList<>();
         while (in.remaining() > 0) {
-            rows.add(new Response.Row(in.bytes(), in.bytes(), in.varint(), hasEnds ? in.varint() : 0));
+            rows.add(new Response.Row(in.bytes(), in.bytes(), in.varint(), hasTtls ? in.varint() : 0));
         }
         return new Rows(rows);
     }

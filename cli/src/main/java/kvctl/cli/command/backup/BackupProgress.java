@@ -9,43 +9,44 @@ import kvctl.cli.core.shell.Shell;
  * in place; otherwise a new line is printed every few seconds.
  */
 final class BackupProgress {
-    private static final long REDRAW_NS = 200_000_000;
-    private static final long REPEAT_NS = 5_000_000_000L;
+    private static final long REDRAW_INTERVAL_NS = 200_000_000;
+    private static final long LOG_INTERVAL_NS = 5_000_000_000L;
 
     private final Shell shell;
     private final Console console;
-    private final String what;
-    private final boolean inPlace;
-    private long toldNs = System.nanoTime();
-    private boolean drawn;
+    private final String verb;
+    private final boolean redrawsInPlace;
+    private long lastUpdateNs = System.nanoTime();
+    private boolean hasLineToErase;
 
     /**
      * Creates a progress reporter.
      *
      * @param verb the past participle that describes the work in each line, such as {@code saved}
      */
-    BackupProgress(Shell shell, String what) {
+    BackupProgress(Shell shell, String verb) {
         this.shell = shell;
         this.console = shell.console();
-        this.what = what;
-        this.inPlace = console.errIsTty() && !"dumb".equals(console.env().get("TERM"));
+        this.verb = verb;
+        this.redrawsInPlace = console.errIsTty() && !"dumb".equals(console.env().get("TERM"));
     }
 
     /** Prints the progress, unless quiet mode is on or the previous update was too recent. */
-    void at(long keys, long allKeys) {
+    void update(long keys, long totalKeys) {
         long nowNs = System.nanoTime();
-        if (shell.settings().quiet() || nowNs - toldNs < (inPlace ? REDRAW_NS : REPEAT_NS)) {
+        if (shell.settings().quiet()
+                || nowNs - lastUpdateNs < (redrawsInPlace ? REDRAW_INTERVAL_NS : LOG_INTERVAL_NS)) {
             return;
         }
-        toldNs = nowNs;
+        lastUpdateNs = nowNs;
         String line = String.format(
                 Locale.ROOT,
                 "%3d %%  %s %d of %d keys",
-                allKeys == 0 ? 100 : Math.min(100, 100 * keys / allKeys),
-                what,
+                totalKeys == 0 ? 100 : Math.min(100, 100 * keys / totalKeys),
+                verb,
                 keys,
-                allKeys);
-        console.note((drawn ? "\u001b[1A\u001b[2K" : "") + line);
-        drawn = inPlace;
+                totalKeys);
+        console.printErr((hasLineToErase ? "\u001b[1A\u001b[2K" : "") + line);
+        hasLineToErase = redrawsInPlace;
     }
 }

@@ -16,34 +16,34 @@ final class BackupReader implements Closeable {
     private static final int BUFFER_BYTES = 1 << 16;
 
     private final InputStream in;
-    private final String name;
-    private long number;
-    private long at;
-    private boolean ended;
+    private final String fileName;
+    private long blockIndex;
+    private long offset;
+    private boolean reachedEnd;
 
     /**
      * Creates a reader and checks that the stream starts with the magic line of a backup file.
      *
      * @param fileName the name to use in error messages
      */
-    BackupReader(InputStream in, String name) throws IOException {
+    BackupReader(InputStream in, String fileName) throws IOException {
         this.in = new BufferedInputStream(in, BUFFER_BYTES);
-        this.name = name;
+        this.fileName = fileName;
         byte[] magic = this.in.readNBytes(BackupBlock.MAGIC.length);
         if (!Arrays.equals(magic, BackupBlock.MAGIC)) {
-            throw unusable(name + " is not a backup made by kvctl, or its first line is damaged");
+            throw invalidBackupError(fileName + " is not a backup made by kvctl, or its first line is damaged");
         }
-        at = magic.length;
+        offset = magic.length;
     }
 
     /** Returns the number of bytes read so far. */
-    long bytes() {
-        return at;
+    long bytesRead() {
+        return offset;
     }
 
     /** Returns the number of blocks read so far. */
-    long parts() {
-        return number;
+    long blocksRead() {
+        return blockIndex;
     }
 
     /**
@@ -52,51 +52,52 @@ final class BackupReader implements Closeable {
      * @throws UserException if the file is corrupt or truncated; the message gives the block and the byte offset
      */
     BackupBlock next() throws IOException {
-        if (ended) {
+        if (reachedEnd) {
             if (in.read() >= 0) {
-                throw unusable(name + " has extra data after its end, at byte " + at);
+                throw invalidBackupError(fileName + " has extra data after its end, at byte " + offset);
             }
             return null;
         }
         byte[] header = in.readNBytes(BackupBlock.HEADER_BYTES);
         if (header.length < BackupBlock.HEADER_BYTES) {
-            throw cutOff();
+            throw truncatedFileError();
         }
         try {
-            BytesReader numbers = new BytesReader(header);
-            int length = numbers.u32();
-            int crc = numbers.u32();
+            BytesReader headerFields = new BytesReader(header);
+            int length = headerFields.u32();
+            int crc = headerFields.u32();
             if (length < 1 || length > Limits.MAX_FRAME_BYTES) {
-                throw damaged();
+                throw corruptFileError();
             }
             byte[] body = in.readNBytes(length);
             if (body.length < length) {
-                throw cutOff();
+                throw truncatedFileError();
             }
-            if (BackupBlock.crc(number, body, 0, length) != crc) {
-                throw damaged();
+            if (BackupBlock.computeChecksum(blockIndex, body, 0, length) != crc) {
+                throw corruptFileError();
             }
-            BackupBlock part = BackupBlock.read(body);
-            number++;
-            at += BackupBlock.HEADER_BYTES + length;
-            ended = part instanceof BackupBlock.End;
-            return part;
+            BackupBlock block = BackupBlock.decode(body);
+            blockIndex++;
+            offset += BackupBlock.HEADER_BYTES + length;
+            reachedEnd = block instanceof BackupBlock.EndMarker;
+            return block;
         } catch (ProtocolException e) {
-            throw unusable(name + " was written by a release that this one can't read: " + e.getMessage());
+            throw invalidBackupError(
+                    fileName + " was written by a release that this one can't read: " + e.getMessage());
         }
     }
 
-    private UserException damaged() {
-        return unusable(name + " is damaged in part " + number + ", which begins at byte " + at);
+    private UserException corruptFileError() {
+        return invalidBackupError(fileName + " is damaged in part " + blockIndex + ", which begins at byte " + offset);
     }
 
-    private UserException cutOff() {
-        return unusable(name + " ends too early, in part " + number + " at byte " + at
+    private UserException truncatedFileError() {
+        return invalidBackupError(fileName + " ends too early, in part " + blockIndex + " at byte " + offset
                 + ": the file was cut off or is damaged there");
     }
 
-    private static UserException unusable(String what) {
-        return new UserException(ExitCode.CONFIG, what + ". Nothing was restored.", null);
+    private static UserException invalidBackupError(String problem) {
+        return new UserException(ExitCode.CONFIG, problem + ". Nothing was restored.", null);
     }
 
     @Override

@@ -16,46 +16,46 @@ import kvctl.text.UserException;
  * @param lastStartByShard for each shard, the block number of its last start block; a shard has several if its backup
  *     was retried
  */
-record BackupSummary(long version, long keys, Map<Integer, Long> begins) {
+record BackupSummary(long maxVersion, long keys, Map<Integer, Long> lastStartByShard) {
     /**
      * Reads the whole backup file, verifies all checksums and returns its summary.
      *
      * @param fileName the name to use in error messages
      * @throws UserException if the file is corrupt or truncated; the message gives the position
      */
-    static BackupSummary check(Path file, String name) throws IOException {
-        Map<Integer, Long> begins = new HashMap<>();
+    static BackupSummary verify(Path file, String fileName) throws IOException {
+        Map<Integer, Long> lastStartByShard = new HashMap<>();
         Map<Integer, Long> keys = new HashMap<>();
-        long version = 0;
+        long maxVersion = 0;
         int shard = -1;
-        try (BackupReader in = new BackupReader(Files.newInputStream(file), name)) {
-            for (BackupBlock part = in.next(); part != null; part = in.next()) {
-                if (part instanceof BackupBlock.Shard next) {
+        try (BackupReader in = new BackupReader(Files.newInputStream(file), fileName)) {
+            for (BackupBlock block = in.next(); block != null; block = in.next()) {
+                if (block instanceof BackupBlock.ShardStart next) {
                     shard = next.id();
-                    version = Math.max(version, next.version());
-                    begins.put(shard, in.parts());
+                    maxVersion = Math.max(maxVersion, next.version());
+                    lastStartByShard.put(shard, in.blocksRead());
                     keys.put(shard, 0L);
-                } else if (part instanceof BackupBlock.Rows rows) {
+                } else if (block instanceof BackupBlock.Rows rows) {
                     keys.merge(shard, (long) rows.rows().size(), Long::sum);
                 }
             }
         }
         return new BackupSummary(
-                version, keys.values().stream().mapToLong(each -> each).sum(), begins);
+                maxVersion, keys.values().stream().mapToLong(each -> each).sum(), lastStartByShard);
     }
 
     /**
      * Reads the backup file again and passes its rows to the consumer, skipping those from failed attempts to back up a
      * shard.
      */
-    void read(Path file, String name, Consumer<Response.Row> taker) throws IOException {
-        boolean counts = false;
-        try (BackupReader in = new BackupReader(Files.newInputStream(file), name)) {
-            for (BackupBlock part = in.next(); part != null; part = in.next()) {
-                if (part instanceof BackupBlock.Shard next) {
-                    counts = begins.get(next.id()) == in.parts();
-                } else if (part instanceof BackupBlock.Rows rows && counts) {
-                    rows.rows().forEach(taker);
+    void forEachRow(Path file, String fileName, Consumer<Response.Row> consumer) throws IOException {
+        boolean isLastAttempt = false;
+        try (BackupReader in = new BackupReader(Files.newInputStream(file), fileName)) {
+            for (BackupBlock block = in.next(); block != null; block = in.next()) {
+                if (block instanceof BackupBlock.ShardStart next) {
+                    isLastAttempt = lastStartByShard.get(next.id()) == in.blocksRead();
+                } else if (block instanceof BackupBlock.Rows rows && isLastAttempt) {
+                    rows.rows().forEach(consumer);
                 }
             }
         }

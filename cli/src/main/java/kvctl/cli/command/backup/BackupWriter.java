@@ -16,7 +16,7 @@ final class BackupWriter implements Closeable {
     /** The target file, or null if the backup goes to the caller's stream, which is not closed. */
     private final AtomicOutputStream file;
 
-    private long number;
+    private long blockIndex;
     private long bytes;
 
     /** Creates a writer for a stream. Closing the writer does not close the stream. */
@@ -31,28 +31,28 @@ final class BackupWriter implements Closeable {
         bytes = BackupBlock.MAGIC.length;
     }
 
-    static BackupWriter to(Path file) throws IOException {
-        AtomicOutputStream whole = AtomicOutputStream.to(file);
-        return new BackupWriter(whole, whole);
+    static BackupWriter forFile(Path file) throws IOException {
+        AtomicOutputStream atomicFile = AtomicOutputStream.open(file);
+        return new BackupWriter(atomicFile, atomicFile);
     }
 
     /** Returns the number of bytes written so far. */
-    long bytes() {
+    long bytesWritten() {
         return bytes;
     }
 
-    void write(BackupBlock part) throws IOException {
-        byte[] next = part.toBytes(number++);
-        out.write(next);
-        bytes += next.length;
+    void write(BackupBlock block) throws IOException {
+        byte[] encoded = block.toBytes(blockIndex++);
+        out.write(encoded);
+        bytes += encoded.length;
     }
 
     /** Writes the end marker and flushes the output. If the target is a file, this also gives it its final name. */
-    void end() throws IOException {
-        write(new BackupBlock.End());
+    void finish() throws IOException {
+        write(new BackupBlock.EndMarker());
         out.flush();
         if (file != null) {
-            file.end();
+            file.commit();
         }
     }
 

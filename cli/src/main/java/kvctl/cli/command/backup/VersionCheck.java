@@ -16,7 +16,7 @@ final class VersionCheck {
      * The timeout of the version request to each node. It is long so that a busy node is not mistaken for an old one,
      * which rejects the request immediately.
      */
-    private static final long NODE_MS = 30_000;
+    private static final long VERSION_REQUEST_TIMEOUT_MS = 30_000;
 
     private VersionCheck() {}
 
@@ -25,19 +25,19 @@ final class VersionCheck {
      *
      * @throws UserException listing the nodes that respond but run a release that is too old
      */
-    static void check(Connection connection, String command) {
-        ClusterView view = connection.view(null);
-        Map<Integer, String> releases = connection.ask(client -> view.versions(client, NODE_MS));
-        List<String> old = view.nodes().stream()
-                .filter(node ->
-                        node.isUp() && !releases.containsKey(node.place().nodeId()))
-                .map(node -> node.place().name())
+    static void requireSupport(Connection connection, String command) {
+        ClusterView view = connection.fetchView(null);
+        Map<Integer, String> releases =
+                connection.call(client -> view.fetchVersions(client, VERSION_REQUEST_TIMEOUT_MS));
+        List<String> outdatedNodes = view.nodes().stream()
+                .filter(node -> node.isUp() && !releases.containsKey(node.info().nodeId()))
+                .map(node -> node.info().name())
                 .toList();
-        if (!old.isEmpty()) {
+        if (!outdatedNodes.isEmpty()) {
             throw new UserException(
                     ExitCode.CONFLICT,
-                    String.join(", ", old) + (old.size() == 1 ? " runs" : " run") + " a release without '" + command
-                            + "'.",
+                    String.join(", ", outdatedNodes) + (outdatedNodes.size() == 1 ? " runs" : " run")
+                            + " a release without '" + command + "'.",
                     "kvctl cluster restart restarts the nodes with this release");
         }
     }

@@ -7,7 +7,7 @@ import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Checkpoint;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -42,15 +42,17 @@ final class CheckpointDeleteCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         ClusterDir dir = ClusterDir.selected(
-                Home.of(shell.console().env()), shell.settings().cluster());
-        Checkpoint checkpoint = Checkpoint.known(dir, name);
-        if (!yes && !ConfirmPrompt.yes(shell.console(), "Delete checkpoint '" + name + "' of '" + dir.name() + "'?")) {
+                KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
+        Checkpoint checkpoint = Checkpoint.requireExisting(dir, name);
+        if (!yes
+                && !ConfirmPrompt.confirm(
+                        shell.console(), "Delete checkpoint '" + name + "' of '" + dir.name() + "'?")) {
             throw new UserException(
                     ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
         }
-        return ClusterLock.holding(shell, dir, () -> {
+        return ClusterLock.withLock(shell, dir, () -> {
             checkpoint.delete();
-            shell.note("Checkpoint '" + name + "' was deleted.");
+            shell.printInfo("Checkpoint '" + name + "' was deleted.");
             return 0;
         });
     }

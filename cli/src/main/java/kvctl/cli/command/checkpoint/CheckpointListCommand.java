@@ -5,12 +5,12 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Checkpoint;
+import kvctl.cluster.local.CheckpointManifest;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Home;
-import kvctl.cluster.local.Manifest;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.protocol.Request;
 import kvctl.text.UserException;
@@ -39,9 +39,9 @@ final class CheckpointListCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         ClusterDir dir = ClusterDir.selected(
-                Home.of(shell.console().env()), shell.settings().cluster());
-        List<Checkpoint> all = Checkpoint.all(dir);
-        try (Rows rows = shell.rows(
+                KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
+        List<Checkpoint> all = Checkpoint.listAll(dir);
+        try (RowWriter rows = shell.openRows(
                 "checkpoint-list",
                 Column.text("checkpoint"),
                 Column.text("saved"),
@@ -52,21 +52,21 @@ final class CheckpointListCommand implements Callable<Integer> {
                 Column.text("leaders"),
                 Column.text("faults"))) {
             for (Checkpoint checkpoint : all) {
-                show(checkpoint, rows);
+                printCheckpoint(checkpoint, rows);
             }
         }
         if (all.isEmpty()) {
-            shell.note("Cluster '" + dir.name() + "' has no checkpoints; kvctl checkpoint save NAME creates one.");
+            shell.printInfo("Cluster '" + dir.name() + "' has no checkpoints; kvctl checkpoint save NAME creates one.");
         }
         return 0;
     }
 
-    private void show(Checkpoint checkpoint, Rows rows) {
-        Manifest manifest;
+    private void printCheckpoint(Checkpoint checkpoint, RowWriter rows) {
+        CheckpointManifest manifest;
         try {
             manifest = checkpoint.manifest();
         } catch (UserException e) {
-            shell.console().note(checkpoint.name() + ": " + e.getMessage());
+            shell.console().printErr(checkpoint.name() + ": " + e.getMessage());
             return;
         }
         List<String> down = manifest.states().keySet().stream()
@@ -75,12 +75,12 @@ final class CheckpointListCommand implements Callable<Integer> {
         List<String> leaders = manifest.leaders().entrySet().stream()
                 .map(each -> each.getKey() + ":" + each.getValue())
                 .toList();
-        rows.row(
+        rows.writeRow(
                 checkpoint.name(),
                 Instant.ofEpochMilli(manifest.savedMs()).toString(),
                 manifest.bytes(),
-                manifest.nodes(State.RUNNING),
-                manifest.nodes(State.PAUSED),
+                manifest.nodesInState(State.RUNNING),
+                manifest.nodesInState(State.PAUSED),
                 down,
                 leaders,
                 manifest.faults().stream().map(Request.InjectFault::description).collect(Collectors.joining("; ")));

@@ -10,15 +10,15 @@ import kvctl.cli.command.cluster.UpPlan;
 import kvctl.cli.command.node.ProcessCommand;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.ConfirmPrompt;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Checkpoint;
+import kvctl.cluster.local.CheckpointManifest;
+import kvctl.cluster.local.CheckpointRestore;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.local.Home;
-import kvctl.cluster.local.Manifest;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.local.Swap;
 import kvctl.cluster.process.OrphanProcess;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
@@ -75,55 +75,57 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = NodeStarter.waitMs(shell, wait);
+        long waitMs = NodeStarter.startTimeoutMs(shell, wait);
         ClusterDir dir = ClusterDir.selected(
-                Home.of(shell.console().env()), shell.settings().cluster());
-        Checkpoint checkpoint = Checkpoint.known(dir, name);
-        Manifest manifest = checkpoint.manifest();
+                KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
+        Checkpoint checkpoint = Checkpoint.requireExisting(dir, name);
+        CheckpointManifest manifest = checkpoint.manifest();
         String saved = Instant.ofEpochMilli(manifest.savedMs()).toString();
         if (!yes
-                && !ConfirmPrompt.yes(
+                && !ConfirmPrompt.confirm(
                         shell.console(),
                         "Everything written to '" + dir.name() + "' since " + saved + " will be lost.")) {
             throw new UserException(
                     ExitCode.UNSAFE, "Not confirmed: nothing was changed.", "--yes restores without asking");
         }
         long startNs = System.nanoTime();
-        ClusterLock.holding(shell, dir, () -> {
+        ClusterLock.withLock(shell, dir, () -> {
             restore(dir, checkpoint, manifest, waitMs);
             return null;
         });
-        try (Rows rows = shell.done(
+        try (RowWriter rows = shell.openConfirmationRow(
                 "checkpoint-restore",
                 Column.text("checkpoint"),
                 Column.text("saved"),
                 Column.number("nodes"),
-                Column.ms("took_ms", "TIME"))) {
-            rows.row(name, saved, manifest.states().size(), (System.nanoTime() - startNs) / 1_000_000);
+                Column.durationMs("took_ms", "TIME"))) {
+            rows.writeRow(name, saved, manifest.states().size(), (System.nanoTime() - startNs) / 1_000_000);
         }
         return 0;
     }
 
-    private void restore(ClusterDir dir, Checkpoint checkpoint, Manifest manifest, long waitMs) throws IOException {
-        Topology topology = topology(dir, checkpoint);
+    private void restore(ClusterDir dir, Checkpoint checkpoint, CheckpointManifest manifest, long waitMs)
+            throws IOException {
+        Topology topology = restoredTopology(dir, checkpoint);
         List<Endpoints.Node> nodes = dir.endpoints().nodes();
-        ShardMap newest = ProcessCommand.surveyForDecision(shell, dir).map();
-        CheckpointSaveCommand.refuseOthers(dir, newest);
-        try (Swap swap = new Swap(checkpoint, topology, () -> shell.pause(0))) {
-            swap(dir, swap, nodes.stream().map(Endpoints.Node::name).toList());
+        ShardMap latestMap = ProcessCommand.pollRunningNodes(shell, dir).map();
+        CheckpointSaveCommand.requireAllNodesLocal(dir, latestMap);
+        try (CheckpointRestore swap = new CheckpointRestore(checkpoint, topology, () -> shell.sleep(0))) {
+            killNodesAndSwapFiles(
+                    dir, swap, nodes.stream().map(Endpoints.Node::name).toList());
         }
         if (dir.launch().isEmpty()) {
             dir.write(manifest.launch());
         }
-        boolean isDone = false;
+        boolean succeeded = false;
         try {
             new CheckpointRestorer(new NodeStarter(shell, dir, topology), manifest, waitMs)
-                    .run(newest == null ? 0 : newest.revision());
-            isDone = true;
+                    .run(latestMap == null ? 0 : latestMap.revision());
+            succeeded = true;
         } finally {
-            if (!isDone) {
+            if (!succeeded) {
                 shell.console()
-                        .note("The data of checkpoint '" + name
+                        .printErr("The data of checkpoint '" + name
                                 + "' is restored, but not everything else. Run the same command again to start over.");
             }
         }
@@ -133,37 +135,37 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
      * Kills all of the cluster's node processes, including unrecorded ones, and puts the checkpoint's files in place. A
      * surviving process would rejoin the cluster with state from after the checkpoint.
      */
-    private void swap(ClusterDir dir, Swap swap, List<String> nodes) throws IOException {
-        boolean isDone = false;
+    private void killNodesAndSwapFiles(ClusterDir dir, CheckpointRestore swap, List<String> nodes) throws IOException {
+        boolean succeeded = false;
         try {
-            ProcessManager fleet = new ProcessManager(dir);
-            fleet.kill(nodes);
+            ProcessManager manager = new ProcessManager(dir);
+            manager.kill(nodes);
             // The program host remembers what the programs reported after the checkpoint, and would flag their restored
             // state as a violation.
-            fleet.endStage();
-            List<OrphanProcess> running = OrphanProcess.all();
+            manager.stopProgramHost();
+            List<OrphanProcess> running = OrphanProcess.findAll();
             for (String node : nodes) {
-                for (ProcessRef process : fleet.unrecorded(node, running)) {
-                    ProcessManager.end(process, 0);
+                for (ProcessRef process : manager.findUnrecordedProcesses(node, running)) {
+                    ProcessManager.stopProcess(process, 0);
                 }
             }
-            swap.run();
-            isDone = true;
+            swap.commit();
+            succeeded = true;
         } finally {
-            if (!isDone) {
-                shell.console().note("The nodes of '" + dir.name() + "' are down; kvctl start all starts them.");
+            if (!succeeded) {
+                shell.console().printErr("The nodes of '" + dir.name() + "' are down; kvctl start all starts them.");
             }
         }
     }
 
     /** Returns a topology that combines the checkpoint's members with the cluster's current addresses and settings. */
-    private static Topology topology(ClusterDir dir, Checkpoint checkpoint) {
+    private static Topology restoredTopology(ClusterDir dir, Checkpoint checkpoint) {
         try {
-            Topology topology = UpPlan.grown(checkpoint.topology(), ProcessCommand.topology(dir));
+            Topology topology = UpPlan.mergeTopologies(checkpoint.topology(), ProcessCommand.readTopology(dir));
             // Validate the result, because two nodes may have used the same port at different times.
             return Topology.parse("topology.yaml", topology.toYaml());
         } catch (TopologyException e) {
-            throw UpPlan.invalid(e);
+            throw UpPlan.toConfigError(e);
         }
     }
 }

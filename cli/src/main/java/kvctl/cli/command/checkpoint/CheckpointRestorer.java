@@ -9,18 +9,18 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiPredicate;
 import java.util.stream.IntStream;
-import kvctl.cli.command.cluster.BootProgress;
 import kvctl.cli.command.cluster.NodeStarter;
+import kvctl.cli.command.cluster.StartupProgressPrinter;
 import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.RunningFaults.Answer;
 import kvctl.cluster.RunningFaults.Question;
+import kvctl.cluster.local.CheckpointManifest;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Manifest;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.process.Boot;
+import kvctl.cluster.process.NodeStartup;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Fault;
@@ -40,29 +40,29 @@ final class CheckpointRestorer {
      * Fault id of the temporary partition around a node that is about to be paused. The fault expires by itself in case
      * this command dies before removing it.
      */
-    private static final String AROUND = "restore";
+    private static final String ISOLATION_FAULT_ID = "restore";
 
-    private static final long AROUND_MS = 60_000;
+    private static final long ISOLATION_DURATION_MS = 60_000;
 
-    private static final long TURN_MS = 2_000;
+    private static final long TRANSFER_ATTEMPT_TIMEOUT_MS = 2_000;
 
-    private static final long NO_LIMIT_BYTES_PER_S = 1L << 40;
+    private static final long UNLIMITED_BYTES_PER_S = 1L << 40;
 
     private final Shell shell;
     private final ClusterDir dir;
-    private final NodeStarter starts;
-    private final Manifest manifest;
+    private final NodeStarter starter;
+    private final CheckpointManifest manifest;
     private final long waitMs;
-    private final BootProgress progress;
+    private final StartupProgressPrinter progress;
     private final List<Topology.Node> started = new ArrayList<>();
 
-    CheckpointRestorer(NodeStarter starts, Manifest manifest, long waitMs) {
-        this.shell = starts.shell();
-        this.dir = starts.dir();
-        this.starts = starts;
+    CheckpointRestorer(NodeStarter starter, CheckpointManifest manifest, long waitMs) {
+        this.shell = starter.shell();
+        this.dir = starter.dir();
+        this.starter = starter;
         this.manifest = manifest;
         this.waitMs = waitMs;
-        this.progress = new BootProgress(shell);
+        this.progress = new StartupProgressPrinter(shell);
     }
 
     /**
@@ -71,38 +71,40 @@ final class CheckpointRestorer {
      * @param revision the revision of the newest shard map that a client may have seen
      */
     void run(long revision) throws IOException {
-        for (Topology.Node node : starts.topology().present()) {
+        for (Topology.Node node : starter.topology().present()) {
             State state = manifest.states().getOrDefault(node.name(), State.NEW);
             if (!state.alive()) {
-                record(node.name(), state);
+                recordNodeState(node.name(), state);
             }
         }
-        List<Request.InjectFault> walls =
-                manifest.faults().stream().map(CheckpointRestorer::wall).toList();
-        for (List<Topology.Node> wave : waves(nodes(State.RUNNING), (a, b) -> isCut(walls, a.id(), b.id()))) {
-            start(wave);
-            tell(wave, walls);
+        List<Request.InjectFault> partitions = manifest.faults().stream()
+                .map(CheckpointRestorer::toPartitionFault)
+                .toList();
+        for (List<Topology.Node> wave :
+                groupIntoStartWaves(nodesInState(State.RUNNING), (a, b) -> isPartitioned(partitions, a.id(), b.id()))) {
+            startNodes(wave);
+            injectFaults(wave, partitions);
         }
         if (!started.isEmpty()) {
-            if (starts.topology().program() == null) {
+            if (starter.topology().program() == null) {
                 // An external program elects its leader itself, and leadership cannot be transferred.
-                handBack(walls);
-                outdate(revision, walls);
+                restoreLeaders(partitions);
+                advanceShardMapRevision(revision, partitions);
             }
-            tell(started, manifest.faults());
+            injectFaults(started, manifest.faults());
         }
-        for (Topology.Node node : nodes(State.PAUSED)) {
-            pause(node);
+        for (Topology.Node node : nodesInState(State.PAUSED)) {
+            startAndPause(node);
         }
     }
 
-    private List<Topology.Node> nodes(State state) {
-        return starts.topology().present().stream()
+    private List<Topology.Node> nodesInState(State state) {
+        return starter.topology().present().stream()
                 .filter(node -> manifest.states().get(node.name()) == state)
                 .toList();
     }
 
-    private void record(String node, State state) throws IOException {
+    private void recordNodeState(String node, State state) throws IOException {
         if (state == State.NEW) {
             dir.forgetRun(node);
             return;
@@ -111,10 +113,10 @@ final class CheckpointRestorer {
         dir.write(node, run.with(state, System.currentTimeMillis()));
     }
 
-    private void start(List<Topology.Node> nodes) throws IOException {
-        Boot boot = starts.begin(nodes, progress);
-        if (!boot.awaitAnswers(progress.elapsedMs() + waitMs, shell::isCancelled)) {
-            shell.pause(0); // Throws the exception that reports the cancellation.
+    private void startNodes(List<Topology.Node> nodes) throws IOException {
+        NodeStartup boot = starter.launch(nodes, progress);
+        if (!boot.awaitResponses(progress.elapsedMs() + waitMs, shell::isCancelled)) {
+            shell.sleep(0); // Throws the exception that reports the cancellation.
         }
         started.addAll(nodes);
     }
@@ -125,16 +127,16 @@ final class CheckpointRestorer {
      * Returns a copy of a fault with only the rules that block a link completely, and without a time limit. The copy is
      * in force while the nodes start.
      */
-    private static Request.InjectFault wall(Request.InjectFault fault) {
+    private static Request.InjectFault toPartitionFault(Request.InjectFault fault) {
         List<Fault> rules = fault.rules().stream()
                 .filter(rule -> rule instanceof Fault.Cut || rule instanceof Fault.Clog)
                 .toList();
         return new Request.InjectFault(fault.id(), fault.description(), rules, 0, fault.seed());
     }
 
-    private static boolean isCut(List<Request.InjectFault> walls, int a, int b) {
-        return walls.stream()
-                .flatMap(wall -> wall.rules().stream())
+    private static boolean isPartitioned(List<Request.InjectFault> partitions, int a, int b) {
+        return partitions.stream()
+                .flatMap(partition -> partition.rules().stream())
                 .anyMatch(rule -> rule.concerns(a) && rule.concerns(b));
     }
 
@@ -142,11 +144,11 @@ final class CheckpointRestorer {
      * Splits nodes into waves that can start together, by putting each node into the first wave that contains no node
      * it is partitioned from.
      */
-    static <T> List<List<T>> waves(Collection<T> nodes, BiPredicate<T, T> areApart) {
+    static <T> List<List<T>> groupIntoStartWaves(Collection<T> nodes, BiPredicate<T, T> arePartitioned) {
         List<List<T>> waves = new ArrayList<>();
         for (T node : nodes) {
             List<T> wave = waves.stream()
-                    .filter(each -> each.stream().noneMatch(other -> areApart.test(node, other)))
+                    .filter(each -> each.stream().noneMatch(other -> arePartitioned.test(node, other)))
                     .findFirst()
                     .orElse(null);
             if (wave == null) {
@@ -159,52 +161,55 @@ final class CheckpointRestorer {
     }
 
     /** Sends each node the rules of the given faults that apply to it. */
-    private void tell(List<Topology.Node> nodes, List<Request.InjectFault> faults) {
+    private void injectFaults(List<Topology.Node> nodes, List<Request.InjectFault> faults) {
         for (Request.InjectFault fault : faults) {
-            List<Question> questions = new ArrayList<>();
+            List<Question> requests = new ArrayList<>();
             for (Topology.Node node : nodes) {
-                List<Fault> own = fault.rules().stream()
+                List<Fault> nodeRules = fault.rules().stream()
                         .filter(rule -> rule.concerns(node.id()))
                         .toList();
-                if (!own.isEmpty()) {
-                    questions.add(new Question(
+                if (!nodeRules.isEmpty()) {
+                    requests.add(new Question(
                             node.name(),
                             new Request.InjectFault(
-                                    fault.id(), fault.description(), own, fault.forMs(), fault.seed())));
+                                    fault.id(), fault.description(), nodeRules, fault.forMs(), fault.seed())));
                 }
             }
-            ask(questions);
+            sendFaultRequests(requests);
         }
     }
 
-    private void ask(List<Question> questions) {
-        if (questions.isEmpty()) {
+    private void sendFaultRequests(List<Question> requests) {
+        if (requests.isEmpty()) {
             return;
         }
-        for (Answer answer : new NodeResolver(shell).ask(questions)) {
-            if (answer.problem() != null) {
+        for (Answer response : new NodeResolver(shell).sendFaultRequests(requests)) {
+            if (response.problem() != null) {
                 shell.console()
-                        .note(answer.node() + " could not restore one of its faults: "
-                                + answer.problem().getMessage());
+                        .printErr(response.node() + " could not restore one of its faults: "
+                                + response.problem().getMessage());
             }
         }
     }
 
-    private void pause(Topology.Node node) throws IOException {
+    private void startAndPause(Topology.Node node) throws IOException {
         List<Topology.Node> others = List.copyOf(started);
-        List<Fault> around = new ArrayList<>();
+        List<Fault> isolationRules = new ArrayList<>();
         for (Topology.Node other : others) {
-            around.add(new Fault.Cut(node.id(), other.id()));
-            around.add(new Fault.Cut(other.id(), node.id()));
+            isolationRules.add(new Fault.Cut(node.id(), other.id()));
+            isolationRules.add(new Fault.Cut(other.id(), node.id()));
         }
-        String text = "checkpoint restore: " + node.name() + " is started and paused";
-        tell(others, List.of(new Request.InjectFault(AROUND, text, around, AROUND_MS, 0)));
-        start(List.of(node));
-        tell(List.of(node), manifest.faults());
+        String description = "checkpoint restore: " + node.name() + " is started and paused";
+        injectFaults(
+                others,
+                List.of(new Request.InjectFault(
+                        ISOLATION_FAULT_ID, description, isolationRules, ISOLATION_DURATION_MS, 0)));
+        startNodes(List.of(node));
+        injectFaults(List.of(node), manifest.faults());
         new ProcessManager(dir).pause(node.name());
         started.remove(node);
-        ask(others.stream()
-                .map(other -> new Question(other.name(), new Request.HealFaults(AROUND)))
+        sendFaultRequests(others.stream()
+                .map(other -> new Question(other.name(), new Request.HealFaults(ISOLATION_FAULT_ID)))
                 .toList());
     }
 
@@ -214,36 +219,36 @@ final class CheckpointRestorer {
      * Transfers the leadership of each group back to its saved leader. The groups are retried round-robin, so that a
      * node that cannot become leader does not delay the other groups.
      */
-    private void handBack(List<Request.InjectFault> walls) {
-        ShardMap map = shell.connection().freshMap();
-        Map<ShardMap.Group, Topology.Node> left = new LinkedHashMap<>();
+    private void restoreLeaders(List<Request.InjectFault> partitions) {
+        ShardMap map = shell.connection().fetchMap();
+        Map<ShardMap.Group, Topology.Node> pending = new LinkedHashMap<>();
         manifest.leaders().forEach((name, leader) -> {
             ShardMap.Group group = map.group(name);
-            Topology.Node node = starts.topology().node(leader);
-            if (group != null && reachesMajority(node.id(), group, walls)) {
-                left.put(group, node);
+            Topology.Node node = starter.topology().node(leader);
+            if (group != null && canReachMajority(node.id(), group, partitions)) {
+                pending.put(group, node);
             }
         });
         shell.poll(waitMs, 0, () -> {
-            left.entrySet()
+            pending.entrySet()
                     .removeIf(each -> shell.connection()
-                            .handOver(each.getKey(), each.getValue().id(), TURN_MS));
-            return left.isEmpty();
+                            .transferLeadership(each.getKey(), each.getValue().id(), TRANSFER_ATTEMPT_TIMEOUT_MS));
+            return pending.isEmpty();
         });
-        left.forEach((group, node) -> shell.console()
-                .note(node.name() + " led " + group.name() + " then, but does not lead it yet. hint: kvctl transfer "
-                        + group.name() + " " + node.name()));
+        pending.forEach((group, node) -> shell.console()
+                .printErr(node.name() + " led " + group.name()
+                        + " then, but does not lead it yet. hint: kvctl transfer " + group.name() + " " + node.name()));
     }
 
     /**
      * Returns whether a node can reach a majority of the group among the started nodes. A saved leader may be unable
      * to, because a partitioned leader keeps its followers until their election timeouts expire.
      */
-    private boolean reachesMajority(int leaderId, ShardMap.Group group, List<Request.InjectFault> walls) {
+    private boolean canReachMajority(int leaderId, ShardMap.Group group, List<Request.InjectFault> partitions) {
         long reached = started.stream()
                 .map(Topology.Node::id)
                 .filter(id -> group.nodeIds().contains(id))
-                .filter(id -> id == leaderId || !isCut(walls, leaderId, id))
+                .filter(id -> id == leaderId || !isPartitioned(partitions, leaderId, id))
                 .count();
         return reached >= group.majority();
     }
@@ -253,10 +258,10 @@ final class CheckpointRestorer {
      * ignore any map older than the newest they know. A revision is an index in the controller's log, so entries are
      * appended until the log is longer than it was.
      */
-    private void outdate(long revision, List<Request.InjectFault> walls) {
-        ShardMap map = shell.connection().freshMap();
+    private void advanceShardMapRevision(long revision, List<Request.InjectFault> partitions) {
+        ShardMap map = shell.connection().fetchMap();
         ShardMap.Group controller = map.group(Topology.CONTROLLER);
-        if (started.stream().noneMatch(node -> reachesMajority(node.id(), controller, walls))) {
+        if (started.stream().noneMatch(node -> canReachMajority(node.id(), controller, partitions))) {
             return; // The controller has no majority, so no new shard map can be published.
         }
         shell.connection().awaitLeader(map, ShardMap.CONTROLLER, any -> true, waitMs);
@@ -266,13 +271,13 @@ final class CheckpointRestorer {
         long rate = map.steering().bytesPerS();
         int missing = Math.toIntExact(revision - map.revision());
         shell.connection()
-                .ask(client -> CompletableFuture.allOf(IntStream.range(0, missing)
+                .call(client -> CompletableFuture.allOf(IntStream.range(0, missing)
                         .mapToObj(i -> client.steerMovesAsync(null, rate))
                         .toArray(CompletableFuture<?>[]::new)));
         // The temporary limit is practically the same as the real one, so it is harmless if the command is interrupted
         // before resetting it.
-        long another = rate == 0 ? NO_LIMIT_BYTES_PER_S : rate + 1;
-        shell.connection().ask(client -> client.steerMovesAsync(null, another));
-        shell.connection().ask(client -> client.steerMovesAsync(null, rate));
+        long temporaryRate = rate == 0 ? UNLIMITED_BYTES_PER_S : rate + 1;
+        shell.connection().call(client -> client.steerMovesAsync(null, temporaryRate));
+        shell.connection().call(client -> client.steerMovesAsync(null, rate));
     }
 }

@@ -15,16 +15,16 @@ import kvctl.cli.command.node.NodeAddCommand;
 import kvctl.cli.command.node.ProcessCommand;
 import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.RunningFaults.Answer;
 import kvctl.cluster.RunningFaults.Question;
 import kvctl.cluster.local.Checkpoint;
+import kvctl.cluster.local.CheckpointManifest;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.Launch;
-import kvctl.cluster.local.Manifest;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
@@ -76,58 +76,59 @@ final class CheckpointSaveCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         ClusterDir dir = ClusterDir.selected(
-                Home.of(shell.console().env()), shell.settings().cluster());
+                KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
         Checkpoint checkpoint = Checkpoint.of(dir, name);
-        return ClusterLock.holding(shell, dir, () -> save(dir, checkpoint));
+        return ClusterLock.withLock(shell, dir, () -> save(dir, checkpoint));
     }
 
     private int save(ClusterDir dir, Checkpoint checkpoint) throws IOException {
         long startNs = System.nanoTime();
-        Topology topology = ProcessCommand.topology(dir);
-        refuse(dir, checkpoint, topology);
+        Topology topology = ProcessCommand.readTopology(dir);
+        checkPreconditions(dir, checkpoint, topology);
         Map<String, State> states = new LinkedHashMap<>();
         topology.present().forEach(node -> states.put(node.name(), dir.state(node.name())));
         List<String> nodes = List.copyOf(states.keySet());
         List<Endpoints.Node> running = dir.endpoints().nodes().stream()
                 .filter(node -> states.get(node.name()) == State.RUNNING)
                 .toList();
-        Survey survey = Survey.of(dir, running, shell.settings().requestMs());
-        refuseOthers(dir, survey.map());
-        refuseUnknown(dir, nodes);
-        tellWhatIsNotKept(states, survey);
-        Map<String, String> leaders = leaders(survey, topology);
-        List<Request.InjectFault> faults = survey.answers().isEmpty() ? List.of() : faults(running);
+        Survey survey = Survey.of(dir, running, shell.settings().requestTimeoutMs());
+        requireAllNodesLocal(dir, survey.map());
+        requireNoUnrecordedProcesses(dir, nodes);
+        warnAboutUnsavedState(states, survey);
+        Map<String, String> leaders = findMajorityLeaders(survey, topology);
+        List<Request.InjectFault> faults = survey.answers().isEmpty() ? List.of() : collectActiveFaults(running);
         Launch launch = dir.launch().orElse(Launch.PLAIN);
-        Manifest manifest;
-        long stoodMs;
-        try (StagingDirectory draft = new StagingDirectory(dir, () -> shell.pause(0))) {
-            draft.copyNodes(nodes);
+        CheckpointManifest manifest;
+        long pausedMs;
+        try (StagingDirectory staging = new StagingDirectory(dir, () -> shell.sleep(0))) {
+            staging.copyNodes(nodes);
             long savedMs = System.currentTimeMillis();
-            try (ProcessFreezer standstill = new ProcessFreezer(processes(dir, running), topology.program() != null)) {
-                draft.copyNodes(nodes);
-                stoodMs = standstill.ms();
+            try (ProcessFreezer freezer = new ProcessFreezer(nodeProcesses(dir, running), topology.program() != null)) {
+                staging.copyNodes(nodes);
+                pausedMs = freezer.elapsedMs();
             }
-            manifest = new Manifest(savedMs, draft.bytes(), launch, states, leaders, faults);
-            draft.keepAs(checkpoint, topology, manifest);
+            manifest = new CheckpointManifest(savedMs, staging.sizeBytes(), launch, states, leaders, faults);
+            staging.commitAs(checkpoint, topology, manifest);
         }
-        try (Rows rows = shell.done(
+        try (RowWriter rows = shell.openConfirmationRow(
                 "checkpoint-save",
                 Column.text("checkpoint"),
                 Column.text("saved"),
                 Column.size("size_bytes", "SIZE"),
-                Column.ms("stood_ms", "PAUSED FOR"),
-                Column.ms("took_ms", "TIME"))) {
+                Column.durationMs("stood_ms", "PAUSED FOR"),
+                Column.durationMs("took_ms", "TIME"))) {
             long tookMs = (System.nanoTime() - startNs) / 1_000_000;
-            rows.row(name, Instant.ofEpochMilli(manifest.savedMs()).toString(), manifest.bytes(), stoodMs, tookMs);
+            rows.writeRow(
+                    name, Instant.ofEpochMilli(manifest.savedMs()).toString(), manifest.bytes(), pausedMs, tookMs);
         }
         if (!running.isEmpty()) {
-            shell.note("Clients waited " + Durations.format(stoodMs) + ". kvctl checkpoint restore " + name
+            shell.printInfo("Clients waited " + Durations.format(pausedMs) + ". kvctl checkpoint restore " + name
                     + " returns to this state.");
         }
         return 0;
     }
 
-    private void refuse(ClusterDir dir, Checkpoint checkpoint, Topology topology) {
+    private void checkPreconditions(ClusterDir dir, Checkpoint checkpoint, Topology topology) {
         if (topology.isInMemory()) {
             throw new UserException(
                     ExitCode.CONFLICT,
@@ -154,7 +155,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
      *
      * @param map the newest shard map, or null if no node responds
      */
-    static void refuseOthers(ClusterDir dir, ShardMap map) {
+    static void requireAllNodesLocal(ClusterDir dir, ShardMap map) {
         if (map == null) {
             if (dir.endpoints().nodes().stream().allMatch(node -> NodeAddCommand.isLoopback(node.host()))) {
                 return;
@@ -164,16 +165,16 @@ final class CheckpointSaveCommand implements Callable<Integer> {
                     "No node of '" + dir.name() + "' responds, and the cluster may have nodes on other machines.",
                     "run kvctl start all, then try again");
         }
-        Set<String> here =
+        Set<String> localNodes =
                 dir.endpoints().nodes().stream().map(Endpoints.Node::name).collect(Collectors.toSet());
-        List<String> others = map.nodes().stream()
+        List<String> remoteNodes = map.nodes().stream()
                 .map(ShardMap.Node::name)
-                .filter(node -> !here.contains(node))
+                .filter(node -> !localNodes.contains(node))
                 .toList();
-        if (!others.isEmpty()) {
+        if (!remoteNodes.isEmpty()) {
             throw new UserException(
                     ExitCode.CONFLICT,
-                    "Cluster '" + dir.name() + "' has nodes on other machines (" + String.join(", ", others)
+                    "Cluster '" + dir.name() + "' has nodes on other machines (" + String.join(", ", remoteNodes)
                             + "), which a checkpoint can't restore.",
                     "kvctl backup FILE saves the keys");
         }
@@ -183,11 +184,11 @@ final class CheckpointSaveCommand implements Callable<Integer> {
      * Rejects the save if a node process is running that kvctl did not record. That process would not be suspended and
      * would keep writing to the files while they are copied.
      */
-    private static void refuseUnknown(ClusterDir dir, List<String> nodes) {
-        ProcessManager fleet = new ProcessManager(dir);
-        List<OrphanProcess> running = OrphanProcess.all();
+    private static void requireNoUnrecordedProcesses(ClusterDir dir, List<String> nodes) {
+        ProcessManager manager = new ProcessManager(dir);
+        List<OrphanProcess> running = OrphanProcess.findAll();
         for (String node : nodes) {
-            for (ProcessRef process : fleet.unrecorded(node, running)) {
+            for (ProcessRef process : manager.findUnrecordedProcesses(node, running)) {
                 throw new UserException(
                         ExitCode.CONFLICT,
                         "Node " + node + " runs as process " + process.pid() + ", which kvctl did not record.",
@@ -196,18 +197,19 @@ final class CheckpointSaveCommand implements Callable<Integer> {
         }
     }
 
-    private void tellWhatIsNotKept(Map<String, State> states, Survey survey) {
+    private void warnAboutUnsavedState(Map<String, State> states, Survey survey) {
         states.forEach((node, state) -> {
             if (state == State.PAUSED) {
-                shell.note(node + " is paused and can't be asked: faults of its disk and clock are not saved.");
+                shell.printInfo(node + " is paused and can't be asked: faults of its disk and clock are not saved.");
             } else if (state == State.RUNNING && !survey.answers().containsKey(node)) {
-                shell.note(node + " does not respond: which groups it leads, and faults of its disk and clock, are not "
-                        + "saved.");
+                shell.printInfo(
+                        node + " does not respond: which groups it leads, and faults of its disk and clock, are not "
+                                + "saved.");
             }
         });
     }
 
-    private static List<ProcessRef> processes(ClusterDir dir, List<Endpoints.Node> nodes) {
+    private static List<ProcessRef> nodeProcesses(ClusterDir dir, List<Endpoints.Node> nodes) {
         return nodes.stream()
                 .flatMap(node -> dir.run(node.name()).map(NodeRun::process).stream())
                 .toList();
@@ -217,15 +219,15 @@ final class CheckpointSaveCommand implements Callable<Integer> {
      * Returns the leader of each group, by group name, if a majority follows it. A node that only believes itself to be
      * the leader would not be followed after a restart.
      */
-    static Map<String, String> leaders(Survey survey, Topology topology) {
+    static Map<String, String> findMajorityLeaders(Survey survey, Topology topology) {
         Map<String, String> leaders = new LinkedHashMap<>();
         ShardMap map = survey.mapOr(topology);
         for (ShardMap.Group group : map.groups()) {
             String leader = survey.leader(group.name());
             long followers = group.nodeIds().stream()
                     .map(id -> survey.replica(map.nodeName(id), group.name()))
-                    .filter(replica ->
-                            leader != null && follows(replica, survey.answers().get(leader)))
+                    .filter(replica -> leader != null
+                            && followsLeader(replica, survey.answers().get(leader)))
                     .count();
             if (followers >= group.majority()) {
                 leaders.put(group.name(), leader);
@@ -234,7 +236,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
         return leaders;
     }
 
-    private static boolean follows(NodeStatus.Replica replica, NodeStatus leader) {
+    private static boolean followsLeader(NodeStatus.Replica replica, NodeStatus leader) {
         return replica != null && replica.leaderId() == leader.nodeId();
     }
 
@@ -242,17 +244,17 @@ final class CheckpointSaveCommand implements Callable<Integer> {
      * Returns the active faults, oldest first. Each node holds only its own rules of a fault, so the rules are merged
      * by fault id.
      */
-    private List<Request.InjectFault> faults(List<Endpoints.Node> running) {
+    private List<Request.InjectFault> collectActiveFaults(List<Endpoints.Node> running) {
         Map<String, FaultStatus> found = new LinkedHashMap<>();
         Map<String, Set<Fault>> rules = new LinkedHashMap<>();
-        NodeResolver places = new NodeResolver(shell);
-        List<Question> questions = running.stream()
+        NodeResolver resolver = new NodeResolver(shell);
+        List<Question> requests = running.stream()
                 // The shard map may come from a partitioned node that does not know a newly added node.
-                .filter(node -> places.nodes().contains(node.name()))
+                .filter(node -> resolver.nodeNames().contains(node.name()))
                 .map(node -> new Question(node.name(), new Request.ListFaults()))
                 .toList();
-        for (Answer answer : places.ask(questions)) {
-            if (answer.response() instanceof Response.FaultsReply reply) {
+        for (Answer response : resolver.sendFaultRequests(requests)) {
+            if (response.response() instanceof Response.FaultsReply reply) {
                 for (FaultStatus fault : reply.faults()) {
                     found.putIfAbsent(fault.id(), fault);
                     Set<Fault> all = rules.computeIfAbsent(fault.id(), id -> new LinkedHashSet<>());

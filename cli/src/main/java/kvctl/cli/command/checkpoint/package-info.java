@@ -6,7 +6,7 @@
  * write is missing. {@link kvctl.cluster.process.ProcessFreezer} resumes the nodes even if the command is killed. The
  * nodes' log files are not part of a checkpoint and continue across a restore.
  *
- * <p>{@code checkpoint restore} kills the nodes, puts the saved files in place ({@link kvctl.cluster.local.Swap}) and
+ * <p>{@code checkpoint restore} kills the nodes, puts the saved files in place ({@link kvctl.cluster.local.CheckpointRestore}) and
  * then restores process states, faults and leaders ({@link kvctl.cli.command.checkpoint.CheckpointRestorer}). The
  * members come from the checkpoint, while addresses and settings keep their current values. State that existed only in
  * memory is not restored. For example, a partitioned leader gets its Raft log back but no longer considers itself the

@@ -20,7 +20,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.node.auth.AccessPolicy;
@@ -62,16 +62,17 @@ import picocli.CommandLine.Option;
             "    kvctl cluster certs -f topology.yaml --new-tokens add"
         })
 final class CertsCommand implements Callable<Integer> {
-    private static final String AUTHORITY = Certificates.CA_NAME;
-    private static final List<String> TOKENS = List.of(AccessPolicy.ADMIN_TOKEN_FILE, AccessPolicy.DATA_TOKEN_FILE);
-    private static final int USUAL_DAYS = 365;
-    private static final int MOST_DAYS = 1_000_000;
+    private static final String CA_NAME = Certificates.CA_NAME;
+    private static final List<String> TOKEN_FILES =
+            List.of(AccessPolicy.ADMIN_TOKEN_FILE, AccessPolicy.DATA_TOKEN_FILE);
+    private static final int DEFAULT_VALIDITY_DAYS = 365;
+    private static final int MAX_VALIDITY_DAYS = 1_000_000;
 
     /**
      * A step in the zero-downtime rotation of a token or certificate authority. Every credential that is presented
      * during one step has been accepted by all parties since the previous step.
      */
-    private enum Step {
+    private enum RotationStep {
         /** The new credential is accepted in addition to the old one. */
         ADD,
         /** The new credential is presented instead of the old one, and both are still accepted. */
@@ -79,7 +80,7 @@ final class CertsCommand implements Callable<Integer> {
         /** The old credential is no longer accepted. */
         DROP;
 
-        String word() {
+        String argumentName() {
             return name().toLowerCase(Locale.ROOT);
         }
     }
@@ -114,8 +115,8 @@ final class CertsCommand implements Callable<Integer> {
             description = "Change the authority and all certificates: add, switch or drop.")
     private String newAuthority;
 
-    private Path folder;
-    private Path tokensFolder;
+    private Path certsDir;
+    private Path tokensDir;
 
     CertsCommand(Shell shell) {
         this.shell = shell;
@@ -123,38 +124,38 @@ final class CertsCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        Step ofTokens = step("--new-tokens", newTokens);
-        Step ofAuthority = step("--new-authority", newAuthority);
-        checkDays(ofAuthority);
-        Path beside = file.toAbsolutePath().getParent();
-        Topology topology = topology();
-        findFolders(topology.service(), beside.resolve("certs"));
-        Map<String, List<String>> hosts = hosts(topology);
+        RotationStep tokenStep = parseStep("--new-tokens", newTokens);
+        RotationStep caStep = parseStep("--new-authority", newAuthority);
+        validateDays(caStep);
+        Path topologyDir = file.toAbsolutePath().getParent();
+        Topology topology = readTopology();
+        resolveDirectories(topology.service(), topologyDir.resolve("certs"));
+        Map<String, List<String>> hosts = hostNamesByNode(topology);
         hosts.put(Tls.CLIENT, List.of());
-        Certificates certificates =
-                new Certificates(folder, LocalDateTime.now().minusHours(1), days == null ? USUAL_DAYS : days);
-        boolean isFirst = !Files.exists(folder.resolve(AUTHORITY + ".pem"));
-        boolean isStep = ofTokens != null || ofAuthority != null;
-        List<String> made = new ArrayList<>();
+        Certificates certificates = new Certificates(
+                certsDir, LocalDateTime.now().minusHours(1), days == null ? DEFAULT_VALIDITY_DAYS : days);
+        boolean isFirstRun = !Files.exists(certsDir.resolve(CA_NAME + ".pem"));
+        boolean isRotation = tokenStep != null || caStep != null;
+        List<String> written = new ArrayList<>();
         try {
-            if (ofAuthority != null) {
-                made.addAll(changeAuthority(ofAuthority, certificates, hosts));
-            } else if (days != null || !isStep) {
-                checkAuthorityLasts(certificates, 0);
-                ClusterDir.createDirectories(folder);
-                made.addAll(days == null ? certificates.createMissing(hosts) : certificates.renew(hosts));
+            if (caStep != null) {
+                written.addAll(rotateCa(caStep, certificates, hosts));
+            } else if (days != null || !isRotation) {
+                checkValidityWithinCaExpiry(certificates, 0);
+                ClusterDir.createDirectories(certsDir);
+                written.addAll(days == null ? certificates.createMissing(hosts) : certificates.renew(hosts));
             }
             // Renewing certificates must not create tokens: adding a data token where there was none would lock clients
             // out.
-            boolean addsTokens = !isStep && (isFirst || days == null);
-            for (String name : TOKENS) {
-                if (ofTokens != null
-                        ? changeToken(ofTokens, name)
-                        : addsTokens && ClusterDir.makeToken(tokensFolder.resolve(name))) {
-                    made.add(name);
+            boolean addsTokens = !isRotation && (isFirstRun || days == null);
+            for (String name : TOKEN_FILES) {
+                if (tokenStep != null
+                        ? rotateToken(tokenStep, name)
+                        : addsTokens && ClusterDir.makeToken(tokensDir.resolve(name))) {
+                    written.add(name);
                 }
             }
-            show(made, hosts, certificates.authorityExpiryTimesMs());
+            printResult(written, hosts, certificates.authorityExpiryTimesMs());
         } catch (Certificates.MissingCaKeyException e) {
             throw new UserException(
                     ExitCode.CONFIG,
@@ -163,20 +164,20 @@ final class CertsCommand implements Callable<Integer> {
                     e);
         } catch (IOException e) {
             throw new UserException(
-                    ExitCode.CONFIG, "Can't write to " + folder + ": " + FileError.reason(e) + ".", null, e);
+                    ExitCode.CONFIG, "Can't write to " + certsDir + ": " + FileError.reason(e) + ".", null, e);
         }
-        if (isStep) {
-            tellNextStep(
-                    "--new-tokens", ofTokens, "admin.token and data.token", "the first line of their token's file");
-            tellNextStep(
+        if (isRotation) {
+            printNextRotationStep(
+                    "--new-tokens", tokenStep, "admin.token and data.token", "the first line of their token's file");
+            printNextRotationStep(
                     "--new-authority",
-                    ofAuthority,
+                    caStep,
                     "ca.pem and each node's own certificate and key",
                     "ca.pem, client.pem and client-key.pem");
-        } else if (isFirst) {
-            tellFirstSteps(beside.relativize(folder).toString());
-        } else if (!made.isEmpty()) {
-            shell.note(
+        } else if (isFirstRun) {
+            printSetupInstructions(topologyDir.relativize(certsDir).toString());
+        } else if (!written.isEmpty()) {
+            shell.printInfo(
                     "next  copy the new files to the nodes and clients that need them, and restart those nodes one by one");
         }
         return 0;
@@ -187,46 +188,44 @@ final class CertsCommand implements Callable<Integer> {
      * other machines, which hold only copies without the CA's private key, so a directory that has the key is
      * preferred.
      */
-    private void findFolders(Topology.Service service, Path usual) {
+    private void resolveDirectories(Topology.Service service, Path defaultDir) {
         if (out != null) {
-            folder = out.toAbsolutePath().normalize();
-            tokensFolder = folder;
+            certsDir = out.toAbsolutePath().normalize();
+            tokensDir = certsDir;
             return;
         }
-        Path tls = service.tls().isEmpty() ? usual : Path.of(service.tls());
-        folder = firstWith(AUTHORITY + "-key.pem", tls, usual)
-                .or(() -> firstWith(AUTHORITY + ".pem", tls, usual))
-                .orElse(usual);
-        Path tokens = service.tokens().isEmpty() || !folder.equals(tls) ? folder : Path.of(service.tokens());
-        tokensFolder = firstWith(AccessPolicy.ADMIN_TOKEN_FILE, tokens).orElse(folder);
+        Path tls = service.tls().isEmpty() ? defaultDir : Path.of(service.tls());
+        certsDir = firstDirContaining(CA_NAME + "-key.pem", tls, defaultDir)
+                .or(() -> firstDirContaining(CA_NAME + ".pem", tls, defaultDir))
+                .orElse(defaultDir);
+        Path tokens = service.tokens().isEmpty() || !certsDir.equals(tls) ? certsDir : Path.of(service.tokens());
+        tokensDir = firstDirContaining(AccessPolicy.ADMIN_TOKEN_FILE, tokens).orElse(certsDir);
     }
 
-    private static Optional<Path> firstWith(String name, Path... folders) {
-        return Stream.of(folders)
-                .filter(each -> Files.exists(each.resolve(name)))
-                .findFirst();
+    private static Optional<Path> firstDirContaining(String name, Path... dirs) {
+        return Stream.of(dirs).filter(each -> Files.exists(each.resolve(name))).findFirst();
     }
 
-    private static Step step(String option, String word) {
-        for (Step step : Step.values()) {
-            if (step.word().equals(word)) {
+    private static RotationStep parseStep(String option, String argument) {
+        for (RotationStep step : RotationStep.values()) {
+            if (step.argumentName().equals(argument)) {
                 return step;
             }
         }
-        if (word != null) {
-            throw UserException.usage(option + " takes add, switch or drop, not '" + word + "'.", null);
+        if (argument != null) {
+            throw UserException.usage(option + " takes add, switch or drop, not '" + argument + "'.", null);
         }
         return null;
     }
 
-    private void checkDays(Step ofAuthority) {
-        if (days != null && (days < 1 || days > MOST_DAYS)) {
-            String range = days < 1 ? "1 or more" : MOST_DAYS + " or less";
+    private void validateDays(RotationStep caStep) {
+        if (days != null && (days < 1 || days > MAX_VALIDITY_DAYS)) {
+            String range = days < 1 ? "1 or more" : MAX_VALIDITY_DAYS + " or less";
             throw UserException.usage("--days must be " + range + ", not " + days + ".", null);
         }
-        if (days != null && ofAuthority != null && ofAuthority != Step.SWITCH) {
+        if (days != null && caStep != null && caStep != RotationStep.SWITCH) {
             throw UserException.usage(
-                    "--new-authority " + ofAuthority.word() + " renews no certificates, so it takes no --days.",
+                    "--new-authority " + caStep.argumentName() + " renews no certificates, so it takes no --days.",
                     "give --days with the step switch");
         }
     }
@@ -237,17 +236,18 @@ final class CertsCommand implements Callable<Integer> {
      *
      * @param index the position of that CA in {@code ca.pem}
      */
-    private void checkAuthorityLasts(Certificates certificates, int index) throws IOException {
-        List<Long> ends = certificates.authorityExpiryTimesMs();
-        if (days != null && !ends.isEmpty()) {
-            long leftDays = TimeUnit.MILLISECONDS.toDays(ends.get(index) - System.currentTimeMillis());
-            if (days > leftDays) {
+    private void checkValidityWithinCaExpiry(Certificates certificates, int index) throws IOException {
+        List<Long> expiries = certificates.authorityExpiryTimesMs();
+        if (days != null && !expiries.isEmpty()) {
+            long remainingDays = TimeUnit.MILLISECONDS.toDays(expiries.get(index) - System.currentTimeMillis());
+            if (days > remainingDays) {
                 throw new UserException(
                         ExitCode.CONFLICT,
-                        "The authority is valid only until " + Tls.Ends.day(ends.get(index))
+                        "The authority is valid only until " + Tls.Ends.day(expiries.get(index))
                                 + ", so its certificates can't last " + days + " days.",
                         index == 0
-                                ? again("--new-authority", Step.ADD) + " begins the change to a new one"
+                                ? commandForStep("--new-authority", RotationStep.ADD)
+                                        + " begins the change to a new one"
                                 : "ask for fewer days");
             }
         }
@@ -258,34 +258,35 @@ final class CertsCommand implements Callable<Integer> {
      *
      * @return the names of the certificates that were written
      */
-    private List<String> changeAuthority(Step step, Certificates certificates, Map<String, List<String>> hosts)
+    private List<String> rotateCa(RotationStep step, Certificates certificates, Map<String, List<String>> hosts)
             throws IOException {
         int count = certificates.authorityExpiryTimesMs().size();
         if (count == 0) {
-            throw nothingToChange(AUTHORITY + ".pem");
+            throw nothingToRotateError(CA_NAME + ".pem");
         }
-        if (!isDue("--new-authority", step, certificates.hasPendingAuthority(), count)) {
+        if (!isStepPending("--new-authority", step, certificates.hasPendingAuthority(), count)) {
             return List.of();
         }
-        List<String> made = new ArrayList<>(List.of(AUTHORITY));
-        if (step == Step.ADD) {
+        List<String> written = new ArrayList<>(List.of(CA_NAME));
+        if (step == RotationStep.ADD) {
             certificates.addPendingAuthority();
-        } else if (step == Step.SWITCH) {
-            checkAuthorityLasts(certificates, count - 1);
+        } else if (step == RotationStep.SWITCH) {
+            checkValidityWithinCaExpiry(certificates, count - 1);
             certificates.activatePendingAuthority(hosts);
-            made.addAll(hosts.keySet());
+            written.addAll(hosts.keySet());
         } else {
-            List<String> left = certificates.listSignedByOldAuthorities();
-            if (!left.isEmpty()) {
+            List<String> stillOnOldCa = certificates.listSignedByOldAuthorities();
+            if (!stillOnOldCa.isEmpty()) {
                 throw new UserException(
                         ExitCode.CONFLICT,
-                        "The old authority is still needed for " + String.join(", ", left) + ". Nothing was changed.",
+                        "The old authority is still needed for " + String.join(", ", stillOnOldCa)
+                                + ". Nothing was changed.",
                         "add such nodes to " + file
                                 + " and renew with --days 365, or delete their files if they are gone");
             }
             certificates.removeOldAuthorities();
         }
-        return made;
+        return written;
     }
 
     /**
@@ -293,44 +294,45 @@ final class CertsCommand implements Callable<Integer> {
      * hidden marker file until the old ones are dropped, because the order of lines in the token file does not show
      * which is new.
      */
-    private boolean changeToken(Step step, String name) throws IOException {
-        Path tokens = tokensFolder.resolve(name);
-        Path note = tokensFolder.resolve("." + name + ".next");
+    private boolean rotateToken(RotationStep step, String name) throws IOException {
+        Path tokens = tokensDir.resolve(name);
+        Path markerFile = tokensDir.resolve("." + name + ".next");
         List<String> old = Files.exists(tokens) ? Tokens.parseAll(TextDecoder.readFile(tokens)) : List.of();
         if (old.isEmpty() && name.equals(AccessPolicy.DATA_TOKEN_FILE)) {
             return false; // Data access needs no token at present, and adding one would lock clients out.
         } else if (old.isEmpty()) {
-            throw nothingToChange(name);
+            throw nothingToRotateError(name);
         }
-        String added = Files.exists(note) ? Tokens.parseFirst(Files.readString(note)) : "";
-        checkCanChange(step, name, old, added);
+        String added = Files.exists(markerFile) ? Tokens.parseFirst(Files.readString(markerFile)) : "";
+        checkTokenCanRotate(step, name, old, added);
         boolean hasNext = !added.isEmpty() && !added.equals(old.get(0));
-        if (!isDue("--new-tokens", step, hasNext, old.size())) {
+        if (!isStepPending("--new-tokens", step, hasNext, old.size())) {
             return false;
         }
         Set<String> lines = new LinkedHashSet<>();
-        if (step == Step.ADD) {
+        if (step == RotationStep.ADD) {
             added = hasNext ? added : ClusterDir.newToken();
-            write(note, List.of(added));
+            writeLines(markerFile, List.of(added));
             lines.addAll(old);
         }
         lines.add(added);
-        if (step == Step.SWITCH) {
+        if (step == RotationStep.SWITCH) {
             lines.addAll(old);
         }
-        write(tokens, lines);
-        if (step == Step.DROP) {
-            Files.delete(note);
+        writeLines(tokens, lines);
+        if (step == RotationStep.DROP) {
+            Files.delete(markerFile);
         }
         return true;
     }
 
-    private void checkCanChange(Step step, String name, List<String> old, String added) {
-        if (step != Step.ADD && old.size() > 1 && added.isEmpty()) {
+    private void checkTokenCanRotate(RotationStep step, String name, List<String> old, String added) {
+        if (step != RotationStep.ADD && old.size() > 1 && added.isEmpty()) {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "Which token in " + name + " is the new one is not known: it was not added in this folder.",
-                    "move and delete its lines by hand, or begin again with " + again("--new-tokens", Step.ADD));
+                    "move and delete its lines by hand, or begin again with "
+                            + commandForStep("--new-tokens", RotationStep.ADD));
         }
         if (Tokens.looksLikeComment(old.get(0))) {
             throw new UserException(
@@ -340,7 +342,7 @@ final class CertsCommand implements Callable<Integer> {
         }
     }
 
-    private static void write(Path file, Collection<String> lines) throws IOException {
+    private static void writeLines(Path file, Collection<String> lines) throws IOException {
         ClusterDir.writeAtomically(
                 SymbolicLinks.resolve(file), (String.join("\n", lines) + "\n").getBytes(StandardCharsets.UTF_8));
     }
@@ -352,68 +354,72 @@ final class CertsCommand implements Callable<Integer> {
      * @param accepted the number of accepted credentials, old and new
      * @throws UserException if the preceding step has not been done
      */
-    private boolean isDue(String option, Step step, boolean hasNext, int accepted) {
-        if (step == Step.SWITCH && accepted < 2 || step == Step.DROP && hasNext) {
-            Step before = step == Step.SWITCH ? Step.ADD : Step.SWITCH;
+    private boolean isStepPending(String option, RotationStep step, boolean hasNext, int accepted) {
+        if (step == RotationStep.SWITCH && accepted < 2 || step == RotationStep.DROP && hasNext) {
+            RotationStep previous = step == RotationStep.SWITCH ? RotationStep.ADD : RotationStep.SWITCH;
             throw new UserException(
                     ExitCode.CONFLICT,
-                    "The step " + step.word() + " comes after " + before.word() + " and a restart of all nodes.",
-                    again(option, before));
+                    "The step " + step.argumentName() + " comes after " + previous.argumentName()
+                            + " and a restart of all nodes.",
+                    commandForStep(option, previous));
         }
-        return step == Step.ADD || (step == Step.SWITCH ? hasNext : accepted > 1);
+        return step == RotationStep.ADD || (step == RotationStep.SWITCH ? hasNext : accepted > 1);
     }
 
-    private UserException nothingToChange(String name) {
+    private UserException nothingToRotateError(String name) {
         return new UserException(
                 ExitCode.CONFIG,
-                "There is no " + name + " in " + folder + " to change.",
+                "There is no " + name + " in " + certsDir + " to change.",
                 "name the cluster's folder of certificates and tokens with --out");
     }
 
-    private String again(String option, Step step) {
+    private String commandForStep(String option, RotationStep step) {
         return "kvctl cluster certs -f " + file + (out == null ? "" : " --out " + out) + " " + option + " "
-                + step.word();
+                + step.argumentName();
     }
 
     /**
      * Prints a row for each certificate or token that was written, and a note with the expiry date of each unchanged
      * certificate.
      */
-    private void show(List<String> made, Map<String, List<String>> hosts, List<Long> authorityEnds) throws IOException {
-        Map<String, String> ends = new LinkedHashMap<>();
-        if (!authorityEnds.isEmpty()) {
-            ends.put(
-                    AUTHORITY,
-                    String.join(" ", authorityEnds.stream().map(Tls.Ends::day).toList()));
+    private void printResult(List<String> written, Map<String, List<String>> hosts, List<Long> caExpiries)
+            throws IOException {
+        Map<String, String> expiries = new LinkedHashMap<>();
+        if (!caExpiries.isEmpty()) {
+            expiries.put(
+                    CA_NAME,
+                    String.join(" ", caExpiries.stream().map(Tls.Ends::day).toList()));
             for (String name : hosts.keySet()) {
-                if (Files.exists(folder.resolve(name + ".pem"))) {
-                    ends.put(name, Tls.Ends.day(Tls.ends(folder, name).certificateMs()));
+                if (Files.exists(certsDir.resolve(name + ".pem"))) {
+                    expiries.put(name, Tls.Ends.day(Tls.ends(certsDir, name).certificateMs()));
                 }
             }
         }
-        try (Rows rows = shell.rows("certificates", Column.text("made"), Column.text("hosts"), Column.text("ends"))) {
-            made.forEach(name -> rows.row(name, hosts.getOrDefault(name, List.of()), ends.remove(name)));
-            rows.after("folder", folder.toString());
+        try (RowWriter rows =
+                shell.openRows("certificates", Column.text("made"), Column.text("hosts"), Column.text("ends"))) {
+            written.forEach(name -> rows.writeRow(name, hosts.getOrDefault(name, List.of()), expiries.remove(name)));
+            rows.writeTrailingField("folder", certsDir.toString());
         }
-        ends.forEach((name, day) -> shell.note("kept  " + name + ".pem, valid until " + day.replace(" ", " and ")));
+        expiries.forEach(
+                (name, day) -> shell.printInfo("kept  " + name + ".pem, valid until " + day.replace(" ", " and ")));
     }
 
-    private Topology topology() {
+    private Topology readTopology() {
         try {
             return Topology.read(file);
         } catch (TopologyException e) {
-            throw UpPlan.invalid(e);
+            throw UpPlan.toConfigError(e);
         }
     }
 
-    private static Map<String, List<String>> hosts(Topology topology) {
+    private static Map<String, List<String>> hostNamesByNode(Topology topology) {
         Map<String, List<String>> hosts = new LinkedHashMap<>();
         for (Topology.Node node : topology.present()) {
-            if (node.name().equals(AUTHORITY) || node.name().equals(Tls.CLIENT)) {
+            if (node.name().equals(CA_NAME) || node.name().equals(Tls.CLIENT)) {
                 throw new UserException(
                         ExitCode.CONFIG, "A node that uses certificates can't be called '" + node.name() + "'.", null);
             }
-            hosts.put(node.name(), List.copyOf(namesOf(node.host())));
+            hosts.put(node.name(), List.copyOf(subjectAltNames(node.host())));
         }
         return hosts;
     }
@@ -422,7 +428,7 @@ final class CertsCommand implements Callable<Integer> {
      * Returns the subject alternative names for a node's certificate: the host as given in the topology, the addresses
      * that it resolves to on this machine, and the loopback names.
      */
-    private static Set<String> namesOf(String host) {
+    private static Set<String> subjectAltNames(String host) {
         Set<String> names = new LinkedHashSet<>(List.of(host));
         try {
             for (InetAddress address : InetAddress.getAllByName(host)) {
@@ -436,24 +442,25 @@ final class CertsCommand implements Callable<Integer> {
         return names;
     }
 
-    private void tellNextStep(String option, Step done, String forNodes, String forClients) {
+    private void printNextRotationStep(String option, RotationStep done, String forNodes, String forClients) {
         if (done != null) {
-            shell.note("next  copy " + forNodes + " to the nodes, and restart the nodes one by one");
-            shell.note("      give all clients " + forClients);
+            shell.printInfo("next  copy " + forNodes + " to the nodes, and restart the nodes one by one");
+            shell.printInfo("      give all clients " + forClients);
         }
-        if (done == Step.ADD || done == Step.SWITCH) {
-            shell.note("      only then: " + again(option, done == Step.ADD ? Step.SWITCH : Step.DROP));
+        if (done == RotationStep.ADD || done == RotationStep.SWITCH) {
+            shell.printInfo("      only then: "
+                    + commandForStep(option, done == RotationStep.ADD ? RotationStep.SWITCH : RotationStep.DROP));
         }
     }
 
-    private void tellFirstSteps(String seenFromTopology) {
-        shell.note(
+    private void printSetupInstructions(String relativeDir) {
+        shell.printInfo(
                 "next  add these lines to " + file + ", unless 'topology export' wrote it, and restart the cluster:");
-        shell.note("        tls: " + seenFromTopology);
-        shell.note("        tokens: " + seenFromTopology);
-        shell.note("      a node on another machine needs ca.pem, its own certificate and key, and both tokens");
-        shell.note("      clients on other machines need ca.pem, client.pem, client-key.pem and a token:");
-        shell.note("        kvctl -c HOST:PORT --tls " + folder.getFileName() + " --token-file " + folder.getFileName()
-                + "/" + AccessPolicy.DATA_TOKEN_FILE + " status");
+        shell.printInfo("        tls: " + relativeDir);
+        shell.printInfo("        tokens: " + relativeDir);
+        shell.printInfo("      a node on another machine needs ca.pem, its own certificate and key, and both tokens");
+        shell.printInfo("      clients on other machines need ca.pem, client.pem, client-key.pem and a token:");
+        shell.printInfo("        kvctl -c HOST:PORT --tls " + certsDir.getFileName() + " --token-file "
+                + certsDir.getFileName() + "/" + AccessPolicy.DATA_TOKEN_FILE + " status");
     }
 }

@@ -15,12 +15,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.ConfirmPrompt;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.Checkpoint;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.process.OrphanProcess;
@@ -56,10 +56,10 @@ final class CleanCommand implements Callable<Integer> {
     private boolean yes;
 
     /** A leftover process or file, with the action that removes it and whether the user must confirm that action. */
-    private record Find(String what, String where, Cleaning cleaning, boolean asks) {}
+    private record Leftover(String description, String location, CleanupAction cleanup, boolean needsConfirmation) {}
 
     /** An action that removes one leftover process or file. */
-    private interface Cleaning {
+    private interface CleanupAction {
         void run() throws IOException;
     }
 
@@ -69,39 +69,39 @@ final class CleanCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        Path home = Home.of(shell.console().env());
-        List<Find> finds = new ArrayList<>(processes(home));
+        Path home = KvctlHome.resolve(shell.console().env());
+        List<Leftover> leftovers = new ArrayList<>(findOrphanProcesses(home));
         for (ClusterDir dir : ClusterDir.all(home)) {
-            finds.addAll(files(dir));
-            finds.addAll(unfinished(dir));
+            leftovers.addAll(findStaleFiles(dir));
+            leftovers.addAll(findUnfinishedCheckpoint(dir));
         }
-        boolean ask = !dryRun && !yes && finds.stream().anyMatch(Find::asks);
-        if (ask && !ConfirmPrompt.yes(shell.console(), question(finds))) {
+        boolean mustConfirm = !dryRun && !yes && leftovers.stream().anyMatch(Leftover::needsConfirmation);
+        if (mustConfirm && !ConfirmPrompt.confirm(shell.console(), confirmationPrompt(leftovers))) {
             throw new UserException(
                     ExitCode.UNSAFE,
                     "Not confirmed: nothing was removed.",
                     "kvctl cluster clean --dry-run shows what " + "there is; --yes removes it without asking");
         }
-        try (Rows rows =
-                shell.rows("cluster-clean", Column.text("what"), Column.text("where"), Column.flag("cleaned"))) {
-            for (Find find : finds) {
+        try (RowWriter rows =
+                shell.openRows("cluster-clean", Column.text("what"), Column.text("where"), Column.flag("cleaned"))) {
+            for (Leftover leftover : leftovers) {
                 if (!dryRun) {
-                    find.cleaning().run();
+                    leftover.cleanup().run();
                 }
-                rows.row(find.what(), find.where(), !dryRun);
+                rows.writeRow(leftover.description(), leftover.location(), !dryRun);
             }
         }
-        if (finds.isEmpty()) {
-            shell.note("There is nothing to clean.");
+        if (leftovers.isEmpty()) {
+            shell.printInfo("There is nothing to clean.");
         }
         return 0;
     }
 
-    private static String question(List<Find> finds) {
+    private static String confirmationPrompt(List<Leftover> leftovers) {
         return "Remove these leftovers: "
-                + finds.stream()
-                        .filter(Find::asks)
-                        .map(find -> find.what() + " (" + find.where() + ")")
+                + leftovers.stream()
+                        .filter(Leftover::needsConfirmation)
+                        .map(leftover -> leftover.description() + " (" + leftover.location() + ")")
                         .collect(Collectors.joining(", "))
                 + "?";
     }
@@ -110,31 +110,31 @@ final class CleanCommand implements Callable<Integer> {
      * Finds orphaned node processes: those whose data directory is under {@code home} but whose pid is not in any run
      * file.
      */
-    private static List<Find> processes(Path home) {
-        Set<Long> known = new HashSet<>();
+    private static List<Leftover> findOrphanProcesses(Path home) {
+        Set<Long> recordedPids = new HashSet<>();
         for (ClusterDir dir : ClusterDir.all(home)) {
             if (dir.exists()) {
-                ProcessManager fleet = new ProcessManager(dir);
-                dir.endpoints().nodes().forEach(node -> known.add(fleet.pid(node.name())));
+                ProcessManager manager = new ProcessManager(dir);
+                dir.endpoints().nodes().forEach(node -> recordedPids.add(manager.pid(node.name())));
             }
         }
-        return OrphanProcess.all().stream()
-                .filter(found -> found.dataDir().startsWith(home) && !known.contains(found.pid()))
-                .map(found ->
-                        new Find("process " + found.pid(), found.dataDir().toString(), () -> end(found.pid()), true))
+        return OrphanProcess.findAll().stream()
+                .filter(orphan -> orphan.dataDir().startsWith(home) && !recordedPids.contains(orphan.pid()))
+                .map(orphan -> new Leftover(
+                        "process " + orphan.pid(), orphan.dataDir().toString(), () -> stopProcess(orphan.pid()), true))
                 .toList();
     }
 
-    private static void end(long pid) throws IOException {
+    private static void stopProcess(long pid) throws IOException {
         ProcessRef process = ProcessRef.of(pid).orElse(null);
         if (process != null) {
-            ProcessManager.end(process, DownCommand.STOP_MS);
+            ProcessManager.stopProcess(process, DownCommand.STOP_TIMEOUT_MS);
         }
     }
 
     private static boolean hasData(ClusterDir dir) throws IOException {
-        for (String folder : List.of("nodes", "checkpoints", "restoring")) {
-            try (Stream<Path> paths = Files.walk(dir.root().resolve(folder))) {
+        for (String directory : List.of("nodes", "checkpoints", "restoring")) {
+            try (Stream<Path> paths = Files.walk(dir.root().resolve(directory))) {
                 if (paths.anyMatch(Files::isRegularFile)) {
                     return true;
                 }
@@ -149,50 +149,50 @@ final class CleanCommand implements Callable<Integer> {
      * Finds the files of an interrupted {@code checkpoint save}. A save that is still in progress holds the cluster
      * lock, so its files are not reported.
      */
-    private List<Find> unfinished(ClusterDir dir) throws IOException {
-        Path folder = Checkpoint.unfinished(dir);
-        if (!dir.exists() || !Files.exists(folder)) {
+    private List<Leftover> findUnfinishedCheckpoint(ClusterDir dir) throws IOException {
+        Path directory = Checkpoint.stagingPath(dir);
+        if (!dir.exists() || !Files.exists(directory)) {
             return List.of();
         }
-        Optional<ClusterLock> lock = ClusterLock.take(dir);
+        Optional<ClusterLock> lock = ClusterLock.tryAcquire(dir);
         if (lock.isEmpty()) {
             return List.of();
         }
         lock.get().close();
-        Cleaning cleaning = () -> ClusterLock.holding(shell, dir, () -> {
-            ClusterDir.deleteTree(folder);
+        CleanupAction cleanup = () -> ClusterLock.withLock(shell, dir, () -> {
+            ClusterDir.deleteTree(directory);
             return null;
         });
-        return List.of(new Find("half-written checkpoint", folder.toString(), cleaning, false));
+        return List.of(new Leftover("half-written checkpoint", directory.toString(), cleanup, false));
     }
 
-    private static List<Find> files(ClusterDir dir) throws IOException {
-        List<Find> finds = new ArrayList<>();
+    private static List<Leftover> findStaleFiles(ClusterDir dir) throws IOException {
+        List<Leftover> leftovers = new ArrayList<>();
         if (!dir.exists()) {
             // Data can be left over from an interrupted purge or from a cluster whose metadata is corrupt.
             boolean hasData = hasData(dir);
-            finds.add(new Find(
+            leftovers.add(new Leftover(
                     hasData ? "data without a cluster" : "directory without a cluster",
                     dir.root().toString(),
                     dir::delete,
                     hasData));
-            return finds;
+            return leftovers;
         }
         for (Endpoints.Node node : dir.endpoints().nodes()) {
             Path file = dir.runFile(node.name());
             if (dir.state(node.name()) == NodeRun.State.DIED) {
-                finds.add(
-                        new Find("record of a dead process", file.toString(), () -> dir.forgetRun(node.name()), false));
+                leftovers.add(new Leftover(
+                        "record of a dead process", file.toString(), () -> dir.forgetRun(node.name()), false));
             }
         }
-        for (Path folder : List.of(dir.root(), dir.root().resolve("run"))) {
-            if (Files.isDirectory(folder)) {
-                try (DirectoryStream<Path> temps = Files.newDirectoryStream(folder, ".*.tmp")) {
-                    temps.forEach(temp -> finds.add(
-                            new Find("half-written file", temp.toString(), () -> Files.deleteIfExists(temp), false)));
+        for (Path directory : List.of(dir.root(), dir.root().resolve("run"))) {
+            if (Files.isDirectory(directory)) {
+                try (DirectoryStream<Path> temps = Files.newDirectoryStream(directory, ".*.tmp")) {
+                    temps.forEach(temp -> leftovers.add(new Leftover(
+                            "half-written file", temp.toString(), () -> Files.deleteIfExists(temp), false)));
                 }
             }
         }
-        return finds;
+        return leftovers;
     }
 }

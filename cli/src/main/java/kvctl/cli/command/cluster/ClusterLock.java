@@ -10,9 +10,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.CheckpointRestore;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.local.Swap;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
@@ -21,15 +21,15 @@ import kvctl.text.UserException;
  * releases the lock when the holding process exits, even if it crashes.
  */
 public final class ClusterLock implements AutoCloseable {
-    private static final long STEP_MS = 20;
+    private static final long POLL_INTERVAL_MS = 20;
 
-    private static final long WAIT_MS = 5_000;
+    private static final long DEFAULT_TIMEOUT_MS = 5_000;
 
     /**
      * The lock files that this process holds. The set is checked before a file is opened, because under POSIX closing a
      * second descriptor for a file releases the lock held through the first.
      */
-    private static final Set<Path> OWN = ConcurrentHashMap.newKeySet();
+    private static final Set<Path> HELD_FILES = ConcurrentHashMap.newKeySet();
 
     private final Path file;
     private final FileChannel channel;
@@ -40,7 +40,7 @@ public final class ClusterLock implements AutoCloseable {
     }
 
     /** An action that runs while the cluster lock is held. */
-    public interface Work<T> {
+    public interface LockedAction<T> {
         T run() throws IOException;
     }
 
@@ -49,8 +49,8 @@ public final class ClusterLock implements AutoCloseable {
      *
      * @throws UserException if another command still holds the lock after the default timeout
      */
-    public static <T> T holding(Shell shell, ClusterDir dir, Work<T> work) throws IOException {
-        return holding(shell, dir, WAIT_MS, () -> false, work);
+    public static <T> T withLock(Shell shell, ClusterDir dir, LockedAction<T> action) throws IOException {
+        return withLock(shell, dir, DEFAULT_TIMEOUT_MS, () -> false, action);
     }
 
     /**
@@ -60,13 +60,14 @@ public final class ClusterLock implements AutoCloseable {
      * @param cancelled polled while waiting for the lock; if it returns true, the action is skipped and null is
      *     returned
      */
-    public static <T> T holding(Shell shell, ClusterDir dir, long waitMs, BooleanSupplier cancelled, Work<T> work)
+    public static <T> T withLock(
+            Shell shell, ClusterDir dir, long waitMs, BooleanSupplier cancelled, LockedAction<T> action)
             throws IOException {
         Optional<ClusterLock> lock = shell.poll(
-                Math.max(WAIT_MS, waitMs),
-                STEP_MS,
-                () -> take(dir),
-                taken -> taken.isPresent() || cancelled.getAsBoolean());
+                Math.max(DEFAULT_TIMEOUT_MS, waitMs),
+                POLL_INTERVAL_MS,
+                () -> tryAcquire(dir),
+                acquired -> acquired.isPresent() || cancelled.getAsBoolean());
         if (lock.isEmpty() && cancelled.getAsBoolean()) {
             return null;
         }
@@ -77,8 +78,8 @@ public final class ClusterLock implements AutoCloseable {
                     "try again when it has finished");
         }
         try {
-            finishRestore(shell, dir);
-            return work.run();
+            finishInterruptedRestore(shell, dir);
+            return action.run();
         } finally {
             lock.get().close();
         }
@@ -90,14 +91,14 @@ public final class ClusterLock implements AutoCloseable {
      * @throws UserException if this changes the cluster's nodes, because the calling command was prepared for the
      *     previous ones
      */
-    private static void finishRestore(Shell shell, ClusterDir dir) throws IOException {
-        if (!Swap.isUnderWay(dir)) {
+    private static void finishInterruptedRestore(Shell shell, ClusterDir dir) throws IOException {
+        if (!CheckpointRestore.isPending(dir)) {
             return;
         }
         List<Endpoints.Node> before = dir.endpoints().nodes();
-        String name = Swap.finish(dir).orElse("");
+        String name = CheckpointRestore.completePending(dir).orElse("");
         shell.console()
-                .note("The restore of checkpoint '" + name
+                .printErr("The restore of checkpoint '" + name
                         + "' was interrupted. Its data is in place; kvctl checkpoint restore " + name
                         + " also restores leaders, faults and pauses.");
         if (!before.equals(dir.endpoints().nodes())) {
@@ -109,15 +110,15 @@ public final class ClusterLock implements AutoCloseable {
     }
 
     /** Tries to acquire the cluster lock without waiting. Returns empty if another command holds it. */
-    public static Optional<ClusterLock> take(ClusterDir dir) throws IOException {
+    public static Optional<ClusterLock> tryAcquire(ClusterDir dir) throws IOException {
         ClusterDir.createDirectories(dir.root());
         Path file = dir.root().resolve("lock").toAbsolutePath().normalize();
-        FileChannel channel = OWN.add(file) ? locked(file) : null;
+        FileChannel channel = HELD_FILES.add(file) ? tryLockFile(file) : null;
         return Optional.ofNullable(channel).map(open -> new ClusterLock(file, open));
     }
 
     /** Opens and locks the file. Returns null if another process holds the lock. */
-    private static FileChannel locked(Path file) throws IOException {
+    private static FileChannel tryLockFile(Path file) throws IOException {
         FileChannel channel = null;
         boolean isLocked = false;
         try {
@@ -129,7 +130,7 @@ public final class ClusterLock implements AutoCloseable {
                 if (channel != null) {
                     channel.close();
                 }
-                OWN.remove(file);
+                HELD_FILES.remove(file);
             }
         }
     }
@@ -137,6 +138,6 @@ public final class ClusterLock implements AutoCloseable {
     @Override
     public void close() throws IOException {
         channel.close();
-        OWN.remove(file);
+        HELD_FILES.remove(file);
     }
 }

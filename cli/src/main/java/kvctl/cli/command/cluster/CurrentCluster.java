@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 
 /** Resolves the current cluster, which commands use when none is named, and notifies the user when it changes. */
 final class CurrentCluster {
@@ -15,14 +15,14 @@ final class CurrentCluster {
      * Returns the cluster selected in the REPL or by the environment, or else this machine's current cluster. Returns
      * empty if it cannot be determined.
      */
-    static Optional<ClusterDir> of(Shell shell) {
-        Path home = Home.of(shell.console().env());
-        String own = shell.base().cluster();
+    static Optional<ClusterDir> resolve(Shell shell) {
+        Path home = KvctlHome.resolve(shell.console().env());
+        String selected = shell.baseSettings().cluster();
         try {
-            return own == null
+            return selected == null
                     ? ClusterDir.current(home)
                     : ClusterDir.all(home).stream()
-                            .filter(dir -> dir.name().equals(own))
+                            .filter(dir -> dir.name().equals(selected))
                             .findFirst();
         } catch (UncheckedIOException e) {
             return Optional.empty(); // The files of some other cluster are corrupt.
@@ -33,7 +33,7 @@ final class CurrentCluster {
      * Tells the user if the current cluster has changed and how to switch back, because their next write may be
      * intended for the previous cluster.
      */
-    static void tell(Shell shell, Optional<ClusterDir> before, Optional<ClusterDir> now) {
+    static void reportChange(Shell shell, Optional<ClusterDir> before, Optional<ClusterDir> now) {
         if (now.isEmpty()
                 || before.isEmpty()
                 || now.equals(before)
@@ -41,14 +41,14 @@ final class CurrentCluster {
             return;
         }
         String old = before.get().name();
-        String here = "Commands without -c now go to '" + now.get().name() + "'";
+        String message = "Commands without -c now go to '" + now.get().name() + "'";
         if (!before.get().exists()) {
-            shell.note(here + ".");
+            shell.printInfo(message + ".");
         } else if (before.get().running()) {
-            shell.note(here + ", no longer to '" + old + "'; kvctl cluster use " + old + " switches back.");
+            shell.printInfo(message + ", no longer to '" + old + "'; kvctl cluster use " + old + " switches back.");
         } else {
-            shell.note(here + ". Cluster '" + old + "' is not running, but its data is kept; kvctl cluster up " + old
-                    + " starts it.");
+            shell.printInfo(message + ". Cluster '" + old + "' is not running, but its data is kept; kvctl cluster up "
+                    + old + " starts it.");
         }
     }
 }

@@ -8,11 +8,11 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.ConfirmPrompt;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.process.CdsArchive;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.cluster.process.ProcessManager;
@@ -36,7 +36,7 @@ import picocli.CommandLine.Parameters;
             "    kvctl cluster down --all"
         })
 public final class DownCommand implements Callable<Integer> {
-    public static final long STOP_MS = 10_000;
+    public static final long STOP_TIMEOUT_MS = 10_000;
 
     private final Shell shell;
 
@@ -63,23 +63,23 @@ public final class DownCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        Path home = Home.of(shell.console().env());
+        Path home = KvctlHome.resolve(shell.console().env());
         List<ClusterDir> dirs = all
                 ? ClusterDir.all(home).stream().filter(ClusterDir::exists).toList()
                 : List.of(ClusterDir.selected(
                         home, name != null ? name : shell.settings().cluster()));
         if (purge && !all && name == null && shell.settings().cluster() == null) {
-            requireOne(home);
+            requireSingleCluster(home);
         }
         if (all && name != null) {
             throw UserException.usage("Give either a cluster's name or --all, not both.", null);
         }
         if (purge && !yes && !dirs.isEmpty()) {
-            confirm(dirs);
+            confirmPurge(dirs);
         }
-        Optional<ClusterDir> before = CurrentCluster.of(shell);
+        Optional<ClusterDir> before = CurrentCluster.resolve(shell);
         int code = 0;
-        try (Rows rows = shell.rows(
+        try (RowWriter rows = shell.openRows(
                 "cluster-down",
                 Column.text("cluster"),
                 Column.number("stopped"),
@@ -87,18 +87,19 @@ public final class DownCommand implements Callable<Integer> {
                 Column.flag("purged"))) {
             for (ClusterDir dir : dirs) {
                 try {
-                    ClusterLock.holding(shell, dir, () -> down(dir, rows));
+                    ClusterLock.withLock(shell, dir, () -> stopCluster(dir, rows));
                 } catch (UserException | IOException | UncheckedIOException e) {
                     if (!all) {
                         throw e;
                     }
-                    int failed = shell.errors().report(e); // Continue with the remaining clusters despite this failure.
-                    code = code == 0 ? failed : code;
+                    int errorCode =
+                            shell.errors().report(e); // Continue with the remaining clusters despite this failure.
+                    code = code == 0 ? errorCode : code;
                 }
             }
         }
-        CurrentCluster.tell(shell, before, CurrentCluster.of(shell));
-        buildArchives(shell);
+        CurrentCluster.reportChange(shell, before, CurrentCluster.resolve(shell));
+        buildCdsArchives(shell);
         return code;
     }
 
@@ -106,37 +107,38 @@ public final class DownCommand implements Callable<Integer> {
      * Builds any missing class data sharing archives in the background. Call this only after the nodes have stopped,
      * because on a small machine the build would take half of the resources away from them.
      */
-    static void buildArchives(Shell shell) {
-        new CdsArchive(shell.console().env(), NodeLauncher.jar()).buildLater();
+    static void buildCdsArchives(Shell shell) {
+        new CdsArchive(shell.console().env(), NodeLauncher.jarPath()).buildInBackground();
     }
 
-    private static void requireOne(Path home) {
-        long known = ClusterDir.all(home).stream().filter(ClusterDir::exists).count();
-        if (known > 1) {
+    private static void requireSingleCluster(Path home) {
+        long clusterCount =
+                ClusterDir.all(home).stream().filter(ClusterDir::exists).count();
+        if (clusterCount > 1) {
             throw UserException.usage(
-                    "There are " + known + " clusters; name the one whose data should be deleted.",
+                    "There are " + clusterCount + " clusters; name the one whose data should be deleted.",
                     "kvctl cluster list shows them");
         }
     }
 
-    private Rows down(ClusterDir dir, Rows rows) throws IOException {
-        ProcessManager fleet = new ProcessManager(dir);
-        List<String> alive = fleet.alive(
+    private RowWriter stopCluster(ClusterDir dir, RowWriter rows) throws IOException {
+        ProcessManager manager = new ProcessManager(dir);
+        List<String> alive = manager.filterAlive(
                 dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList());
         dir.forgetLaunch();
-        int killed = fleet.stop(alive, STOP_MS).size();
-        fleet.endStage();
+        int killed = manager.stop(alive, STOP_TIMEOUT_MS).size();
+        manager.stopProgramHost();
         if (purge) {
             dir.delete();
         }
-        rows.row(dir.name(), alive.size() - killed, killed, purge);
+        rows.writeRow(dir.name(), alive.size() - killed, killed, purge);
         return rows;
     }
 
-    private void confirm(List<ClusterDir> dirs) {
+    private void confirmPurge(List<ClusterDir> dirs) {
         String names = String.join(
                 ", ", dirs.stream().map(dir -> "'" + dir.name() + "'").toList());
-        if (!ConfirmPrompt.yes(shell.console(), "Delete all data of " + names + "?")) {
+        if (!ConfirmPrompt.confirm(shell.console(), "Delete all data of " + names + "?")) {
             throw new UserException(
                     ExitCode.UNSAFE, "Not confirmed: nothing was stopped or deleted.", "--yes deletes without asking");
         }

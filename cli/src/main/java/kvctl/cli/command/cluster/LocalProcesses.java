@@ -6,7 +6,7 @@ import java.util.List;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.RunningCluster;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
@@ -18,12 +18,12 @@ import kvctl.node.topology.Topology;
 public record LocalProcesses(Shell shell) implements RunningCluster.Processes {
     @Override
     public void kill(Collection<String> nodes) {
-        holding(dir -> new ProcessManager(dir).kill(List.copyOf(nodes)));
+        withClusterLock(dir -> new ProcessManager(dir).kill(List.copyOf(nodes)));
     }
 
     @Override
     public void start(Collection<String> nodes) {
-        holding(dir -> {
+        withClusterLock(dir -> {
             Topology topology = StoredTopology.read(dir);
             List<Topology.Node> down = nodes.stream()
                     .filter(node -> !dir.state(node).alive())
@@ -33,20 +33,20 @@ public record LocalProcesses(Shell shell) implements RunningCluster.Processes {
         });
     }
 
-    private interface Deed {
+    private interface ClusterAction {
         void run(ClusterDir dir) throws IOException;
     }
 
-    private void holding(Deed deed) {
+    private void withClusterLock(ClusterAction action) {
         try {
             ClusterDir dir = ClusterDir.selected(
-                    Home.of(shell.console().env()), shell.settings().cluster());
-            ClusterLock.holding(shell, dir, () -> {
-                deed.run(dir);
+                    KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
+            ClusterLock.withLock(shell, dir, () -> {
+                action.run(dir);
                 return null;
             });
         } catch (IOException | RuntimeException e) {
-            throw shell.errors().known(e);
+            throw shell.errors().toUserException(e);
         }
     }
 }

@@ -9,22 +9,24 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.InitialTopology;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.StoredTopology;
-import kvctl.cluster.process.Boot;
 import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.process.NodeStartup;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
 import kvctl.text.Durations;
 
 /** Starts, stops and restarts nodes of an existing local cluster, reusing their data directories and ports. */
 public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
-    private static final long WAIT_MS = 30_000;
+    private static final long DEFAULT_START_TIMEOUT_MS = 30_000;
 
     /**
      * Returns how long to wait for nodes to start: the value of {@code --wait} if given, or else the larger of 30
      * seconds and the request timeout.
      */
-    public static long waitMs(Shell shell, String wait) {
-        return wait == null ? Math.max(WAIT_MS, shell.settings().requestMs()) : Durations.parseMs(wait);
+    public static long startTimeoutMs(Shell shell, String wait) {
+        return wait == null
+                ? Math.max(DEFAULT_START_TIMEOUT_MS, shell.settings().requestTimeoutMs())
+                : Durations.parseMs(wait);
     }
 
     /**
@@ -33,9 +35,9 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
      * reaching its leaders is reported as a note, not as an error.
      */
     public void start(List<Topology.Node> nodes, long waitMs) throws IOException {
-        Boot boot = begin(nodes, new BootProgress(shell));
-        if (waitMs > 0 && boot.await(waitMs, shell::isCancelled)) {
-            boot.obstacles().forEach(each -> shell.note("The nodes have started, but " + each + "."));
+        NodeStartup boot = launch(nodes, new StartupProgressPrinter(shell));
+        if (waitMs > 0 && boot.awaitReady(waitMs, shell::isCancelled)) {
+            boot.obstacles().forEach(each -> shell.printInfo("The nodes have started, but " + each + "."));
         }
     }
 
@@ -43,38 +45,38 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
      * Starts nodes like {@link #start}, but fails if a leader is unreachable, because the caller is waiting for the
      * nodes to copy data from their leaders.
      */
-    public void join(List<Topology.Node> nodes, long waitMs) throws IOException {
-        Boot boot = begin(nodes, new BootProgress(shell));
-        if (waitMs > 0 && boot.await(waitMs, shell::isCancelled) && boot.lack() != null) {
-            throw boot.lack();
+    public void startAndJoin(List<Topology.Node> nodes, long waitMs) throws IOException {
+        NodeStartup boot = launch(nodes, new StartupProgressPrinter(shell));
+        if (waitMs > 0 && boot.awaitReady(waitMs, shell::isCancelled) && boot.readinessError() != null) {
+            throw boot.readinessError();
         }
     }
 
     /** Launches the node processes and returns without waiting for them to become ready. */
-    public Boot begin(List<Topology.Node> nodes, BootProgress progress) throws IOException {
-        ProcessManager fleet = new ProcessManager(dir);
-        if (fleet.alive(names(topology.present())).isEmpty()) {
+    public NodeStartup launch(List<Topology.Node> nodes, StartupProgressPrinter progress) throws IOException {
+        ProcessManager manager = new ProcessManager(dir);
+        if (manager.filterAlive(nodeNames(topology.present())).isEmpty()) {
             // Gives a token to a cluster created by a release without tokens. All nodes must be down, so that they all
             // start using it together.
             dir.makeToken();
         }
         Launch launch = dir.launch().map(Launch::now).orElse(Launch.PLAIN);
         for (Topology.Node node : nodes) {
-            UpPlan.checkFree(dir, topology, node, launch);
+            UpPlan.checkResourcesAvailable(dir, topology, node, launch);
         }
-        Topology now = forget(
+        Topology current = resetIfInMemory(
                 shell,
                 dir,
                 topology,
                 "All nodes were down and had their data in memory, so the cluster starts again empty.");
-        if (!now.equals(topology)) {
-            StoredTopology.write(dir, now);
-            dir.write(StoredTopology.endpoints(now, dir.endpoints().startedMs()));
+        if (!current.equals(topology)) {
+            StoredTopology.write(dir, current);
+            dir.write(StoredTopology.toEndpoints(current, dir.endpoints().startedMs()));
         }
         dir.write(launch);
-        Boot boot =
-                new Boot(dir, now, new NodeLauncher(dir, launch, shell.console().env()), progress);
-        boot.start(nodes.stream().map(node -> now.node(node.name())).toList());
+        NodeStartup boot = new NodeStartup(
+                dir, current, new NodeLauncher(dir, launch, shell.console().env()), progress);
+        boot.start(nodes.stream().map(node -> current.node(node.name())).toList());
         return boot;
     }
 
@@ -83,28 +85,29 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
      * would not know the nodes added since the cluster was created and would wait for those removed, so the current
      * nodes become the initial members.
      *
-     * @param text the message to show if any data was discarded
+     * @param message the message to show if any data was discarded
      * @return the topology that the caller must store and use from now on; unchanged if the cluster was not reset
      */
-    static Topology forget(Shell shell, ClusterDir dir, Topology topology, String text) throws IOException {
-        ProcessManager fleet = new ProcessManager(dir);
-        if (!topology.isInMemory() || !fleet.alive(names(topology.present())).isEmpty()) {
+    static Topology resetIfInMemory(Shell shell, ClusterDir dir, Topology topology, String message) throws IOException {
+        ProcessManager manager = new ProcessManager(dir);
+        if (!topology.isInMemory()
+                || !manager.filterAlive(nodeNames(topology.present())).isEmpty()) {
             return topology;
         }
-        Topology anew = InitialTopology.of(topology);
-        if (!anew.equals(topology) && Files.notExists(dir.appliedFile())) {
+        Topology initial = InitialTopology.of(topology);
+        if (!initial.equals(topology) && Files.notExists(dir.appliedFile())) {
             // Record the old topology as applied, so that the original topology file is still accepted for this
             // cluster.
             ClusterDir.writeAtomically(dir.appliedFile(), topology.toYaml().getBytes(StandardCharsets.UTF_8));
         }
-        if (fleet.forget(topology)) {
-            shell.note(text);
+        if (manager.clearInMemoryClusterData(topology)) {
+            shell.printInfo(message);
         }
-        return anew;
+        return initial;
     }
 
     /** An action that runs during a restart, after the nodes have stopped and before they start again. */
-    public interface Between {
+    public interface WhileStoppedAction {
         void run() throws IOException;
     }
 
@@ -112,25 +115,25 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
      * Gracefully stops those of the given nodes that are running, runs {@code whileStopped}, and then starts all the
      * given nodes together.
      */
-    public void restart(List<Topology.Node> nodes, Between between, long waitMs) throws IOException {
-        stop(new ProcessManager(dir).alive(names(nodes)));
+    public void restart(List<Topology.Node> nodes, WhileStoppedAction whileStopped, long waitMs) throws IOException {
+        stop(new ProcessManager(dir).filterAlive(nodeNames(nodes)));
         if (nodes.size() == topology.present().size()) {
             // The external program may have been replaced, so discard the program host and the state that the previous
             // program reported to it.
-            new ProcessManager(dir).endStage();
+            new ProcessManager(dir).stopProgramHost();
         }
-        between.run();
+        whileStopped.run();
         start(nodes, waitMs);
     }
 
     public void stop(List<String> names) throws IOException {
-        List<String> killed = new ProcessManager(dir).stop(names, DownCommand.STOP_MS);
+        List<String> killed = new ProcessManager(dir).stop(names, DownCommand.STOP_TIMEOUT_MS);
         if (!killed.isEmpty()) {
-            shell.console().note(String.join(", ", killed) + " did not stop in time and had to be killed.");
+            shell.console().printErr(String.join(", ", killed) + " did not stop in time and had to be killed.");
         }
     }
 
-    private static List<String> names(List<Topology.Node> nodes) {
+    private static List<String> nodeNames(List<Topology.Node> nodes) {
         return nodes.stream().map(Topology.Node::name).toList();
     }
 }

@@ -21,35 +21,35 @@ final class ProgramOptions {
             description =
                     "The protocol of the program: maelstrom (default), resp or http. With resp and http, {port} in "
                             + "COMMAND is where it must listen, and {peers} lists the addresses of the other nodes.")
-    private String speaks;
+    private String protocolName;
 
     /**
      * Returns the external program that the options describe, or null if {@code --program} was not given.
      *
      * @param waitMs the startup timeout from {@code --wait}, or 0 if it was not given
      */
-    Program program(long waitMs) {
+    Program toProgram(long waitMs) {
         if (command != null && command.isBlank()) {
             throw UserException.usage("--program needs a command.", "kvctl cluster up --program ./my-raft");
         }
-        if (command == null && speaks != null) {
+        if (command == null && protocolName != null) {
             throw UserException.usage(
                     "--speaks needs --program.",
                     "kvctl cluster up --program './my-store {port} {peers}' --speaks http");
         }
         int startMs = waitMs < 100 ? Program.START_MS : (int) Math.min(waitMs, Program.START_MAX_MS);
-        String here = Path.of("").toAbsolutePath().toString();
-        Program program = command == null ? null : new Program(command, here, protocol(), startMs);
-        String misfit = program == null ? null : program.misfit("--speaks ");
-        if (misfit != null) {
-            throw UserException.usage(misfit, null);
+        String workingDir = Path.of("").toAbsolutePath().toString();
+        Program program = command == null ? null : new Program(command, workingDir, parseProtocol(), startMs);
+        String problem = program == null ? null : program.misfit("--speaks ");
+        if (problem != null) {
+            throw UserException.usage(problem, null);
         }
         return program;
     }
 
-    private Program.Protocol protocol() {
+    private Program.Protocol parseProtocol() {
         try {
-            return speaks == null ? Program.Protocol.MAELSTROM : Program.Protocol.of(speaks);
+            return protocolName == null ? Program.Protocol.MAELSTROM : Program.Protocol.of(protocolName);
         } catch (IllegalArgumentException e) {
             throw new UserException(ExitCode.USAGE, "--speaks " + e.getMessage(), null, e);
         }

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.process.CdsArchive;
 import kvctl.cluster.process.NodeLauncher;
@@ -33,7 +33,7 @@ final class SetupCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        CdsArchive archive = new CdsArchive(shell.console().env(), NodeLauncher.jar());
+        CdsArchive archive = new CdsArchive(shell.console().env(), NodeLauncher.jarPath());
         try {
             archive.build();
         } catch (IOException e) {
@@ -43,9 +43,9 @@ final class SetupCommand implements Callable<Integer> {
                     "kvctl works without them, but starts more slowly",
                     e);
         }
-        try (Rows rows = shell.rows("setup", Column.text("file"), Column.size("size_bytes", "SIZE"))) {
-            for (Path file : List.of(archive.node(), archive.command(), archive.data())) {
-                rows.row(file.toString(), Files.size(file));
+        try (RowWriter rows = shell.openRows("setup", Column.text("file"), Column.size("size_bytes", "SIZE"))) {
+            for (Path file : List.of(archive.nodeArchive(), archive.commandArchive(), archive.dataCommandArchive())) {
+                rows.writeRow(file.toString(), Files.size(file));
             }
         }
         return 0;

@@ -14,34 +14,34 @@ import org.jline.utils.Signals;
  * shutdown, and the second forces an immediate exit.
  */
 final class SignalHandler implements AutoCloseable {
-    private final CountDownLatch first = new CountDownLatch(1);
-    private final AtomicInteger code = new AtomicInteger();
-    private final Map<String, Object> before = new LinkedHashMap<>();
-    private final AtomicBoolean ending = new AtomicBoolean();
-    private volatile Runnable onFirst = () -> {};
+    private final CountDownLatch firstSignal = new CountDownLatch(1);
+    private final AtomicInteger signalExitCode = new AtomicInteger();
+    private final Map<String, Object> previousHandlers = new LinkedHashMap<>();
+    private final AtomicBoolean shuttingDown = new AtomicBoolean();
+    private volatile Runnable onFirstSignal = () -> {};
 
     /**
      * Installs the signal handlers.
      *
      * @param isProcess whether this command owns the process and therefore its signals; if false, no handlers are
      *     installed
-     * @param onSecond the action that terminates everything immediately on a second signal
+     * @param onSecondSignal the action that terminates everything immediately on a second signal
      */
-    SignalHandler(boolean isProcess, Runnable onSecond) {
+    SignalHandler(boolean isProcess, Runnable onSecondSignal) {
         if (!isProcess) {
             return;
         }
         Map.of("INT", ExitCode.INTERRUPTED.code(), "TERM", ExitCode.TERMINATED.code(), "HUP", 129)
                 .forEach((name, exitCode) -> {
                     Runnable handler = () -> {
-                        if (code.compareAndSet(0, exitCode) && !ending.get()) {
-                            first.countDown();
-                            onFirst.run();
+                        if (signalExitCode.compareAndSet(0, exitCode) && !shuttingDown.get()) {
+                            firstSignal.countDown();
+                            onFirstSignal.run();
                         } else {
-                            onSecond.run();
+                            onSecondSignal.run();
                         }
                     };
-                    before.put(name, Signals.register(name, handler));
+                    previousHandlers.put(name, Signals.register(name, handler));
                 });
     }
 
@@ -49,31 +49,31 @@ final class SignalHandler implements AutoCloseable {
      * Sets the action to run on the first signal, in the signal handler's thread. If a signal has already arrived, the
      * action runs immediately in the calling thread.
      */
-    void onFirst(Runnable action) {
-        onFirst = action;
-        if (code() != 0) {
+    void onFirstSignal(Runnable action) {
+        onFirstSignal = action;
+        if (exitCode() != 0) {
             action.run();
         }
     }
 
     /** Records that the graceful shutdown has begun, so that any further signal forces an immediate exit. */
-    void nextIsSecond() {
-        ending.set(true);
+    void markShuttingDown() {
+        shuttingDown.set(true);
     }
 
     /** Returns the exit code that corresponds to the first signal, or 0 if no signal has arrived. */
-    int code() {
-        return code.get();
+    int exitCode() {
+        return signalExitCode.get();
     }
 
     /** Waits up to the given time for the first signal and returns whether it has arrived. */
-    boolean await(long ms) throws InterruptedException {
-        return first.await(ms, TimeUnit.MILLISECONDS);
+    boolean awaitSignal(long timeoutMs) throws InterruptedException {
+        return firstSignal.await(timeoutMs, TimeUnit.MILLISECONDS);
     }
 
     @Override
     public void close() {
-        before.forEach((name, handler) -> {
+        previousHandlers.forEach((name, handler) -> {
             if (handler != null) {
                 Signals.unregister(name, handler);
             }

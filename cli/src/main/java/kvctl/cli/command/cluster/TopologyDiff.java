@@ -11,8 +11,8 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
-import kvctl.cli.core.shell.Runner;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
@@ -29,44 +29,44 @@ import kvctl.text.UserException;
  * The difference between a running cluster and its edited topology file, expressed as the kvctl commands that make the
  * cluster match the file. Groups gain their new replicas before they lose old ones, and nodes are removed last.
  */
-record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String>> commands) {
+record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<String>> commands) {
     /**
      * Timeout for status requests. It is long enough for a busy node to respond, because the commands are derived from
      * the responses.
      */
-    private static final int ASK_MS = 2_000;
+    private static final int STATUS_TIMEOUT_MS = 2_000;
 
     /**
      * Limit on how often the difference is computed and applied. Removing a node rebalances the replicas across the
      * remaining nodes, and the result may differ from the file.
      */
-    private static final int ROUNDS = 3;
+    private static final int MAX_APPLY_ROUNDS = 3;
 
     /**
      * Compares a running cluster with a topology file. Returns null if the cluster is not running, cannot be changed to
      * match the file, or needs no comparison because the file's members are unchanged.
      *
-     * @param anew whether to compare with the live cluster even if the file's members have not changed since it was
+     * @param force whether to compare with the live cluster even if the file's members have not changed since it was
      *     last used
      */
-    static TopologyDiff of(Path home, Path file, String name, boolean anew) {
+    static TopologyDiff compute(Path home, Path file, String name, boolean force) {
         try {
-            Topology wanted = Topology.read(file);
-            ClusterDir dir = ClusterDir.of(home, name == null ? wanted.cluster() : name);
-            if (wanted.program() != null && anew) {
+            Topology desired = Topology.read(file);
+            ClusterDir dir = ClusterDir.of(home, name == null ? desired.cluster() : name);
+            if (desired.program() != null && force) {
                 throw UserException.usage("--apply can't change a cluster of programs.", "kvctl cluster down, then up");
-            } else if (!dir.exists() || !dir.running() || wanted.program() != null || ProgramHostDir.isIn(dir)) {
+            } else if (!dir.exists() || !dir.running() || desired.program() != null || ProgramHostDir.existsIn(dir)) {
                 return null;
             }
-            Topology recorded = StoredTopology.read(dir);
-            boolean isKnown = UpPlan.sameMembers(wanted, recorded) || isDone(dir, wanted);
-            if (!fits(wanted, recorded) || !anew && isKnown) {
+            Topology stored = StoredTopology.read(dir);
+            boolean isUnchanged = UpPlan.hasSameMembers(desired, stored) || isAlreadyApplied(dir, desired);
+            if (!isCompatible(desired, stored) || !force && isUnchanged) {
                 return null;
             }
-            List<List<String>> commands = commands(dir, wanted);
-            return commands == null ? null : new TopologyDiff(dir, file, wanted, commands);
+            List<List<String>> commands = planCommands(dir, desired);
+            return commands == null ? null : new TopologyDiff(dir, file, desired, commands);
         } catch (TopologyException e) {
-            throw UpPlan.invalid(e);
+            throw UpPlan.toConfigError(e);
         }
     }
 
@@ -74,82 +74,84 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
      * Queries the cluster's current shard map and returns the commands that lead to the desired topology, or null if no
      * node reports a shard map.
      */
-    private static List<List<String>> commands(ClusterDir dir, Topology wanted) {
-        ShardMap now = Survey.of(dir, dir.endpoints().nodes(), ASK_MS).map();
-        if (now == null) {
+    private static List<List<String>> planCommands(ClusterDir dir, Topology desired) {
+        ShardMap current =
+                Survey.of(dir, dir.endpoints().nodes(), STATUS_TIMEOUT_MS).map();
+        if (current == null) {
             return null;
         }
-        Topology recorded = StoredTopology.read(dir);
-        Predicate<String> isDown = node -> !dir.state(node).alive() && recorded.present(node) != null;
+        Topology stored = StoredTopology.read(dir);
+        Predicate<String> isDown = node -> !dir.state(node).alive() && stored.present(node) != null;
         // A member that is down and missing from the stored topology was added but failed to start, so it is added
         // again.
-        Predicate<String> isHere =
-                node -> now.nodes().stream().anyMatch(each -> each.name().equals(node))
+        Predicate<String> wasStarted =
+                node -> current.nodes().stream().anyMatch(each -> each.name().equals(node))
                         && (isDown.test(node) || dir.state(node).alive());
-        return commands(now, wanted, isHere, isDown);
+        return planCommands(current, desired, wasStarted, isDown);
     }
 
     /**
      * Returns whether the desired topology keeps the shard count and storage type. These are fixed when a cluster is
      * created; only its members can change.
      */
-    private static boolean fits(Topology wanted, Topology recorded) {
-        return wanted.shards() == recorded.shards()
-                && wanted.service().storage() == recorded.service().storage();
+    private static boolean isCompatible(Topology desired, Topology stored) {
+        return desired.shards() == stored.shards()
+                && desired.service().storage() == stored.service().storage();
     }
 
     /**
      * Returns whether this topology has already been applied to the cluster, in which case any remaining difference
      * comes from later manual changes.
      */
-    static boolean isDone(ClusterDir dir, Topology wanted) {
-        Path done = dir.appliedFile();
-        return Files.exists(done) && UpPlan.sameMembers(wanted, Topology.read(done));
+    static boolean isAlreadyApplied(ClusterDir dir, Topology desired) {
+        Path appliedFile = dir.appliedFile();
+        return Files.exists(appliedFile) && UpPlan.hasSameMembers(desired, Topology.read(appliedFile));
     }
 
     /**
      * Returns the commands that transform the current shard map into the desired topology.
      *
-     * @param isHere tests whether a node has been added and started at some point
+     * @param wasStarted tests whether a node has been added and started at some point
      * @param isDown tests whether such a node is not running at present
      */
-    static List<List<String>> commands(
-            ShardMap now, Topology wanted, Predicate<String> isHere, Predicate<String> isDown) {
+    static List<List<String>> planCommands(
+            ShardMap current, Topology desired, Predicate<String> wasStarted, Predicate<String> isDown) {
         List<List<String>> commands = new ArrayList<>();
-        List<String> there =
-                names(now, now.nodes().stream().map(ShardMap.Node::nodeId).toList());
-        List<String> wantedNodes =
-                wanted.present().stream().map(Topology.Node::name).toList();
-        for (Topology.Node node : wanted.present()) {
-            if (!isHere.test(node.name())) {
+        List<String> currentNodes = nodeNames(
+                current, current.nodes().stream().map(ShardMap.Node::nodeId).toList());
+        List<String> desiredNodes =
+                desired.present().stream().map(Topology.Node::name).toList();
+        for (Topology.Node node : desired.present()) {
+            if (!wasStarted.test(node.name())) {
                 commands.add(List.of("node", "add", node.name(), "--port", "" + node.port(), "--empty"));
             } else if (isDown.test(node.name())) {
                 commands.add(List.of("start", node.name()));
             }
         }
-        if (!wanted.controller().equals(Topology.firstNodes(wanted.nodes().size()))) {
-            List<String> before = names(now, now.group(ShardMap.CONTROLLER).nodeIds());
-            place(Topology.CONTROLLER, before, controller(wanted, before, wantedNodes), commands);
+        if (!desired.controller().equals(Topology.firstNodes(desired.nodes().size()))) {
+            List<String> before =
+                    nodeNames(current, current.group(ShardMap.CONTROLLER).nodeIds());
+            planReplicaChanges(Topology.CONTROLLER, before, controllerNodes(desired, before, desiredNodes), commands);
         }
-        for (Topology.Group group : wanted.groups()) {
-            ShardMap.Group before = now.group(group.name());
-            List<String> after = names(wanted, group.nodeIds());
+        for (Topology.Group group : desired.groups()) {
+            ShardMap.Group before = current.group(group.name());
+            List<String> after = nodeNames(desired, group.nodeIds());
             if (before == null) {
-                commands.add(words(List.of("join", group.name()), after, List.of("--wait")));
+                commands.add(concat(List.of("join", group.name()), after, List.of("--wait")));
             } else {
-                place(group.name(), names(now, before.nodeIds()), after, commands);
+                planReplicaChanges(group.name(), nodeNames(current, before.nodeIds()), after, commands);
             }
         }
-        for (ShardMap.Group group : now.dataGroups()) {
-            if (wanted.groups().stream().noneMatch(each -> each.name().equals(group.name()))) {
+        for (ShardMap.Group group : current.dataGroups()) {
+            if (desired.groups().stream().noneMatch(each -> each.name().equals(group.name()))) {
                 commands.add(List.of("leave", group.name(), "--wait"));
             }
         }
-        for (String node : there) {
-            if (!wantedNodes.contains(node)) {
-                commands.add(words(
+        for (String node : currentNodes) {
+            if (!desiredNodes.contains(node)) {
+                commands.add(concat(
                         List.of("node", "remove", node),
-                        wantedNodes.size() < QuorumHealth.MIN_FAULT_TOLERANT_SIZE ? List.of("--yes") : List.of()));
+                        desiredNodes.size() < QuorumHealth.MIN_FAULT_TOLERANT_SIZE ? List.of("--yes") : List.of()));
             }
         }
         return commands;
@@ -159,58 +161,59 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
      * Returns the nodes that should host the controller's replicas: those named in the file, with removed nodes
      * replaced by others, preferably ones that already have a controller replica.
      */
-    private static List<String> controller(Topology wanted, List<String> before, List<String> present) {
-        List<String> named = names(wanted, wanted.controller());
+    private static List<String> controllerNodes(Topology desired, List<String> before, List<String> present) {
+        List<String> named = nodeNames(desired, desired.controller());
         int size = Math.min(named.size(), present.size());
-        return words(named, before, present).stream()
+        return concat(named, before, present).stream()
                 .filter(present::contains)
                 .distinct()
                 .limit(size)
                 .toList();
     }
 
-    private static void place(String group, List<String> before, List<String> after, List<List<String>> commands) {
-        List<String> come = new ArrayList<>(after);
-        come.removeAll(before);
-        List<String> go = new ArrayList<>(before);
-        go.removeAll(after);
-        while (!come.isEmpty() && !go.isEmpty()) {
-            commands.add(List.of("replica", "move", group, go.remove(0), come.remove(0), "--wait"));
+    private static void planReplicaChanges(
+            String group, List<String> before, List<String> after, List<List<String>> commands) {
+        List<String> toAdd = new ArrayList<>(after);
+        toAdd.removeAll(before);
+        List<String> toRemove = new ArrayList<>(before);
+        toRemove.removeAll(after);
+        while (!toAdd.isEmpty() && !toRemove.isEmpty()) {
+            commands.add(List.of("replica", "move", group, toRemove.remove(0), toAdd.remove(0), "--wait"));
         }
-        if (!come.isEmpty()) {
-            commands.add(words(List.of("replica", "add", group), come, List.of("--wait")));
+        if (!toAdd.isEmpty()) {
+            commands.add(concat(List.of("replica", "add", group), toAdd, List.of("--wait")));
         }
-        if (!go.isEmpty()) {
-            List<String> yes = after.size() < QuorumHealth.MIN_FAULT_TOLERANT_SIZE
+        if (!toRemove.isEmpty()) {
+            List<String> flags = after.size() < QuorumHealth.MIN_FAULT_TOLERANT_SIZE
                     ? List.of("--yes", "--wait")
                     : List.of("--wait");
-            commands.add(words(List.of("replica", "remove", group), go, yes));
+            commands.add(concat(List.of("replica", "remove", group), toRemove, flags));
         }
     }
 
-    private static List<String> names(ShardMap map, List<Integer> nodeIds) {
+    private static List<String> nodeNames(ShardMap map, List<Integer> nodeIds) {
         return map.nodes().stream()
                 .filter(node -> nodeIds.contains(node.nodeId()))
                 .map(ShardMap.Node::name)
                 .toList();
     }
 
-    private static List<String> names(Topology topology, List<Integer> nodeIds) {
+    private static List<String> nodeNames(Topology topology, List<Integer> nodeIds) {
         return nodeIds.stream().map(id -> topology.node(id).name()).toList();
     }
 
     /**
      * Returns the names of the settings whose values in the file differ from those that the nodes were started with.
      */
-    static Set<String> settings(Topology now, Topology wanted) {
+    static Set<String> changedSettings(Topology current, Topology desired) {
         Set<String> differing = new TreeSet<>();
-        compare(fields(now.service()), fields(wanted.service()), differing);
-        for (Topology.Node there : now.present()) {
-            Topology.Node node = wanted.present(there.name());
+        collectDifferences(settingsByName(current.service()), settingsByName(desired.service()), differing);
+        for (Topology.Node existing : current.present()) {
+            Topology.Node node = desired.present(existing.name());
             if (node != null) {
-                compare(fields(there.settings()), fields(node.settings()), differing);
+                collectDifferences(settingsByName(existing.settings()), settingsByName(node.settings()), differing);
             }
-            if (node != null && !there.added() && !there.address().equals(node.address())) {
+            if (node != null && !existing.added() && !existing.address().equals(node.address())) {
                 differing.add("address of " + node.name());
             }
         }
@@ -221,50 +224,51 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
      * Returns the correct topology line for each added node that has a different address in the file. The cluster
      * stores the address at which a node was added, and a restart does not change it.
      */
-    private static List<String> addedElsewhere(Topology now, Topology wanted) {
-        return now.present().stream()
+    private static List<String> addedNodeAddressConflicts(Topology current, Topology desired) {
+        return current.present().stream()
                 .filter(Topology.Node::added)
-                .filter(there -> wanted.present(there.name()) != null
-                        && !wanted.present(there.name()).address().equals(there.address()))
-                .map(there -> there.name() + ": { host: " + there.host() + ", port: " + there.port() + " }")
+                .filter(existing -> desired.present(existing.name()) != null
+                        && !desired.present(existing.name()).address().equals(existing.address()))
+                .map(existing -> existing.name() + ": { host: " + existing.host() + ", port: " + existing.port() + " }")
                 .toList();
     }
 
-    private static void compare(Map<String, Object> now, Map<String, Object> wanted, Set<String> differing) {
-        now.keySet().stream()
-                .filter(name -> !now.get(name).equals(wanted.get(name)))
+    private static void collectDifferences(
+            Map<String, Object> current, Map<String, Object> desired, Set<String> differing) {
+        current.keySet().stream()
+                .filter(name -> !current.get(name).equals(desired.get(name)))
                 .forEach(differing::add);
     }
 
-    private static Map<String, Object> fields(Topology.Settings of) {
+    private static Map<String, Object> settingsByName(Topology.Settings settings) {
         return Map.of(
-                "heap", of.heapBytes(),
-                "snapshot", List.of(of.snapshotEntries(), of.snapshotBytes()),
-                "heartbeat", of.heartbeatMs(),
-                "election", of.electionMs(),
-                "faults", of.faults());
+                "heap", settings.heapBytes(),
+                "snapshot", List.of(settings.snapshotEntries(), settings.snapshotBytes()),
+                "heartbeat", settings.heartbeatMs(),
+                "election", settings.electionMs(),
+                "faults", settings.faults());
     }
 
-    private static Map<String, Object> fields(Topology.Service of) {
+    private static Map<String, Object> settingsByName(Topology.Service settings) {
         return Map.of(
                 "read",
-                of.read(),
+                settings.read(),
                 "ack",
-                of.ack(),
+                settings.ack(),
                 "redis",
-                of.redis(),
+                settings.redis(),
                 "answer_within",
-                of.answerMs(),
+                settings.answerMs(),
                 "tls",
-                of.tls(),
+                settings.tls(),
                 "tokens",
-                of.tokens(),
+                settings.tokens(),
                 "names",
-                of.names());
+                settings.names());
     }
 
     @SafeVarargs
-    private static List<String> words(List<String>... parts) {
+    private static List<String> concat(List<String>... parts) {
         List<String> all = new ArrayList<>();
         for (List<String> part : parts) {
             all.addAll(part);
@@ -273,15 +277,15 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
     }
 
     /** Formats a command as the user would type it in a shell. */
-    private String line(List<String> command) {
-        return "kvctl -c " + dir.name() + " " + UpCommand.shellWords(command);
+    private String formatCommand(List<String> command) {
+        return "kvctl -c " + dir.name() + " " + UpCommand.quoteForShell(command);
     }
 
-    int show(Shell shell) {
-        try (Rows rows = shell.rows("cluster-changes", Column.text("command"))) {
-            commands.forEach(command -> rows.row(line(command)));
+    int printCommands(Shell shell) {
+        try (RowWriter rows = shell.openRows("cluster-changes", Column.text("command"))) {
+            commands.forEach(command -> rows.writeRow(formatCommand(command)));
         }
-        tellWhatIsLeft(shell);
+        reportUnappliedChanges(shell);
         return 0;
     }
 
@@ -289,10 +293,10 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
      * Returns the error for a changed topology file without {@code --apply}. Its hint lists the commands that would be
      * run.
      */
-    UserException error() {
+    UserException notAppliedError() {
         List<String> hint =
                 new ArrayList<>(List.of("--apply makes the changes while the cluster runs, with these " + "commands:"));
-        commands.forEach(command -> hint.add("  " + line(command)));
+        commands.forEach(command -> hint.add("  " + formatCommand(command)));
         return new UserException(
                 ExitCode.CONFIG,
                 "Cluster '" + dir.name() + "' has other nodes or groups than " + file + ".",
@@ -305,25 +309,25 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
      *
      * @return the exit code of the first command that fails, or 0
      */
-    int apply(Shell shell, Runner runner) throws IOException {
+    int apply(Shell shell, CommandRunner runner) throws IOException {
         List<List<String>> next = commands;
-        for (int round = 0; round < ROUNDS && next != null && !next.isEmpty(); round++) {
+        for (int round = 0; round < MAX_APPLY_ROUNDS && next != null && !next.isEmpty(); round++) {
             for (List<String> command : next) {
-                shell.note(line(command));
-                int code = runner.runInside(
-                        words(List.of("-c", dir.name()), command).toArray(String[]::new));
+                shell.printInfo(formatCommand(command));
+                int code = runner.runNested(
+                        concat(List.of("-c", dir.name()), command).toArray(String[]::new));
                 if (code != 0) {
-                    shell.note("The remaining changes were not made; run the same command again to continue.");
+                    shell.printInfo("The remaining changes were not made; run the same command again to continue.");
                     return code;
                 }
             }
-            next = commands(dir, wanted);
+            next = planCommands(dir, desired);
         }
-        ClusterDir.writeAtomically(dir.appliedFile(), wanted.toYaml().getBytes(StandardCharsets.UTF_8));
-        boolean isAll = next != null && next.isEmpty();
-        if (!tellWhatIsLeft(shell)) {
-            shell.note(
-                    isAll
+        ClusterDir.writeAtomically(dir.appliedFile(), desired.toYaml().getBytes(StandardCharsets.UTF_8));
+        boolean isComplete = next != null && next.isEmpty();
+        if (!reportUnappliedChanges(shell)) {
+            shell.printInfo(
+                    isComplete
                             ? "Cluster '" + dir.name() + "' now matches " + file + "."
                             : "Run the same command again to continue.");
         }
@@ -335,18 +339,19 @@ record TopologyDiff(ClusterDir dir, Path file, Topology wanted, List<List<String
      *
      * @return whether there were any
      */
-    private boolean tellWhatIsLeft(Shell shell) {
-        Topology now = StoredTopology.read(dir);
-        List<String> stay = addedElsewhere(now, wanted);
-        stay.forEach(node -> shell.note("An added node keeps its address; in " + file + " write " + node));
-        Set<String> settings = settings(now, wanted);
+    private boolean reportUnappliedChanges(Shell shell) {
+        Topology current = StoredTopology.read(dir);
+        List<String> conflicts = addedNodeAddressConflicts(current, desired);
+        conflicts.forEach(node -> shell.printInfo("An added node keeps its address; in " + file + " write " + node));
+        Set<String> settings = changedSettings(current, desired);
         if (!settings.isEmpty()) {
-            String name = wanted.cluster().equals(dir.name()) ? "" : " --name " + dir.name();
-            shell.note("To match " + file + ", the cluster needs a restart for: " + String.join(", ", settings) + ".");
-            shell.note("To restart it: kvctl cluster down " + dir.name() + ", then kvctl cluster up -f "
-                    + UpCommand.shellWords(List.of(file.toString())) + name
-                    + (now.isInMemory() ? ". Its data is in memory, so save it first: kvctl backup FILE" : ""));
+            String name = desired.cluster().equals(dir.name()) ? "" : " --name " + dir.name();
+            shell.printInfo(
+                    "To match " + file + ", the cluster needs a restart for: " + String.join(", ", settings) + ".");
+            shell.printInfo("To restart it: kvctl cluster down " + dir.name() + ", then kvctl cluster up -f "
+                    + UpCommand.quoteForShell(List.of(file.toString())) + name
+                    + (current.isInMemory() ? ". Its data is in memory, so save it first: kvctl backup FILE" : ""));
         }
-        return !stay.isEmpty() || !settings.isEmpty();
+        return !conflicts.isEmpty() || !settings.isEmpty();
     }
 }

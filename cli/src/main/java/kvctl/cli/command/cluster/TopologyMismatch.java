@@ -12,25 +12,25 @@ import kvctl.text.UserException;
  * Builds the error for a requested topology that is incompatible with a cluster's existing data. The hint first lists
  * the options that keep the data, and then the one that deletes it, with a warning.
  */
-record TopologyMismatch(Path home, ClusterDir dir, Topology recorded, Topology wanted) {
-    private static final List<String> FIXED =
+record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology desired) {
+    private static final List<String> IMMUTABLE_PROPERTIES =
             List.of("nodes", "shards", "storage", "nodes of the controller", "groups");
 
-    UserException error(UpPlan.UpRequest wish) {
+    UserException toException(UpPlan.UpRequest request) {
         String name = dir.name();
         boolean running = dir.running();
         return new UserException(
                 ExitCode.CONFIG,
-                "Cluster '" + name + "' was created with different " + difference()
+                "Cluster '" + name + "' was created with different " + describeFirstDifference()
                         + ". That can't change while it has data.",
                 String.join(
                         "\n",
                         running
                                 ? "it keeps running unchanged: kvctl -c " + name + " status"
                                 : "kvctl cluster up " + name + " starts it unchanged"
-                                        + (recorded.isInMemory() ? "" : ", with its data")
-                                        + bringsItThere(wish),
-                        another(wish, running),
+                                        + (stored.isInMemory() ? "" : ", with its data")
+                                        + applyHint(request),
+                        secondClusterHint(request, running),
                         "kvctl cluster down " + name + " --purge deletes all data of '" + name
                                 + "' for good, so that you can use the name again"));
     }
@@ -39,43 +39,45 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology recorded, Topology w
      * Returns a hint about {@code --apply} if only the members differ, since these can be changed while the cluster
      * runs. Otherwise returns an empty string.
      */
-    private String bringsItThere(UpPlan.UpRequest wish) {
-        boolean onlyMembers = fixed(recorded).subList(1, 3).equals(fixed(wanted).subList(1, 3));
-        return wish.file() == null || !onlyMembers || wanted.program() != null
+    private String applyHint(UpPlan.UpRequest request) {
+        boolean onlyMembers = immutableValues(stored)
+                .subList(1, 3)
+                .equals(immutableValues(desired).subList(1, 3));
+        return request.file() == null || !onlyMembers || desired.program() != null
                 ? ""
                 : "; then kvctl cluster up -f "
-                        + UpCommand.shellWords(List.of(wish.file().toString()))
+                        + UpCommand.quoteForShell(List.of(request.file().toString()))
                         + " --apply changes its nodes and groups to match the file";
     }
 
-    private String difference() {
-        if ((recorded.program() == null) != (wanted.program() == null)) {
-            return recorded.program() == null
+    private String describeFirstDifference() {
+        if ((stored.program() == null) != (desired.program() == null)) {
+            return stored.program() == null
                     ? "nodes (kvctl's own; now a program)"
                     : "nodes (a program; now kvctl's own)";
         }
-        List<String> before = fixed(recorded);
-        List<String> now = fixed(wanted);
+        List<String> before = immutableValues(stored);
+        List<String> now = immutableValues(desired);
         int i = 0;
-        while (i < FIXED.size() - 1 && before.get(i).equals(now.get(i))) {
+        while (i < IMMUTABLE_PROPERTIES.size() - 1 && before.get(i).equals(now.get(i))) {
             i++;
         }
-        return FIXED.get(i) + " (" + before.get(i) + "; now " + now.get(i) + ")";
+        return IMMUTABLE_PROPERTIES.get(i) + " (" + before.get(i) + "; now " + now.get(i) + ")";
     }
 
     /** Returns the topology's value for each entry of {@link #IMMUTABLE_PROPERTIES}, in the same order. */
-    private static List<String> fixed(Topology topology) {
+    private static List<String> immutableValues(Topology topology) {
         return List.of(
                 topology.nodes().stream().map(Topology.Node::name).collect(Collectors.joining(", ")),
                 Integer.toString(topology.shards()),
                 topology.isInMemory() ? "memory" : "disk",
-                names(topology, topology.controller()),
+                nodeNames(topology, topology.controller()),
                 topology.groups().stream()
-                        .map(group -> group.name() + " on " + names(topology, group.nodeIds()))
+                        .map(group -> group.name() + " on " + nodeNames(topology, group.nodeIds()))
                         .collect(Collectors.joining(", ")));
     }
 
-    private static String names(Topology topology, List<Integer> nodeIds) {
+    private static String nodeNames(Topology topology, List<Integer> nodeIds) {
         return nodeIds.stream().map(id -> topology.node(id).name()).collect(Collectors.joining(" "));
     }
 
@@ -83,40 +85,40 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology recorded, Topology w
      * Returns a hint on how to start the requested topology as a second cluster, with an unused name and, if necessary,
      * different ports.
      */
-    private String another(UpPlan.UpRequest wish, boolean running) {
+    private String secondClusterHint(UpPlan.UpRequest request, boolean running) {
         int number = 2;
         while (ClusterDir.of(home, dir.name() + number).exists()) {
             number++;
         }
-        List<Integer> taken = ports(recorded);
-        boolean collides = running && ports(wanted).stream().anyMatch(taken::contains);
+        List<Integer> usedPorts = sortedPorts(stored);
+        boolean collides = running && sortedPorts(desired).stream().anyMatch(usedPorts::contains);
         StringBuilder command = new StringBuilder("kvctl cluster up --name " + dir.name() + number);
-        if (wish.file() != null) {
+        if (request.file() != null) {
             command.append(" -f ")
-                    .append(UpCommand.shellWords(List.of(wish.file().toString())));
+                    .append(UpCommand.quoteForShell(List.of(request.file().toString())));
         } else {
-            command.append(" --nodes ").append(wanted.nodes().size());
+            command.append(" --nodes ").append(desired.nodes().size());
             command.append(
-                    wish.program() == null
-                            ? " --groups " + wanted.groups().size()
+                    request.program() == null
+                            ? " --groups " + desired.groups().size()
                             : " --program "
-                                    + UpCommand.shellWords(
-                                            List.of(wish.program().command())));
-            if (wish.program() != null && wish.program().hasPort()) {
-                command.append(" --speaks ").append(wish.program().speaks().word());
+                                    + UpCommand.quoteForShell(
+                                            List.of(request.program().command())));
+            if (request.program() != null && request.program().hasPort()) {
+                command.append(" --speaks ").append(request.program().speaks().word());
             }
-            int first = ports(wanted).get(0);
-            command.append(" --base-port ").append(collides ? taken.get(taken.size() - 1) + 1 : first);
+            int firstPort = sortedPorts(desired).get(0);
+            command.append(" --base-port ").append(collides ? usedPorts.get(usedPorts.size() - 1) + 1 : firstPort);
         }
         command.append(" starts a new, empty cluster beside it");
-        return wish.file() != null && collides
+        return request.file() != null && collides
                 ? command
                         + "; both use the same ports, so first stop the old one, which keeps its data: kvctl cluster down "
                         + dir.name()
                 : command.toString();
     }
 
-    private static List<Integer> ports(Topology topology) {
+    private static List<Integer> sortedPorts(Topology topology) {
         return topology.present().stream().map(Topology.Node::port).sorted().toList();
     }
 }

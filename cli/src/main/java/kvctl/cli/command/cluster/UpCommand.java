@@ -8,18 +8,18 @@ import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Rows;
-import kvctl.cli.core.shell.Runner;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProgramHostDir;
-import kvctl.cluster.process.Boot;
 import kvctl.cluster.process.NodeLauncher;
+import kvctl.cluster.process.NodeStartup;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.process.ProgramCommand;
 import kvctl.node.topology.Program;
@@ -61,13 +61,13 @@ import picocli.CommandLine.Parameters;
             "    kvctl cluster up --program './my-raft {data}' --nodes 5"
         })
 final class UpCommand implements Callable<Integer> {
-    private static final String ALL_STOPPED = "All its nodes were stopped again.";
+    private static final String ALL_STOPPED_MESSAGE = "All its nodes were stopped again.";
 
     private final Shell shell;
-    private final Runner commands;
+    private final CommandRunner commands;
 
     @Parameters(paramLabel = "NAME", arity = "0..1", description = "A cluster that was started before.")
-    private String known;
+    private String existingName;
 
     @Option(
             names = {"-f", "--file"},
@@ -111,7 +111,7 @@ final class UpCommand implements Callable<Integer> {
     private Integer basePort;
 
     @Mixin
-    private final ProgramOptions program = new ProgramOptions();
+    private final ProgramOptions programOptions = new ProgramOptions();
 
     @Option(names = "--no-repl", description = "Don't open a prompt; run until Ctrl-C.")
     private boolean noRepl;
@@ -126,25 +126,25 @@ final class UpCommand implements Callable<Integer> {
     private boolean insecure;
 
     /** True while this command owns running nodes that it must kill if a second signal forces it to exit. */
-    private volatile boolean isStarting;
+    private volatile boolean killNodesOnAbort;
 
-    UpCommand(Shell shell, Runner commands) {
+    UpCommand(Shell shell, CommandRunner commands) {
         this.shell = shell;
         this.commands = commands;
     }
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = NodeStarter.waitMs(shell, wait);
-        Path home = Home.of(shell.console().env());
+        long waitMs = NodeStarter.startTimeoutMs(shell, wait);
+        Path home = KvctlHome.resolve(shell.console().env());
         if (apply && file == null) {
             throw UserException.usage("--apply needs the topology: -f FILE.", null);
         }
-        TopologyDiff edited = file == null ? null : TopologyDiff.of(home, file, wanted(home), apply);
-        if (edited != null) {
-            return change(edited);
+        TopologyDiff diff = file == null ? null : TopologyDiff.compute(home, file, requestedClusterName(home), apply);
+        if (diff != null) {
+            return handleTopologyChange(diff);
         }
-        UpPlan plan = plan(home, wanted(home));
+        UpPlan plan = createPlan(home, requestedClusterName(home));
         if (apply) {
             String dir = plan.dir().name();
             throw new UserException(
@@ -152,27 +152,27 @@ final class UpCommand implements Callable<Integer> {
                     "Cluster '" + dir + "' is not running.",
                     "kvctl cluster up " + dir + " first");
         }
-        plan.topology().warnings().forEach(shell::note);
+        plan.topology().warnings().forEach(shell::printInfo);
         if (dryRun) {
-            return showPlan(plan);
+            return printPlan(plan);
         }
-        ProcessManager fleet = new ProcessManager(plan.dir());
-        Optional<ClusterDir> before = CurrentCluster.of(shell);
-        try (SignalHandler interrupts = new SignalHandler(shell.console().isProcess(), () -> giveUp(fleet, plan))) {
-            BootProgress progress = new BootProgress(shell);
+        ProcessManager manager = new ProcessManager(plan.dir());
+        Optional<ClusterDir> before = CurrentCluster.resolve(shell);
+        try (SignalHandler signals = new SignalHandler(shell.console().ownsProcess(), () -> abort(manager, plan))) {
+            StartupProgressPrinter progress = new StartupProgressPrinter(shell);
             // Another command may be starting the same cluster right now, so the plan is computed again once the lock
             // is held.
-            Boot boot = ClusterLock.holding(
+            NodeStartup boot = ClusterLock.withLock(
                     shell,
                     plan.dir(),
                     waitMs,
-                    () -> interrupts.code() != 0,
-                    () -> start(plan(home, plan.dir().name()), waitMs, interrupts, progress));
+                    () -> signals.exitCode() != 0,
+                    () -> startNodes(createPlan(home, plan.dir().name()), waitMs, signals, progress));
             if (boot == null) {
-                return interrupts.code();
+                return signals.exitCode();
             }
             ClusterDir.chooseNone(home);
-            return goOn(plan, boot, before, progress.elapsedMs(), interrupts);
+            return afterStartup(plan, boot, before, progress.elapsedMs(), signals);
         }
     }
 
@@ -180,66 +180,70 @@ final class UpCommand implements Callable<Integer> {
      * Prints the result once the nodes respond and, unless detached, supervises them in the foreground. If some groups
      * have no leader, the cluster keeps running, because the other groups can still serve requests.
      */
-    private int goOn(UpPlan plan, Boot boot, Optional<ClusterDir> before, long readyMs, SignalHandler interrupts)
+    private int afterStartup(
+            UpPlan plan, NodeStartup boot, Optional<ClusterDir> before, long readyMs, SignalHandler signals)
             throws IOException {
-        Settings follow = shell.base().withCluster(plan.dir().name());
+        Settings clusterSettings = shell.baseSettings().withCluster(plan.dir().name());
         if (shell.isRepl()) {
-            shell.base(follow);
+            shell.setBaseSettings(clusterSettings);
         }
-        int code = boot.lack() == null ? 0 : shell.errors().report(goingOn(boot.lack()));
+        int code =
+                boot.readinessError() == null ? 0 : shell.errors().report(withKeepRunningNote(boot.readinessError()));
         if (code == 0) {
-            show(plan, boot.groups(), readyMs);
+            printResult(plan, boot.groupCount(), readyMs);
         }
-        CurrentCluster.tell(shell, before, CurrentCluster.of(shell));
-        shell.base(follow); // Later commands in the same script use this cluster, regardless of $KVCTL_CLUSTER.
+        CurrentCluster.reportChange(shell, before, CurrentCluster.resolve(shell));
+        shell.setBaseSettings(
+                clusterSettings); // Later commands in the same script use this cluster, regardless of $KVCTL_CLUSTER.
         if (detach) {
             return code;
         }
-        if (shell.isRepl() || opensRepl()) {
-            shell.note("The nodes stop when this prompt ends; --detach leaves them running.");
+        if (shell.isRepl() || shouldOpenRepl()) {
+            shell.printInfo("The nodes stop when this prompt ends; --detach leaves them running.");
         }
         if (shell.isRepl()) {
-            shell.console().implies("--detach");
+            shell.console().setImpliedOption("--detach");
             return code;
         }
-        int end = new Foreground(shell, plan, boot.processes(), interrupts).run(opensRepl() ? commands : null);
-        DownCommand.buildArchives(shell);
-        return end == 0 ? code : end;
+        int sessionCode =
+                new ForegroundSession(shell, plan, boot.processes(), signals).run(shouldOpenRepl() ? commands : null);
+        DownCommand.buildCdsArchives(shell);
+        return sessionCode == 0 ? code : sessionCode;
     }
 
-    private static UserException goingOn(UserException lack) {
-        return new UserException(lack.code(), lack.getMessage() + " Its nodes keep running.", lack.hint(), lack);
+    private static UserException withKeepRunningNote(UserException error) {
+        return new UserException(error.code(), error.getMessage() + " Its nodes keep running.", error.hint(), error);
     }
 
-    private int change(TopologyDiff edited) throws IOException {
+    private int handleTopologyChange(TopologyDiff diff) throws IOException {
         if (dryRun) {
-            return edited.show(shell);
+            return diff.printCommands(shell);
         }
         if (!apply) {
-            throw edited.error();
+            throw diff.notAppliedError();
         }
-        return edited.apply(shell, commands);
+        return diff.apply(shell, commands);
     }
 
-    private UpPlan plan(Path home, String clusterName) {
-        Program asked = program.program(wait == null ? 0 : Durations.parseMs(wait));
-        return UpPlan.of(home, new UpPlan.UpRequest(file, clusterName, nodes, groups, basePort, asked));
+    private UpPlan createPlan(Path home, String clusterName) {
+        Program requested = programOptions.toProgram(wait == null ? 0 : Durations.parseMs(wait));
+        return UpPlan.of(home, new UpPlan.UpRequest(file, clusterName, nodes, groups, basePort, requested));
     }
 
     /** Returns the name of the cluster to start, or null to use the name in the topology file or the default. */
-    private String wanted(Path home) {
-        if (known != null && name != null) {
-            throw UserException.usage("Name the cluster once: '" + known + "' or --name " + name + ".", null);
+    private String requestedClusterName(Path home) {
+        if (existingName != null && name != null) {
+            throw UserException.usage("Name the cluster once: '" + existingName + "' or --name " + name + ".", null);
         }
-        if (known != null) {
-            return file == null ? ClusterDir.known(home, known).name() : known;
+        if (existingName != null) {
+            return file == null ? ClusterDir.known(home, existingName).name() : existingName;
         }
-        return name != null || file != null || program.program(0) != null
+        return name != null || file != null || programOptions.toProgram(0) != null
                 ? name
                 : shell.settings().cluster();
     }
 
-    private boolean opensRepl() {
+    private boolean shouldOpenRepl() {
         boolean terminal = shell.console().inIsTty() && shell.console().outIsTty();
         return terminal && !noRepl && shell.settings().format() == Format.AUTO;
     }
@@ -249,51 +253,52 @@ final class UpCommand implements Callable<Integer> {
      *
      * @return null if a signal interrupted the startup or the cluster is already running as requested
      */
-    private Boot start(UpPlan asked, long waitMs, SignalHandler interrupts, BootProgress progress) throws IOException {
-        ProcessManager fleet = new ProcessManager(asked.dir());
-        if (isUp(asked, fleet)) {
-            show(asked, asked.topology().groups().size(), 0);
+    private NodeStartup startNodes(
+            UpPlan requested, long waitMs, SignalHandler signals, StartupProgressPrinter progress) throws IOException {
+        ProcessManager manager = new ProcessManager(requested.dir());
+        if (isAlreadyRunning(requested, manager)) {
+            printResult(requested, requested.topology().groups().size(), 0);
             return null;
         }
-        Launch launch = launch();
+        Launch launch = createLaunch();
         // A leftover program host has no live programs and may be configured with a different command.
-        fleet.endStage();
-        asked.checkFree(launch);
-        Program own = asked.topology().program();
-        if (own != null) {
-            shell.note("Starting '" + own.command() + "' in " + own.folder()
+        manager.stopProgramHost();
+        requested.checkResourcesAvailable(launch);
+        Program program = requested.topology().program();
+        if (program != null) {
+            shell.printInfo("Starting '" + program.command() + "' in " + program.folder()
                     + ". It can do whatever you can: kvctl does not confine it.");
         }
-        Topology now = NodeStarter.forget(
+        Topology topology = NodeStarter.resetIfInMemory(
                 shell,
-                asked.dir(),
-                asked.topology(),
-                "Cluster '" + asked.dir().name() + "' had its data in memory, so it starts again empty.");
-        UpPlan plan = new UpPlan(asked.dir(), now, asked.known());
-        plan.record(launch);
-        Boot boot = new Boot(plan.dir(), plan.topology(), launcher(plan, launch), progress);
+                requested.dir(),
+                requested.topology(),
+                "Cluster '" + requested.dir().name() + "' had its data in memory, so it starts again empty.");
+        UpPlan plan = new UpPlan(requested.dir(), topology, requested.existing());
+        plan.persist(launch);
+        NodeStartup boot = new NodeStartup(plan.dir(), plan.topology(), createLauncher(plan, launch), progress);
         boolean ready = false;
-        isStarting = true;
+        killNodesOnAbort = true;
         try {
             boot.start(plan.topology().present());
-            ready = waitMs == 0 || boot.await(waitMs, () -> interrupts.code() != 0);
+            ready = waitMs == 0 || boot.awaitReady(waitMs, () -> signals.exitCode() != 0);
             return ready ? boot : null;
         } catch (UserException e) {
-            if (own != null) {
+            if (program != null) {
                 throw e; // The message may end with the external program's own output, so nothing is appended to it.
             }
-            String end = e.getMessage().endsWith(".") ? " " : "; ";
-            throw new UserException(e.code(), e.getMessage() + end + ALL_STOPPED, e.hint(), e);
+            String separator = e.getMessage().endsWith(".") ? " " : "; ";
+            throw new UserException(e.code(), e.getMessage() + separator + ALL_STOPPED_MESSAGE, e.hint(), e);
         } finally {
             if (!ready) {
-                fleet.stop(plan.names(), DownCommand.STOP_MS);
-                fleet.endStage();
+                manager.stop(plan.nodeNames(), DownCommand.STOP_TIMEOUT_MS);
+                manager.stopProgramHost();
                 plan.dir().forgetLaunch();
-                if (interrupts.code() != 0) {
-                    shell.note("Interrupted. " + ALL_STOPPED);
+                if (signals.exitCode() != 0) {
+                    shell.printInfo("Interrupted. " + ALL_STOPPED_MESSAGE);
                 }
             }
-            isStarting = !detach; // From here on, a forced exit of this command must not kill detached nodes.
+            killNodesOnAbort = !detach; // From here on, a forced exit of this command must not kill detached nodes.
         }
     }
 
@@ -302,20 +307,22 @@ final class UpCommand implements Callable<Integer> {
      *
      * @throws UserException if the cluster is running in a different way than requested
      */
-    private boolean isUp(UpPlan plan, ProcessManager fleet) {
-        List<String> alive = fleet.alive(plan.names());
+    private boolean isAlreadyRunning(UpPlan plan, ProcessManager manager) {
+        List<String> alive = manager.filterAlive(plan.nodeNames());
         if (alive.isEmpty()) {
             return false;
         }
-        boolean whole = alive.size() == plan.names().size();
-        boolean detached =
-                plan.dir().launch().map(known -> known.launcher().isEmpty()).orElse(false);
-        if (whole && detach && detached && plan.sameAsRecorded()) {
-            String anew = plan.topology().program() == null ? "" : " kvctl restart all starts its program anew.";
-            shell.note("Cluster '" + plan.dir().name() + "' is already running." + anew);
+        boolean allAlive = alive.size() == plan.nodeNames().size();
+        boolean detached = plan.dir()
+                .launch()
+                .map(existingName -> existingName.launcher().isEmpty())
+                .orElse(false);
+        if (allAlive && detach && detached && plan.matchesStoredTopology()) {
+            String restartHint = plan.topology().program() == null ? "" : " kvctl restart all starts its program anew.";
+            shell.printInfo("Cluster '" + plan.dir().name() + "' is already running." + restartHint);
             return true;
         }
-        String missing = plan.names().stream()
+        String hint = plan.nodeNames().stream()
                 .filter(node -> !alive.contains(node))
                 .findFirst()
                 .map(node -> "kvctl start " + node + " -c " + plan.dir().name())
@@ -323,15 +330,15 @@ final class UpCommand implements Callable<Integer> {
         throw new UserException(
                 ExitCode.CONFIG,
                 "Cluster '" + plan.dir().name() + "' is already running (" + alive.size() + " of "
-                        + plan.names().size() + " nodes).",
-                missing + "; kvctl cluster down " + plan.dir().name()
+                        + plan.nodeNames().size() + " nodes).",
+                hint + "; kvctl cluster down " + plan.dir().name()
                         + " stops it; --name NAME with --base-port PORT starts another one beside it");
     }
 
-    private void giveUp(ProcessManager fleet, UpPlan plan) {
+    private void abort(ProcessManager manager, UpPlan plan) {
         try {
-            fleet.kill(isStarting ? plan.names() : List.of());
-            if (isStarting && plan.topology().program() != null) {
+            manager.kill(killNodesOnAbort ? plan.nodeNames() : List.of());
+            if (killNodesOnAbort && plan.topology().program() != null) {
                 plan.dir().forgetLaunch(); // The program host exits when it sees that the launch record is gone.
             }
         } catch (IOException e) {
@@ -340,44 +347,49 @@ final class UpCommand implements Callable<Integer> {
         Runtime.getRuntime().halt(ExitCode.INTERRUPTED.code());
     }
 
-    private void show(UpPlan plan, int groups, long readyMs) {
+    private void printResult(UpPlan plan, int groups, long readyMs) {
         ClusterDir dir = plan.dir();
         Topology topology = plan.topology();
-        ProcessManager fleet = new ProcessManager(dir);
+        ProcessManager manager = new ProcessManager(dir);
         if (readyMs > 0) {
-            String shards = ", " + Words.count(groups, "group") + ", " + Words.count(topology.shards(), "shard");
-            shell.note(String.format(
+            String shards = ", " + CliText.formatCount(groups, "group") + ", "
+                    + CliText.formatCount(topology.shards(), "shard");
+            shell.printInfo(String.format(
                     "Cluster '%s' is up: %s%s, ready in %s.",
                     dir.name(),
-                    Words.count(topology.present().size(), "node"),
+                    CliText.formatCount(topology.present().size(), "node"),
                     topology.program() == null ? shards : "",
                     Durations.format(readyMs)));
         }
-        try (Rows rows = shell.rows("cluster-up", Column.text("node"), Column.text("addr"), Column.number("pid"))) {
+        try (RowWriter rows =
+                shell.openRows("cluster-up", Column.text("node"), Column.text("addr"), Column.number("pid"))) {
             for (Topology.Node node : topology.present()) {
-                rows.row(node.name(), node.address(), fleet.pid(node.name()));
+                rows.writeRow(node.name(), node.address(), manager.pid(node.name()));
             }
-            rows.after("cluster", dir.name());
-            rows.after("data_dir", dir.root().toString());
-            rows.after("ready_ms", readyMs);
+            rows.writeTrailingField("cluster", dir.name());
+            rows.writeTrailingField("data_dir", dir.root().toString());
+            rows.writeTrailingField("ready_ms", readyMs);
         }
-        shell.note("data  " + dir.dataDir("NODE"));
-        shell.note("logs  " + NodeLauncher.logFile(dir, "NODE"));
-        String option = CurrentCluster.of(shell).filter(dir::equals).isPresent() ? "" : " -c " + dir.name();
-        shell.note("next  kvctl" + option + " put city Delhi");
-        shell.note("      kvctl" + option + " ui");
-        shell.note(
+        shell.printInfo("data  " + dir.dataDir("NODE"));
+        shell.printInfo("logs  " + NodeLauncher.logFile(dir, "NODE"));
+        String option = CurrentCluster.resolve(shell).filter(dir::equals).isPresent() ? "" : " -c " + dir.name();
+        shell.printInfo("next  kvctl" + option + " put city Delhi");
+        shell.printInfo("      kvctl" + option + " ui");
+        shell.printInfo(
                 topology.program() == null
                         ? "      kvctl cluster status" + (option.isEmpty() ? "" : " " + dir.name())
                         : "      kvctl" + option + " check run --nemesis "
                                 + (topology.program().keepsData() ? "kill," : "") + "partition");
-        shell.note("      kvctl cluster down " + dir.name());
-        ProgramHostDir.of(dir).remarks(0).forEach(remark -> shell.console().note(remark.text()));
+        shell.printInfo("      kvctl cluster down " + dir.name());
+        ProgramHostDir.of(dir)
+                .readDiagnostics(0)
+                .forEach(diagnostic -> shell.console().printErr(diagnostic.text()));
     }
 
-    private int showPlan(UpPlan plan) {
-        NodeLauncher launcher = launcher(plan, new Launch(Optional.empty(), launch().jvmArgs(), insecure));
-        try (Rows rows = shell.rows(
+    private int printPlan(UpPlan plan) {
+        NodeLauncher launcher =
+                createLauncher(plan, new Launch(Optional.empty(), createLaunch().jvmArgs(), insecure));
+        try (RowWriter rows = shell.openRows(
                 "cluster-plan",
                 Column.text("node"),
                 Column.text("addr"),
@@ -385,30 +397,30 @@ final class UpCommand implements Callable<Integer> {
                 Column.text("data_dir"),
                 Column.text("command"))) {
             for (Topology.Node node : plan.topology().present()) {
-                rows.row(
+                rows.writeRow(
                         node.name(),
                         node.address(),
                         plan.topology().groupsOn(node.id()).stream()
                                 .map(Topology.Group::name)
                                 .toList(),
                         plan.dir().dataDir(node.name()).toString(),
-                        shellWords(launcher.command(plan.topology(), node)));
+                        quoteForShell(launcher.commandLine(plan.topology(), node)));
             }
-            rows.after("cluster", plan.dir().name());
+            rows.writeTrailingField("cluster", plan.dir().name());
         }
         return 0;
     }
 
     /** Joins arguments into a command line, quoted so that a shell parses it back into the same arguments. */
-    static String shellWords(List<String> words) {
-        return words.stream().map(ProgramCommand::quoted).collect(Collectors.joining(" "));
+    static String quoteForShell(List<String> args) {
+        return args.stream().map(ProgramCommand::shellQuote).collect(Collectors.joining(" "));
     }
 
-    private NodeLauncher launcher(UpPlan plan, Launch launch) {
+    private NodeLauncher createLauncher(UpPlan plan, Launch launch) {
         return new NodeLauncher(plan.dir(), launch, shell.console().env());
     }
 
-    private Launch launch() {
+    private Launch createLaunch() {
         Optional<ProcessRef> launcher = detach ? Optional.empty() : Optional.of(ProcessRef.self());
         return new Launch(launcher, jvmArgs == null ? List.of() : jvmArgs, insecure);
     }

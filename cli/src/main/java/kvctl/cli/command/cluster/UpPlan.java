@@ -27,9 +27,9 @@ import kvctl.text.UserException;
  * Describes the cluster that {@code cluster up} would start. Creating a plan resolves and validates the request without
  * changing anything on disk.
  *
- * @param known whether the cluster already exists, in which case its data is reused
+ * @param existing whether the cluster already exists, in which case its data is reused
  */
-public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
+public record UpPlan(ClusterDir dir, Topology topology, boolean existing) {
     static final String DEFAULT_NAME = "demo";
     static final int DEFAULT_NODES = 3;
     static final int DEFAULT_GROUPS = 2;
@@ -38,7 +38,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
      * Default name of a cluster that runs an external program. Such a cluster has its own default name and ports, so
      * that it can run alongside a regular kvctl cluster.
      */
-    static final String PROGRAM_NAME = "program";
+    static final String DEFAULT_PROGRAM_CLUSTER_NAME = "program";
 
     static final int PROGRAM_BASE_PORT = 7901;
 
@@ -46,7 +46,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
      * How long to wait for a port that has no visible owner, because a killed process holds its port briefly after it
      * disappears from the process list.
      */
-    private static final long DYING_MS = 5_000;
+    private static final long PORT_RELEASE_TIMEOUT_MS = 5_000;
 
     /**
      * The options that the user passed to {@code cluster up}. A component is null if its option was not given.
@@ -55,7 +55,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
      * @param program the external program that the nodes run; only used without a topology file
      */
     record UpRequest(Path file, String name, Integer nodes, Integer groups, Integer basePort, Program program) {
-        boolean nothingOfTheShape() {
+        boolean hasNoTopologyOptions() {
             return file == null && nodes == null && groups == null && basePort == null && program == null;
         }
     }
@@ -65,44 +65,48 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
      *
      * @throws UserException if the request contradicts itself, the topology file or the cluster's existing data
      */
-    static UpPlan of(Path home, UpRequest wish) {
-        if (wish.file() != null && (wish.nodes() != null || wish.groups() != null || wish.basePort() != null)) {
+    static UpPlan of(Path home, UpRequest request) {
+        if (request.file() != null
+                && (request.nodes() != null || request.groups() != null || request.basePort() != null)) {
             throw UserException.usage(
                     "--nodes, --groups and --base-port can't be combined with a topology file.", null);
         }
-        if (wish.program() != null && (wish.file() != null || wish.groups() != null)) {
+        if (request.program() != null && (request.file() != null || request.groups() != null)) {
             throw UserException.usage(
                     "--program can't be combined with --groups or a topology file.",
                     "a topology names its program itself: program: ./my-raft");
         }
         try {
-            String usual = wish.program() == null ? DEFAULT_NAME : PROGRAM_NAME;
-            Topology asked = wish.file() == null ? null : Topology.read(wish.file());
-            String name = wish.name() != null
-                    ? wish.name()
-                    : asked != null ? asked.cluster() : wish.nothingOfTheShape() ? current(home) : usual;
+            String defaultName = request.program() == null ? DEFAULT_NAME : DEFAULT_PROGRAM_CLUSTER_NAME;
+            Topology requested = request.file() == null ? null : Topology.read(request.file());
+            String name = request.name() != null
+                    ? request.name()
+                    : requested != null
+                            ? requested.cluster()
+                            : request.hasNoTopologyOptions() ? currentClusterName(home) : defaultName;
             ClusterDir dir = ClusterDir.of(home, name);
-            boolean known = dir.exists();
-            Topology recorded = known ? StoredTopology.read(dir) : null;
-            if (known && wish.nothingOfTheShape()) {
-                return new UpPlan(dir, recorded, true);
+            boolean existing = dir.exists();
+            Topology stored = existing ? StoredTopology.read(dir) : null;
+            if (existing && request.hasNoTopologyOptions()) {
+                return new UpPlan(dir, stored, true);
             }
-            Topology topology = asked != null ? asked.withCluster(name) : defaults(name, wish, recorded);
-            if (known && topology.program() != null && recorded.program() != null && !hasData(dir, recorded)) {
+            Topology topology =
+                    requested != null ? requested.withCluster(name) : topologyFromOptions(name, request, stored);
+            if (existing && topology.program() != null && stored.program() != null && !hasData(dir, stored)) {
                 // The cluster has no data, so its nodes can change without losing anything.
                 return new UpPlan(dir, topology, true);
             }
-            if (known && !sameMembers(topology, recorded) && !TopologyDiff.isDone(dir, topology)) {
-                throw new TopologyMismatch(home, dir, recorded, topology).error(wish);
+            if (existing && !hasSameMembers(topology, stored) && !TopologyDiff.isAlreadyApplied(dir, topology)) {
+                throw new TopologyMismatch(home, dir, stored, topology).toException(request);
             }
-            return new UpPlan(dir, known ? grown(recorded, topology) : topology, known);
+            return new UpPlan(dir, existing ? mergeTopologies(stored, topology) : topology, existing);
         } catch (TopologyException e) {
-            throw invalid(e);
+            throw toConfigError(e);
         }
     }
 
-    private static boolean hasData(ClusterDir dir, Topology recorded) {
-        for (Topology.Node node : recorded.nodes()) {
+    private static boolean hasData(ClusterDir dir, Topology stored) {
+        for (Topology.Node node : stored.nodes()) {
             try (Stream<Path> files = Files.list(dir.dataDir(node.name()))) {
                 if (files.findAny().isPresent()) {
                     return true;
@@ -114,7 +118,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
         return dir.running();
     }
 
-    private static String current(Path home) {
+    private static String currentClusterName(Path home) {
         try {
             return ClusterDir.current(home).map(ClusterDir::name).orElse(DEFAULT_NAME);
         } catch (UncheckedIOException e) {
@@ -126,23 +130,23 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
         }
     }
 
-    private static Topology defaults(String name, UpRequest wish, Topology recorded) {
-        int basePort = wish.basePort() != null
-                ? wish.basePort()
-                : recorded != null
-                        ? recorded.nodes().get(0).port()
-                        : wish.program() != null ? PROGRAM_BASE_PORT : Topology.DEFAULT_BASE_PORT;
-        int nodes = wish.nodes() != null
-                ? wish.nodes()
-                : recorded != null ? founders(recorded).size() : DEFAULT_NODES;
-        int groups = wish.groups() != null
-                ? wish.groups()
-                : recorded != null ? recorded.groups().size() : DEFAULT_GROUPS;
+    private static Topology topologyFromOptions(String name, UpRequest request, Topology stored) {
+        int basePort = request.basePort() != null
+                ? request.basePort()
+                : stored != null
+                        ? stored.nodes().get(0).port()
+                        : request.program() != null ? PROGRAM_BASE_PORT : Topology.DEFAULT_BASE_PORT;
+        int nodes = request.nodes() != null
+                ? request.nodes()
+                : stored != null ? initialNodeNames(stored).size() : DEFAULT_NODES;
+        int groups = request.groups() != null
+                ? request.groups()
+                : stored != null ? stored.groups().size() : DEFAULT_GROUPS;
         Topology topology = Topology.defaults(name, nodes, groups, basePort);
-        return wish.program() == null ? topology : topology.running(wish.program());
+        return request.program() == null ? topology : topology.running(request.program());
     }
 
-    public static UserException invalid(TopologyException e) {
+    public static UserException toConfigError(TopologyException e) {
         return new UserException(ExitCode.CONFIG, e.getMessage(), null, e);
     }
 
@@ -151,16 +155,16 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
      * nodes. Ports, heap sizes and similar settings may change between starts, but the assignment of data to nodes may
      * not.
      */
-    static boolean sameMembers(Topology a, Topology b) {
+    static boolean hasSameMembers(Topology a, Topology b) {
         return a.shards() == b.shards()
                 && a.service().storage() == b.service().storage()
                 && a.groups().equals(b.groups())
                 && a.controller().equals(b.controller())
-                && founders(a).equals(founders(b));
+                && initialNodeNames(a).equals(initialNodeNames(b));
     }
 
     /** Returns the names of the nodes that the cluster was, or will be, created with. */
-    private static List<String> founders(Topology topology) {
+    private static List<String> initialNodeNames(Topology topology) {
         return topology.nodes().stream()
                 .filter(node -> !node.added())
                 .map(Topology.Node::firstName)
@@ -171,37 +175,43 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
      * Combines the members of the stored topology with the addresses and settings of the requested one. A node that was
      * added later keeps its stored address, because the cluster itself has recorded that address.
      */
-    public static Topology grown(Topology recorded, Topology asked) {
+    public static Topology mergeTopologies(Topology stored, Topology requested) {
         List<Topology.Node> nodes = new ArrayList<>();
-        for (Topology.Node node : recorded.nodes()) {
-            Topology.Node as = asked.nodes().stream()
+        for (Topology.Node node : stored.nodes()) {
+            Topology.Node configured = requested.nodes().stream()
                     .filter(each -> each.name().equals(node.name()))
                     .findFirst()
                     .orElse(node);
-            Topology.Node there = node.added() ? node : as;
+            Topology.Node addressSource = node.added() ? node : configured;
             nodes.add(new Topology.Node(
-                    node.id(), node.name(), there.host(), there.port(), as.settings(), node.added(), node.removed()));
+                    node.id(),
+                    node.name(),
+                    addressSource.host(),
+                    addressSource.port(),
+                    configured.settings(),
+                    node.added(),
+                    node.removed()));
         }
         return new Topology(
-                asked.cluster(), recorded.shards(), nodes, recorded.controller(), recorded.groups(), asked.service());
+                requested.cluster(), stored.shards(), nodes, stored.controller(), stored.groups(), requested.service());
     }
 
-    boolean sameAsRecorded() {
-        return known && StoredTopology.read(dir).equals(topology);
+    boolean matchesStoredTopology() {
+        return existing && StoredTopology.read(dir).equals(topology);
     }
 
     /**
      * Stores the topology, token, endpoints and launch record of the cluster that is about to start, so that other
      * commands can find it.
      */
-    void record(Launch launch) throws IOException {
+    void persist(Launch launch) throws IOException {
         StoredTopology.write(dir, topology);
         dir.makeToken();
-        dir.write(StoredTopology.endpoints(topology, System.currentTimeMillis()));
+        dir.write(StoredTopology.toEndpoints(topology, System.currentTimeMillis()));
         dir.write(launch);
     }
 
-    List<String> names() {
+    List<String> nodeNames() {
         return topology.present().stream().map(Topology.Node::name).toList();
     }
 
@@ -210,27 +220,27 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
      *
      * @throws UserException if a node could not listen on its address or another process is using its data directory
      */
-    public void checkFree(Launch launch) {
+    public void checkResourcesAvailable(Launch launch) {
         for (Topology.Node node : topology.present()) {
-            checkFree(dir, topology, node, launch);
+            checkResourcesAvailable(dir, topology, node, launch);
         }
     }
 
-    public static void checkFree(ClusterDir dir, Topology topology, Topology.Node node, Launch launch) {
-        String exposed = launch.insecure() ? null : BindSafetyCheck.findSecurityProblem(topology, node);
-        if (exposed != null) {
-            throw new UserException(ExitCode.CONFIG, exposed, null);
+    public static void checkResourcesAvailable(ClusterDir dir, Topology topology, Topology.Node node, Launch launch) {
+        String bindProblem = launch.insecure() ? null : BindSafetyCheck.findSecurityProblem(topology, node);
+        if (bindProblem != null) {
+            throw new UserException(ExitCode.CONFIG, bindProblem, null);
         }
         Path data = dir.dataDir(node.name());
-        Optional<OrphanProcess> owner = OrphanProcess.of(data);
+        Optional<OrphanProcess> owner = OrphanProcess.findByDataDir(data);
         if (owner.isPresent()) {
             throw new UserException(
                     ExitCode.CONFIG,
                     data + " is in use by process " + owner.get().pid() + ".",
                     "kvctl cluster clean");
         }
-        if (!isOnStage(dir)) {
-            checkPort(node);
+        if (!isProgramHostRunning(dir)) {
+            checkPortAvailable(node);
         }
     }
 
@@ -238,21 +248,21 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
      * Returns whether the cluster's program host is running, in which case ports are not checked. The host closes a
      * node's port shortly after the program exits, and reports the error itself if it cannot bind the port again.
      */
-    private static boolean isOnStage(ClusterDir dir) {
+    private static boolean isProgramHostRunning(ClusterDir dir) {
         try {
-            return ProgramHostDir.of(dir).process().isPresent();
+            return ProgramHostDir.of(dir).runningProcess().isPresent();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private static void checkPort(Topology.Node node) {
+    private static void checkPortAvailable(Topology.Node node) {
         String holder; // Describes the process that holds the port; null if the port is free.
         try {
             holder = Poll.until(
-                    DYING_MS,
-                    DYING_MS / 100,
-                    () -> PortHolder.free(node.host(), node.port()) ? null : holder(node.port()),
+                    PORT_RELEASE_TIMEOUT_MS,
+                    PORT_RELEASE_TIMEOUT_MS / 100,
+                    () -> PortHolder.isPortFree(node.host(), node.port()) ? null : describePortHolder(node.port()),
                     found -> found == null || !found.isEmpty());
         } catch (IOException e) {
             throw new UserException(
@@ -271,8 +281,8 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean known) {
         }
     }
 
-    private static String holder(int port) {
-        return PortHolder.of(port)
+    private static String describePortHolder(int port) {
+        return PortHolder.findByPort(port)
                 .map(process -> " by pid " + process.pid() + " (" + process.command() + ")")
                 .orElse("");
     }

@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -33,24 +33,24 @@ final class UseCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        ClusterDir dir = ClusterDir.known(Home.of(shell.console().env()), name);
+        ClusterDir dir = ClusterDir.known(KvctlHome.resolve(shell.console().env()), name);
         dir.choose();
         if (shell.isRepl()) {
-            shell.base(shell.base().withCluster(name));
+            shell.setBaseSettings(shell.baseSettings().withCluster(name));
         }
-        String named = shell.base().cluster();
-        if (named == null) {
+        String scriptCluster = shell.baseSettings().cluster();
+        if (scriptCluster == null) {
             // Otherwise a script that names no cluster would keep its connection to the previous one.
             shell.disconnect();
         }
-        shell.note("Commands without -c now go to '" + name + "'."
+        shell.printInfo("Commands without -c now go to '" + name + "'."
                 + (dir.running() ? "" : " It is not running; kvctl cluster up " + name + " starts it."));
-        String own = shell.console().env().getOrDefault("KVCTL_CLUSTER", "");
-        if (!shell.isRepl() && !own.isEmpty() && !own.equals(name)) {
-            shell.note("In this shell they still go to '" + own + "', because KVCTL_CLUSTER is set.");
-        } else if (named != null && !named.equals(name)) {
-            shell.note("In this script they still go to '" + named + "', which it has named or started; -c " + name
-                    + " sends a command to the other.");
+        String envCluster = shell.console().env().getOrDefault("KVCTL_CLUSTER", "");
+        if (!shell.isRepl() && !envCluster.isEmpty() && !envCluster.equals(name)) {
+            shell.printInfo("In this shell they still go to '" + envCluster + "', because KVCTL_CLUSTER is set.");
+        } else if (scriptCluster != null && !scriptCluster.equals(name)) {
+            shell.printInfo("In this script they still go to '" + scriptCluster
+                    + "', which it has named or started; -c " + name + " sends a command to the other.");
         }
         return 0;
     }

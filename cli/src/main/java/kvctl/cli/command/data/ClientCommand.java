@@ -34,9 +34,9 @@ public final class ClientCommand implements Callable<Integer> {
     @Parameters(
             index = "0",
             paramLabel = "at|anywhere",
-            completionCandidates = Names.class,
+            completionCandidates = PlacementCandidates.class,
             description = "'at' with a NODE, or 'anywhere' to reach every node again.")
-    private String where;
+    private String placement;
 
     @Parameters(
             index = "1",
@@ -51,19 +51,19 @@ public final class ClientCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        if (where.equals("anywhere") && node == null) {
-            shell.placeAt(0);
+        if (placement.equals("anywhere") && node == null) {
+            shell.colocateClient(0);
             return 0;
         }
-        if (!where.equals("at") || node == null) {
+        if (!placement.equals("at") || node == null) {
             throw UserException.usage("'client' needs 'at NODE' or 'anywhere'.", "client at n1");
         }
-        shell.placeAt(ReadOptions.node(shell, node));
+        shell.colocateClient(ReadOptions.resolveNodeId(shell, node));
         return 0;
     }
 
     /** Supplies the tab-completion candidates {@code at} and {@code anywhere}. */
-    static final class Names implements Iterable<String> {
+    static final class PlacementCandidates implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
             return List.of("at", "anywhere").iterator();

@@ -6,9 +6,9 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.Keys;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.Write;
+import kvctl.cli.core.shell.WriteRequest;
 import kvctl.client.Result;
 import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
@@ -48,24 +48,24 @@ public final class TxnCommand implements Callable<Integer> {
     @Parameters(
             arity = "1..*",
             paramLabel = "STEP",
-            completionCandidates = TxnParser.Known.class,
+            completionCandidates = TxnParser.KeywordCandidates.class,
             description =
                     "Conditions: KEY is VALUE, KEY is-not VALUE, KEY version N, KEY exists, KEY absent. Writes: put KEY "
                             + "VALUE, append KEY VALUE, delete KEY, incr KEY [N], ttl KEY TIME, persist KEY. If a key or "
                             + "value begins with -, write -- before the first step.")
-    private List<String> words;
+    private List<String> steps;
 
     // Never set. Picocli needs a field for the option, but {@link InlineTtlConsumer} adds its arguments to
     // {@code steps}.
     @Option(
-            names = TxnParser.TTL,
+            names = TxnParser.TTL_OPTION,
             paramLabel = "TIME",
-            parameterConsumer = InPlace.class,
+            parameterConsumer = InlineTtlConsumer.class,
             description = "Let the key of the put before it end after this time.")
     List<String> ttls;
 
     @Mixin
-    private final RequestOption request = new RequestOption();
+    private final RequestIdOption requestIdOption = new RequestIdOption();
 
     public TxnCommand(Shell shell) {
         this.shell = shell;
@@ -73,22 +73,22 @@ public final class TxnCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Txn txn = TxnParser.read(words);
-        Result result = shell.client().transact("txn", txn, request.id());
+        Txn txn = TxnParser.parse(steps);
+        Result result = shell.dataConnection().transact("txn", txn, requestIdOption.id());
         if (result.response() instanceof Response.Unmet unmet) {
-            throw unmet(txn.conditions().get(unmet.condition()), unmet.version());
+            throw unmetConditionError(txn.conditions().get(unmet.condition()), unmet.version());
         }
-        boolean counts = txn.writes().stream().anyMatch(write -> write.action() == Txn.Action.INCR);
+        boolean hasIncrement = txn.writes().stream().anyMatch(write -> write.action() == Txn.Action.INCR);
         Format format = shell.settings().format();
         if (format == Format.AUTO || format == Format.RAW) {
-            Write.ok(
+            WriteRequest.printOk(
                     shell,
                     txn.writes().isEmpty()
                             ? "the conditions hold"
-                            : "version " + result.version() + (counts ? ", last sum " + result.sum() : ""));
+                            : "version " + result.version() + (hasIncrement ? ", last sum " + result.sum() : ""));
             return 0;
         }
-        try (Rows rows = shell.row(
+        try (RowWriter rows = shell.openSingleRow(
                 "txn",
                 Column.number("version"),
                 Column.number("sum"),
@@ -96,7 +96,8 @@ public final class TxnCommand implements Callable<Integer> {
                 Column.text("group"),
                 Column.number("index"))) {
             String group = shell.connection().groupName(result.groupId());
-            rows.row(result.version(), counts ? result.sum() : null, result.shardId(), group, result.index());
+            rows.writeRow(
+                    result.version(), hasIncrement ? result.sum() : null, result.shardId(), group, result.index());
         }
         return 0;
     }
@@ -106,37 +107,37 @@ public final class TxnCommand implements Callable<Integer> {
      *
      * @param version the current version of the condition's key, or 0 if the key does not exist
      */
-    private static UserException unmet(Txn.Condition condition, long version) {
+    private static UserException unmetConditionError(Txn.Condition condition, long version) {
         String state;
         if (condition.test() == Txn.Test.VERSION_IS) {
-            state = Cas.mismatch(condition.number(), version);
+            state = CasCommand.describeMismatch(condition.number(), version);
         } else if (version == 0) {
             state = "does not exist";
         } else {
             state = (condition.test() == Txn.Test.VALUE_IS ? "does not hold " : "holds ")
-                    + Keys.name(condition.value());
+                    + Keys.formatForMessage(condition.value());
         }
         return new UserException(
                 ExitCode.CONFLICT,
-                "Key " + Keys.name(condition.key()) + " " + state + "; nothing was changed.",
-                version == 0 ? null : "kvctl get " + Keys.word(condition.key()) + " -o json");
+                "Key " + Keys.formatForMessage(condition.key()) + " " + state + "; nothing was changed.",
+                version == 0 ? null : "kvctl get " + Keys.quoteForCommand(condition.key()) + " -o json");
     }
 
     /**
      * Keeps {@code --ttl TIME} in the list of transaction steps, because its position determines which put it applies
      * to.
      */
-    static final class InPlace implements IParameterConsumer {
+    static final class InlineTtlConsumer implements IParameterConsumer {
         @Override
-        public void consumeParameters(Stack<String> rest, ArgSpec option, CommandSpec command) {
-            List<String> before = ((TxnCommand) command.userObject()).words;
-            if (before == null) {
-                UserException error = TxnParser.misplacedTtl();
+        public void consumeParameters(Stack<String> remainingArgs, ArgSpec option, CommandSpec command) {
+            List<String> stepsSoFar = ((TxnCommand) command.userObject()).steps;
+            if (stepsSoFar == null) {
+                UserException error = TxnParser.misplacedTtlError();
                 throw new ParameterException(command.commandLine(), error.getMessage(), error);
             }
-            before.add(TxnParser.TTL);
-            if (!rest.isEmpty()) {
-                before.add(rest.pop());
+            stepsSoFar.add(TxnParser.TTL_OPTION);
+            if (!remainingArgs.isEmpty()) {
+                stepsSoFar.add(remainingArgs.pop());
             }
         }
     }

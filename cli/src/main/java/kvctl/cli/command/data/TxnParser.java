@@ -14,16 +14,16 @@ import kvctl.text.UserException;
  * there are no reserved words, so a key or a value may be any text, even {@code put} or {@code then}.
  */
 final class TxnParser {
-    static final String TTL = "--ttl";
+    static final String TTL_OPTION = "--ttl";
 
-    private static final String TESTS = "is VALUE, is-not VALUE, version N, exists or absent";
-    private static final String WRITES = "put, append, delete, incr, ttl or persist";
+    private static final String CONDITION_SYNTAX = "is VALUE, is-not VALUE, version N, exists or absent";
+    private static final String WRITE_KEYWORDS = "put, append, delete, incr, ttl or persist";
 
-    private final List<String> words;
-    private int next;
+    private final List<String> tokens;
+    private int position;
 
-    private TxnParser(List<String> words) {
-        this.words = words;
+    private TxnParser(List<String> tokens) {
+        this.tokens = tokens;
     }
 
     /**
@@ -31,115 +31,116 @@ final class TxnParser {
      *
      * @throws UserException a usage error that names the first invalid argument
      */
-    static Txn read(List<String> words) {
-        return new TxnParser(words).txn();
+    static Txn parse(List<String> tokens) {
+        return new TxnParser(tokens).parseTxn();
     }
 
-    private Txn txn() {
+    private Txn parseTxn() {
         List<Txn.Condition> conditions = new ArrayList<>();
-        if (skip("if")) {
+        if (tryConsume("if")) {
             do {
-                conditions.add(condition());
-            } while (skip("and") || skip("if"));
-            if (skip("then") && next == words.size()) {
-                throw missing("a write: " + WRITES);
+                conditions.add(parseCondition());
+            } while (tryConsume("and") || tryConsume("if"));
+            if (tryConsume("then") && position == tokens.size()) {
+                throw missingTokenError("a write: " + WRITE_KEYWORDS);
             }
         }
         List<Txn.Write> writes = new ArrayList<>();
-        while (next < words.size()) {
-            writes.add(write());
+        while (position < tokens.size()) {
+            writes.add(parseWrite());
         }
         return new Txn(conditions, writes);
     }
 
-    private Txn.Condition condition() {
-        byte[] key = key();
-        String test = take("a test: " + TESTS);
+    private Txn.Condition parseCondition() {
+        byte[] key = parseKey();
+        String test = nextToken("a test: " + CONDITION_SYNTAX);
         return switch (test) {
-            case "is" -> Txn.Condition.value(key, value());
-            case "is-not" -> Txn.Condition.valueIsNot(key, value());
-            case "version" -> Txn.Condition.version(key, number("a version"));
+            case "is" -> Txn.Condition.value(key, parseValue());
+            case "is-not" -> Txn.Condition.valueIsNot(key, parseValue());
+            case "version" -> Txn.Condition.version(key, parseNumber("a version"));
             case "exists" -> Txn.Condition.exists(key);
             case "absent" -> Txn.Condition.absent(key);
-            default -> throw wrong("a test: " + TESTS);
+            default -> throw unexpectedTokenError("a test: " + CONDITION_SYNTAX);
         };
     }
 
-    private Txn.Write write() {
-        return switch (take("a write")) {
-            case "put" -> Txn.Write.put(key(), value(), skip(TTL) ? time() : 0);
-            case "append" -> Txn.Write.append(key(), value());
-            case "delete" -> Txn.Write.delete(key());
-            case "incr" -> Txn.Write.incr(key(), isAtNumber() ? number("an integer of 64 bits") : 1);
-            case "ttl" -> Txn.Write.expire(key(), time());
-            case "persist" -> Txn.Write.persist(key());
-            case TTL -> throw misplacedTtl();
-            case "if" -> throw usage("The conditions of a transaction stand before all its writes.");
-            default -> throw wrong("a write: " + WRITES);
+    private Txn.Write parseWrite() {
+        return switch (nextToken("a write")) {
+            case "put" -> Txn.Write.put(parseKey(), parseValue(), tryConsume(TTL_OPTION) ? parseTtlMs() : 0);
+            case "append" -> Txn.Write.append(parseKey(), parseValue());
+            case "delete" -> Txn.Write.delete(parseKey());
+            case "incr" -> Txn.Write.incr(parseKey(), isAtNumber() ? parseNumber("an integer of 64 bits") : 1);
+            case "ttl" -> Txn.Write.expire(parseKey(), parseTtlMs());
+            case "persist" -> Txn.Write.persist(parseKey());
+            case TTL_OPTION -> throw misplacedTtlError();
+            case "if" -> throw usageError("The conditions of a transaction stand before all its writes.");
+            default -> throw unexpectedTokenError("a write: " + WRITE_KEYWORDS);
         };
     }
 
-    private byte[] key() {
-        return Keys.of(take("a KEY"));
+    private byte[] parseKey() {
+        return Keys.parse(nextToken("a KEY"));
     }
 
-    private byte[] value() {
-        return Bytes.of(take("a VALUE"));
+    private byte[] parseValue() {
+        return Bytes.of(nextToken("a VALUE"));
     }
 
-    private long time() {
-        return TtlOption.parseMs(take("a TIME"));
+    private long parseTtlMs() {
+        return TtlOption.parseMs(nextToken("a TIME"));
     }
 
     private boolean isAtNumber() {
-        return next < words.size() && words.get(next).matches("[-+]?[0-9].*");
+        return position < tokens.size() && tokens.get(position).matches("[-+]?[0-9].*");
     }
 
-    private long number(String wanted) {
+    private long parseNumber(String expected) {
         try {
-            return Long.parseLong(take(wanted));
+            return Long.parseLong(nextToken(expected));
         } catch (NumberFormatException e) {
-            throw wrong(wanted);
+            throw unexpectedTokenError(expected);
         }
     }
 
-    private boolean skip(String word) {
-        boolean isThere = next < words.size() && words.get(next).equals(word);
-        next += isThere ? 1 : 0;
-        return isThere;
+    private boolean tryConsume(String keyword) {
+        boolean matches = position < tokens.size() && tokens.get(position).equals(keyword);
+        position += matches ? 1 : 0;
+        return matches;
     }
 
-    private String take(String wanted) {
-        if (next == words.size()) {
-            throw missing(wanted);
+    private String nextToken(String expected) {
+        if (position == tokens.size()) {
+            throw missingTokenError(expected);
         }
-        return words.get(next++);
+        return tokens.get(position++);
     }
 
-    private UserException missing(String wanted) {
-        return usage("After " + shown(next - 1) + ", 'txn' needs " + wanted + ".");
+    private UserException missingTokenError(String expected) {
+        return usageError("After " + quoteToken(position - 1) + ", 'txn' needs " + expected + ".");
     }
 
     /** Creates the usage error for the token that was just consumed, which is not what the grammar expects. */
-    private UserException wrong(String wanted) {
-        String place = next == 1 ? "" : " after " + shown(next - 2);
-        return usage(shown(next - 1) + place + " is not " + (next == 1 ? "'if' or " : "") + wanted + ".");
+    private UserException unexpectedTokenError(String expected) {
+        String context = position == 1 ? "" : " after " + quoteToken(position - 2);
+        return usageError(
+                quoteToken(position - 1) + context + " is not " + (position == 1 ? "'if' or " : "") + expected + ".");
     }
 
-    private String shown(int place) {
-        return Keys.name(Bytes.of(words.get(place)));
+    private String quoteToken(int index) {
+        return Keys.formatForMessage(Bytes.of(tokens.get(index)));
     }
 
-    static UserException misplacedTtl() {
-        return usage("In a transaction, --ttl stands directly after the put KEY VALUE that it is meant for.");
+    static UserException misplacedTtlError() {
+        return usageError("In a transaction, --ttl stands directly after the put KEY VALUE that it is meant for.");
     }
 
-    private static UserException usage(String message) {
+    private static UserException usageError(String message) {
         return UserException.usage(message, "kvctl help txn");
     }
 
     /** Supplies the keywords of the transaction syntax for tab completion. */
-    static final class Known implements Iterable<String> {
+    static final class KeywordCandidates implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
             return List.of("if and then is is-not version exists absent put append delete incr ttl persist".split(" "))

@@ -26,19 +26,19 @@ final class ValueArgument {
      * @param arg the VALUE argument, or null if there is none; {@code -} means standard input, unless the command line
      *     contains {@code --}
      */
-    byte[] read(Shell shell, CommandSpec spec, String word) {
-        if (word != null && file != null) {
+    byte[] read(Shell shell, CommandSpec spec, String arg) {
+        if (arg != null && file != null) {
             throw UserException.usage("Give either a value or --from-file, not both.", null);
         }
         if (file != null) {
-            return checked(fromFile(file));
+            return requireValidSize(readFile(file));
         }
-        if (word == null) {
+        if (arg == null) {
             throw UserException.usage(
                     "'" + spec.name() + "' needs a VALUE; - reads it from standard input, --from-file from a file.",
                     "kvctl help " + spec.name());
         }
-        return checked(word.equals("-") && !isLiteral(spec) ? fromInput(shell) : Bytes.of(word));
+        return requireValidSize(arg.equals("-") && !hasEndOfOptionsMarker(spec) ? readStdin(shell) : Bytes.of(arg));
     }
 
     /**
@@ -46,21 +46,21 @@ final class ValueArgument {
      * which a shell script may have added by accident. Keys and values may contain any bytes, so they are still stored
      * unchanged.
      */
-    static void tellUnseen(Shell shell, String key, String value) {
+    static void warnAboutInvisibleCharacters(Shell shell, String key, String value) {
         if (!shell.console().errIsTty() || shell.isRepl() || shell.position() != null) {
             return;
         }
-        String inKey = InvisibleCharacters.in(key);
-        if (inKey != null) {
-            shell.note("Check the key: " + inKey + ".");
+        String keyWarning = InvisibleCharacters.describe(key);
+        if (keyWarning != null) {
+            shell.printInfo("Check the key: " + keyWarning + ".");
         }
         if (value != null && value.endsWith("\r")) {
-            shell.note("Check the value: " + InvisibleCharacters.in(value) + ".");
+            shell.printInfo("Check the value: " + InvisibleCharacters.describe(value) + ".");
         }
     }
 
     /** Returns the value, or throws a usage error if it exceeds the size limit that the nodes enforce. */
-    static byte[] checked(byte[] value) {
+    static byte[] requireValidSize(byte[] value) {
         checkSize(value.length);
         return value;
     }
@@ -72,11 +72,11 @@ final class ValueArgument {
         }
     }
 
-    private static boolean isLiteral(CommandSpec spec) {
+    private static boolean hasEndOfOptionsMarker(CommandSpec spec) {
         return spec.commandLine().getParseResult().originalArgs().contains("--");
     }
 
-    private static byte[] fromFile(Path file) {
+    private static byte[] readFile(Path file) {
         try {
             checkSize(Files.size(file));
             return Files.readAllBytes(file);
@@ -87,8 +87,8 @@ final class ValueArgument {
         }
     }
 
-    private static byte[] fromInput(Shell shell) {
-        if (shell.inputIsTaken()) {
+    private static byte[] readStdin(Shell shell) {
+        if (shell.isStdinReserved()) {
             throw UserException.usage(
                     "Standard input already holds the commands, so it can't hold a value, too.",
                     "use --from-file FILE");

@@ -11,7 +11,7 @@ import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.Keys;
 import kvctl.cli.core.output.LargeText;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Shell;
@@ -48,7 +48,7 @@ import picocli.CommandLine.Parameters;
             "    kvctl watch lock --from 7 --count 1 --for 1m"
         })
 public final class WatchCommand implements Callable<Integer> {
-    private static final long OUTAGE_CHECK_MS = 250;
+    private static final long OUTAGE_CHECK_INTERVAL_MS = 250;
 
     private final Shell shell;
     private boolean outageReported;
@@ -77,7 +77,7 @@ public final class WatchCommand implements Callable<Integer> {
             paramLabel = "TIME",
             converter = DurationConverter.class,
             description = "End after this time.")
-    private Long forMs;
+    private Long durationMs;
 
     public WatchCommand(Shell shell) {
         this.shell = shell;
@@ -88,37 +88,38 @@ public final class WatchCommand implements Callable<Integer> {
         if (count != null && count < 1) {
             throw UserException.usage("--count must be 1 or more, not " + count + ".", null);
         }
-        if (shell.settings().format() == Format.JSON && count == null && forMs == null) {
+        if (shell.settings().format() == Format.JSON && count == null && durationMs == null) {
             throw UserException.usage(
                     "'watch' without --count or --for never ends, so it can't be one JSON document.", "-o ndjson");
         }
-        byte[] watched = isPrefix && key.isEmpty() ? new byte[0] : Keys.of(key);
-        Rows rows = shell.writesTable()
+        byte[] watched = isPrefix && key.isEmpty() ? new byte[0] : Keys.parse(key);
+        RowWriter rows = shell.isTableOutput()
                 ? null // A table would buffer all rows until the end, so events are printed as plain lines instead.
-                : shell.rows(
+                : shell.openRows(
                         "watch",
                         Column.number("version"),
                         Column.text("event"),
                         Column.bytes("key"),
                         Column.bytes("value"),
                         Column.text("position"));
-        Connection connection = shell.client();
+        Connection connection = shell.dataConnection();
         KeyEvent.Scope scope = isPrefix ? KeyEvent.Scope.PREFIX : KeyEvent.Scope.KEY;
         try (Watch watch = connection.watch(scope, watched, from)) {
             connection.await(watch.begun());
             try (StopSignal stop = new StopSignal(shell)) {
-                tellBegin(watched);
-                boolean reachedCount = follow(connection, watch, stop, rows);
+                printStartNote(watched);
+                boolean reachedCount = streamEvents(connection, watch, stop, rows);
                 if (rows != null) {
-                    rows.after("position", watch.position());
+                    rows.writeTrailingField("position", watch.position());
                     rows.close();
                 }
-                shell.note("To go on from here: " + shell.kvctl() + " watch --from " + watch.position()
-                        + (isPrefix ? " --prefix" : "") + (key.startsWith("-") ? " -- " : " ") + Keys.word(watched));
-                if (!reachedCount && !stop.isAsked()) {
+                shell.printInfo("To go on from here: " + shell.commandPrefix() + " watch --from " + watch.position()
+                        + (isPrefix ? " --prefix" : "") + (key.startsWith("-") ? " -- " : " ")
+                        + Keys.quoteForCommand(watched));
+                if (!reachedCount && !stop.isStopRequested()) {
                     requireAvailable(connection, scope, watched);
                 }
-                return stop.code();
+                return stop.exitCode();
             }
         }
     }
@@ -133,40 +134,40 @@ public final class WatchCommand implements Callable<Integer> {
         }
     }
 
-    private void tellBegin(byte[] watched) {
-        String what = !isPrefix
-                ? "the key " + Keys.name(watched)
-                : key.isEmpty() ? "all keys" : "the keys that begin with " + Keys.name(watched);
-        String doubt = "";
-        if (Keys.beforePattern(key) != null) {
-            doubt = " This is no pattern; --prefix follows all keys with the same beginning.";
-        } else if (shell.isRepl() && CommandTable.has(key)) {
-            doubt = " \\watch " + key + " would repeat the command.";
+    private void printStartNote(byte[] watched) {
+        String target = !isPrefix
+                ? "the key " + Keys.formatForMessage(watched)
+                : key.isEmpty() ? "all keys" : "the keys that begin with " + Keys.formatForMessage(watched);
+        String hint = "";
+        if (Keys.prefixBeforeWildcard(key) != null) {
+            hint = " This is no pattern; --prefix follows all keys with the same beginning.";
+        } else if (shell.isRepl() && CommandTable.isTopLevelCommand(key)) {
+            hint = " \\watch " + key + " would repeat the command.";
         }
-        shell.note("Watching " + what + (shell.console().interactive() ? "; Ctrl-C ends it." : ".") + doubt);
+        shell.printInfo("Watching " + target + (shell.console().isInteractive() ? "; Ctrl-C ends it." : ".") + hint);
     }
 
     /** Prints events until the watch stops, and returns whether it stopped because {@code --count} was reached. */
-    private boolean follow(Connection connection, Watch watch, StopSignal stop, Rows rows) {
+    private boolean streamEvents(Connection connection, Watch watch, StopSignal stop, RowWriter rows) {
         long startNs = shell.time().nowNs();
         outageReported = false;
-        long left = count == null ? Long.MAX_VALUE : count;
-        boolean isOver = false;
-        while (left > 0 && !isOver) {
+        long remaining = count == null ? Long.MAX_VALUE : count;
+        boolean isStopped = false;
+        while (remaining > 0 && !isStopped) {
             CompletableFuture<List<KeyEvent>> next = watch.nextAsync();
-            isOver = !awaitEvents(next, watch, stop, startNs);
-            if (isOver) {
+            isStopped = !awaitEvents(next, watch, stop, startNs);
+            if (isStopped) {
                 // The resume position already covers events that arrived at the last moment, so they must still be
                 // printed.
                 watch.close();
             }
-            if (!isOver || !next.isCompletedExceptionally()) {
+            if (!isStopped || !next.isCompletedExceptionally()) {
                 List<KeyEvent> events = next.isCompletedExceptionally() ? connection.await(next) : next.join();
-                print(events, watch.position(), rows);
-                left -= events.size();
+                printEvents(events, watch.position(), rows);
+                remaining -= events.size();
             }
         }
-        return left <= 0;
+        return remaining <= 0;
     }
 
     /**
@@ -175,12 +176,14 @@ public final class WatchCommand implements Callable<Integer> {
      */
     private boolean awaitEvents(CompletableFuture<?> next, Watch watch, StopSignal stop, long startNs) {
         while (true) {
-            long leftMs = forMs == null ? Long.MAX_VALUE : forMs - (shell.time().nowNs() - startNs) / 1_000_000;
-            boolean isDone = stop.await(next, Math.min(leftMs, OUTAGE_CHECK_MS));
+            long remainingMs = durationMs == null
+                    ? Long.MAX_VALUE
+                    : durationMs - (shell.time().nowNs() - startNs) / 1_000_000;
+            boolean isDone = stop.awaitCompletion(next, Math.min(remainingMs, OUTAGE_CHECK_INTERVAL_MS));
             reportOutage(watch.outage());
             if (isDone
-                    || leftMs <= OUTAGE_CHECK_MS
-                    || stop.isAsked()
+                    || remainingMs <= OUTAGE_CHECK_INTERVAL_MS
+                    || stop.isStopRequested()
                     || Thread.currentThread().isInterrupted()) {
                 return isDone;
             }
@@ -192,9 +195,9 @@ public final class WatchCommand implements Callable<Integer> {
         if (outage.isPresent() && !outageReported) {
             String summary =
                     outage.get().code() == KvException.Code.UNREACHABLE ? "No node answers" : "The watch is stalled";
-            shell.note(summary + "; retrying. " + outage.get().getMessage());
+            shell.printInfo(summary + "; retrying. " + outage.get().getMessage());
         } else if (outage.isEmpty() && outageReported) {
-            shell.note("The watch has resumed.");
+            shell.printInfo("The watch has resumed.");
         }
         outageReported = outage.isPresent();
     }
@@ -203,14 +206,14 @@ public final class WatchCommand implements Callable<Integer> {
      * Prints a batch of events. Only the last event of a version carries the resume position, because a consumer that
      * resumed from an earlier event would miss the remaining events of that version.
      */
-    private void print(List<KeyEvent> events, String position, Rows rows) {
+    private void printEvents(List<KeyEvent> events, String position, RowWriter rows) {
         for (int i = 0; i < events.size(); i++) {
             KeyEvent event = events.get(i);
             byte[] value = event.kind() == KeyEvent.Kind.PUT ? event.value() : null;
             if (rows == null) {
-                line(event, value);
+                printEventLine(event, value);
             } else {
-                rows.row(
+                rows.writeRow(
                         event.version(),
                         event.kind().word(),
                         event.key(),
@@ -221,15 +224,16 @@ public final class WatchCommand implements Callable<Integer> {
         shell.console().flush();
     }
 
-    private void line(KeyEvent event, byte[] value) {
+    private void printEventLine(KeyEvent event, byte[] value) {
         Console console = shell.console();
         String head = "version " + event.version() + "  ";
         String kind = "%-6s  ".formatted(event.kind().word());
         String rest = Bytes.toPrintable(event.key(), false)
                 + (value == null ? "" : "  " + Bytes.toPrintable(LargeText.firstSlice(value), false));
-        int room = Math.max(console.columns() / 2, console.columns() - head.length() - kind.length());
-        console.line(console.paint(Color.DIM, head)
-                + console.paint(value == null ? Color.YELLOW : Color.GREEN, kind)
-                + TextWidth.cut(rest, room));
+        int availableWidth =
+                Math.max(console.widthOrDefault() / 2, console.widthOrDefault() - head.length() - kind.length());
+        console.println(console.colorize(Color.DIM, head)
+                + console.colorize(value == null ? Color.YELLOW : Color.GREEN, kind)
+                + TextWidth.truncate(rest, availableWidth));
     }
 }

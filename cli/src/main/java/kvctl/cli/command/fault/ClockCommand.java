@@ -28,7 +28,7 @@ import picocli.CommandLine.Parameters;
             "    kvctl clock leader:g1 rate 1.5 --for 30s"
         })
 public final class ClockCommand implements Callable<Integer> {
-    private static final int WHOLE = 1000;
+    private static final int NORMAL_RATE_PERMILLE = 1000;
 
     private final Shell shell;
 
@@ -36,14 +36,14 @@ public final class ClockCommand implements Callable<Integer> {
             index = "0",
             paramLabel = "NODE",
             description = "The nodes, separated by commas: names, leader:GROUP, leader-of:KEY, random or all.")
-    private String node;
+    private String nodeArg;
 
     @Parameters(
             index = "1",
             paramLabel = "WHAT",
-            completionCandidates = Names.class,
+            completionCandidates = KindCandidates.class,
             description = "+TIME, back TIME, or rate FACTOR.")
-    private String what;
+    private String kind;
 
     @Parameters(
             index = "2",
@@ -61,30 +61,32 @@ public final class ClockCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        IntFunction<Fault> rule = rule();
-        NodeResolver cluster = new NodeResolver(shell);
-        String made = what + (amount == null ? "" : " " + amount);
-        return new Injection(shell, cluster, options)
-                .run(links -> DiskCommand.ofNodes("clock", links.side(node), made, cluster, rule));
+        IntFunction<Fault> ruleFactory = parseRuleFactory();
+        NodeResolver resolver = new NodeResolver(shell);
+        String argsText = kind + (amount == null ? "" : " " + amount);
+        return new FaultInjector(shell, resolver, options)
+                .inject(links -> DiskCommand.createNodeFault(
+                        "clock", links.resolveNodes(nodeArg), argsText, resolver, ruleFactory));
     }
 
-    private IntFunction<Fault> rule() {
-        if (what.startsWith("+") && amount == null) {
-            int ms = DelayCommand.ms(what.substring(1));
+    private IntFunction<Fault> parseRuleFactory() {
+        if (kind.startsWith("+") && amount == null) {
+            int ms = DelayCommand.parseDurationMs(kind.substring(1));
             return id -> new Fault.ClockJump(id, ms);
-        } else if (what.equals("back") && amount != null) {
-            int ms = DelayCommand.ms(amount);
+        } else if (kind.equals("back") && amount != null) {
+            int ms = DelayCommand.parseDurationMs(amount);
             return id -> new Fault.ClockJump(id, -ms);
-        } else if (what.equals("rate") && amount != null) {
-            int permille = permille();
+        } else if (kind.equals("rate") && amount != null) {
+            int permille = parseRatePermille();
             return id -> new Fault.ClockRate(id, permille);
         }
         throw UserException.usage(
                 "Say how to change the clock: +TIME, back TIME or rate FACTOR.", "kvctl clock n1 +5s");
     }
 
-    private int permille() {
-        double rate = amount.matches("[0-9]{1,3}(\\.[0-9]{1,3})?") ? Double.parseDouble(amount) * WHOLE : 0;
+    private int parseRatePermille() {
+        double rate =
+                amount.matches("[0-9]{1,3}(\\.[0-9]{1,3})?") ? Double.parseDouble(amount) * NORMAL_RATE_PERMILLE : 0;
         if (rate < Fault.RATE_MIN || rate > Fault.RATE_MAX) {
             throw UserException.usage(
                     "A clock's rate must be from 0.01 to 100, not '" + amount + "'.", "kvctl clock n1 rate 1.5");
@@ -93,7 +95,7 @@ public final class ClockCommand implements Callable<Integer> {
     }
 
     /** Tab completion candidates for the kind of clock fault. */
-    static final class Names implements Iterable<String> {
+    static final class KindCandidates implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
             return List.of("+5s", "back", "rate").iterator();

@@ -29,7 +29,7 @@ public final class DelayCommand implements Callable<Integer> {
             arity = "1..*",
             paramLabel = "LINK TIME",
             description = "The links, as for 'cut', followed by the " + "delay, such as 80ms.")
-    private List<String> words;
+    private List<String> args;
 
     @Option(names = "--jitter", paramLabel = "TIME", description = "Vary the delay by up to this time (default 0).")
     private String jitter;
@@ -43,26 +43,26 @@ public final class DelayCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver cluster = new NodeResolver(shell);
-        String amount = LinkCommand.amount("delay", words, "80ms");
-        int delayMs = ms(amount);
-        int jitterMs = jitter == null ? 0 : ms(jitter);
+        NodeResolver resolver = new NodeResolver(shell);
+        String amount = LinkFaultCommand.requireAmountArgument("delay", args, "80ms");
+        int delayMs = parseDurationMs(amount);
+        int jitterMs = jitter == null ? 0 : parseDurationMs(jitter);
         if (jitterMs > delayMs) {
             throw UserException.usage("--jitter can't be longer than the delay, " + amount + ".", null);
         }
-        String made = amount + (jitter == null ? "" : " --jitter " + jitter);
-        List<String> links = words.subList(0, words.size() - 1);
-        return new Injection(shell, cluster, options)
-                .run(all -> LinkCommand.bound(
+        String argsText = amount + (jitter == null ? "" : " --jitter " + jitter);
+        List<String> links = args.subList(0, args.size() - 1);
+        return new FaultInjector(shell, resolver, options)
+                .inject(selector -> LinkFaultCommand.createLinkFault(
                         "delay",
-                        all,
+                        selector,
                         links,
-                        made,
-                        (from, to) -> new Fault.Delay(cluster.id(from), cluster.id(to), delayMs, jitterMs)));
+                        argsText,
+                        (from, to) -> new Fault.Delay(resolver.nodeId(from), resolver.nodeId(to), delayMs, jitterMs)));
     }
 
     /** Parses the duration argument of a fault into milliseconds, rejecting anything longer than one hour. */
-    static int ms(String text) {
+    static int parseDurationMs(String text) {
         long ms = Durations.parseMs(text);
         if (ms > Fault.MS_MAX) {
             throw UserException.usage("'" + text + "' is too long: at most 1h.", null);

@@ -35,14 +35,14 @@ public final class DiskCommand implements Callable<Integer> {
             index = "0",
             paramLabel = "NODE",
             description = "The nodes, separated by commas: names, leader:GROUP, leader-of:KEY, random or all.")
-    private String node;
+    private String nodeArg;
 
     @Parameters(
             index = "1",
             paramLabel = "WHAT",
-            completionCandidates = Names.class,
+            completionCandidates = KindCandidates.class,
             description = "slow, full or error.")
-    private String what;
+    private String kind;
 
     @Parameters(
             index = "2",
@@ -60,43 +60,48 @@ public final class DiskCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        IntFunction<Fault> rule = rule();
-        NodeResolver cluster = new NodeResolver(shell);
-        String made = what + (time == null ? "" : " " + time);
-        return new Injection(shell, cluster, options)
-                .run(links -> ofNodes("disk", links.side(node), made, cluster, rule));
+        IntFunction<Fault> ruleFactory = parseRuleFactory();
+        NodeResolver resolver = new NodeResolver(shell);
+        String argsText = kind + (time == null ? "" : " " + time);
+        return new FaultInjector(shell, resolver, options)
+                .inject(links -> createNodeFault("disk", links.resolveNodes(nodeArg), argsText, resolver, ruleFactory));
     }
 
-    private IntFunction<Fault> rule() {
-        if (what.equals("slow") == (time == null)) {
+    private IntFunction<Fault> parseRuleFactory() {
+        if (kind.equals("slow") == (time == null)) {
             throw UserException.usage(
-                    time == null ? "'disk NODE slow' needs a time." : "'disk NODE " + what + "' takes no time.",
+                    time == null ? "'disk NODE slow' needs a time." : "'disk NODE " + kind + "' takes no time.",
                     "kvctl disk n2 slow 50ms");
         }
-        if (what.equals("slow")) {
-            int ms = DelayCommand.ms(time);
+        if (kind.equals("slow")) {
+            int ms = DelayCommand.parseDurationMs(time);
             if (ms > Fault.SYNC_MS_MAX) {
                 throw UserException.usage("A sync can take at most 1m longer, not " + time + ".", null);
             }
             return id -> new Fault.SlowDisk(id, ms);
         }
-        return switch (what) {
+        return switch (kind) {
             case "full" -> Fault.FullDisk::new;
             case "error" -> Fault.FailingDisk::new;
-            default -> throw UserException.usage("A disk can be made slow, full or error, not '" + what + "'.", null);
+            default -> throw UserException.usage("A disk can be made slow, full or error, not '" + kind + "'.", null);
         };
     }
 
     /** Creates a fault that has one rule for each of the given nodes. */
-    static FaultSpec ofNodes(
-            String verb, List<String> nodes, String made, NodeResolver cluster, IntFunction<Fault> rule) {
-        List<Fault> rules =
-                nodes.stream().map(name -> rule.apply(cluster.id(name))).toList();
-        return new FaultSpec(verb + " " + String.join(",", nodes) + " " + made, rules);
+    static FaultSpec createNodeFault(
+            String commandName,
+            List<String> nodes,
+            String argsText,
+            NodeResolver resolver,
+            IntFunction<Fault> ruleFactory) {
+        List<Fault> rules = nodes.stream()
+                .map(name -> ruleFactory.apply(resolver.nodeId(name)))
+                .toList();
+        return new FaultSpec(commandName + " " + String.join(",", nodes) + " " + argsText, rules);
     }
 
     /** Tab completion candidates for the kind of disk fault. */
-    static final class Names implements Iterable<String> {
+    static final class KindCandidates implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
             return List.of("slow", "full", "error").iterator();

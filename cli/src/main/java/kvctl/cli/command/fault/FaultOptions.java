@@ -7,10 +7,10 @@ import picocli.CommandLine.Option;
 
 /** The options shared by all fault injection commands: {@code --for}, {@code --seed} and {@code --follow}. */
 final class FaultOptions {
-    private static final int SEEDS = 1_000_000;
+    private static final int RANDOM_SEED_BOUND = 1_000_000;
 
     @Option(names = "--for", paramLabel = "TIME", description = "Heal the fault after this time (default: it stays).")
-    private String forText;
+    private String durationArg;
 
     @Option(names = "--seed", paramLabel = "N", description = "Determines all random choices (default: random).")
     private Long seed;
@@ -21,9 +21,9 @@ final class FaultOptions {
                     + "moves, until --for is over or on Ctrl-C; then heal it.")
     private boolean follow;
 
-    long forMs() {
-        long ms = forText == null ? 0 : Durations.parseMs(forText);
-        if (forText != null && ms == 0) {
+    long durationMs() {
+        long ms = durationArg == null ? 0 : Durations.parseMs(durationArg);
+        if (durationArg != null && ms == 0) {
             throw UserException.usage("--for must be longer than 0.", null);
         }
         return ms;
@@ -31,17 +31,17 @@ final class FaultOptions {
 
     long seed() {
         if (seed == null) {
-            seed = (long) ThreadLocalRandom.current().nextInt(SEEDS);
+            seed = (long) ThreadLocalRandom.current().nextInt(RANDOM_SEED_BOUND);
         }
         return seed;
     }
 
-    boolean follow() {
+    boolean shouldFollowRoles() {
         return follow;
     }
 
     /** Formats the seed and the duration as options to append to a command, so that the fault can be reproduced. */
-    String text() {
-        return " --seed " + seed() + (forText == null ? "" : " --for " + forText);
+    String toCommandLineSuffix() {
+        return " --seed " + seed() + (durationArg == null ? "" : " --for " + durationArg);
     }
 }

@@ -8,7 +8,7 @@ import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
 import picocli.CommandLine.Command;
@@ -40,80 +40,87 @@ public final class FaultsCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver cluster = new NodeResolver(shell);
-        FaultList list = FaultList.of(cluster);
+        NodeResolver resolver = new NodeResolver(shell);
+        ActiveFaults faults = ActiveFaults.fetch(resolver);
         Console console = shell.console();
         if (asScript) {
-            list.items().forEach(item -> console.line(item.text()));
+            faults.entries().forEach(entry -> console.println(entry.command()));
             console.flush();
         } else {
-            show(cluster, list);
+            printFaults(resolver, faults);
         }
-        if (!list.paused().isEmpty()) {
-            throw FaultList.incomplete(list.paused(), "kvctl faults");
+        if (!faults.paused().isEmpty()) {
+            throw ActiveFaults.unresponsiveNodesError(faults.paused(), "kvctl faults");
         }
         return 0;
     }
 
-    private void show(NodeResolver cluster, FaultList list) {
+    private void printFaults(NodeResolver resolver, ActiveFaults faults) {
         Console console = shell.console();
-        try (Rows rows = shell.rows(
+        try (RowWriter rows = shell.openRows(
                 "faults",
                 Column.text("id"),
                 Column.text("fault"),
-                Column.ms("age_ms", "AGE"),
-                Column.ms("left_ms", "LEFT"),
+                Column.durationMs("age_ms", "AGE"),
+                Column.durationMs("left_ms", "LEFT"),
                 Column.number("hits"),
                 Column.text("nodes"))) {
-            for (FaultList.Item item : list.items()) {
-                Long left = item.leftMs() == 0 ? null : item.leftMs();
-                rows.row(item.id(), item.text(), item.ageMs(), left, item.hits(), String.join(" ", item.nodes()));
+            for (ActiveFaults.Entry entry : faults.entries()) {
+                Long remainingMs = entry.remainingMs() == 0 ? null : entry.remainingMs();
+                rows.writeRow(
+                        entry.id(),
+                        entry.command(),
+                        entry.ageMs(),
+                        remainingMs,
+                        entry.hits(),
+                        String.join(" ", entry.nodes()));
             }
         }
-        if (list.items().isEmpty() && list.paused().isEmpty() && console.outIsTty()) {
-            shell.note("There are no active faults.");
+        if (faults.entries().isEmpty() && faults.paused().isEmpty() && console.outIsTty()) {
+            shell.printInfo("There are no active faults.");
         }
-        if (shell.writesTable()) {
-            matrix(cluster, list, console);
+        if (shell.isTableOutput()) {
+            printLinkMatrix(resolver, faults, console);
         }
-        for (String node : list.silent()) {
-            if (!list.paused().contains(node)) {
-                shell.note(node + " does not respond; it has no faults.");
+        for (String node : faults.unresponsive()) {
+            if (!faults.paused().contains(node)) {
+                shell.printInfo(node + " does not respond; it has no faults.");
             }
         }
     }
 
-    private void matrix(NodeResolver cluster, FaultList list, Console console) {
-        Map<String, Character> marks = new TreeMap<>();
-        for (FaultList.Item item : list.items()) {
-            for (Fault rule : item.rules()) {
+    private void printLinkMatrix(NodeResolver resolver, ActiveFaults faults, Console console) {
+        Map<String, Character> symbols = new TreeMap<>();
+        for (ActiveFaults.Entry entry : faults.entries()) {
+            for (Fault rule : entry.rules()) {
                 if (rule instanceof Fault.OfLink link) {
-                    marks.merge(link.from() + ">" + link.to(), mark(link), FaultsCommand::worse);
+                    symbols.merge(link.from() + ">" + link.to(), symbolFor(link), FaultsCommand::moreSevereSymbol);
                 }
             }
         }
-        if (marks.isEmpty()) {
+        if (symbols.isEmpty()) {
             return;
         }
-        List<String> nodes = cluster.nodes();
+        List<String> nodes = resolver.nodeNames();
         int width = nodes.stream().mapToInt(String::length).max().orElse(1);
-        StringBuilder head = new StringBuilder(" ".repeat(width + 1));
-        nodes.forEach(node -> head.append(' ').append(pad(node, width)));
-        console.line("");
-        console.line(console.paint(Color.DIM, head.toString().stripTrailing()));
+        StringBuilder header = new StringBuilder(" ".repeat(width + 1));
+        nodes.forEach(node -> header.append(' ').append(padRight(node, width)));
+        console.println("");
+        console.println(console.colorize(Color.DIM, header.toString().stripTrailing()));
         for (String from : nodes) {
-            StringBuilder line = new StringBuilder(pad(from, width)).append(' ');
+            StringBuilder line = new StringBuilder(padRight(from, width)).append(' ');
             for (String to : nodes) {
-                Character mark = marks.get(cluster.id(from) + ">" + cluster.id(to));
-                String cell = pad(from.equals(to) ? "" : mark == null ? "." : mark.toString(), width);
-                line.append(' ').append(mark == null ? console.paint(Color.DIM, cell) : console.paint(Color.RED, cell));
+                Character symbol = symbols.get(resolver.nodeId(from) + ">" + resolver.nodeId(to));
+                String cell = padRight(from.equals(to) ? "" : symbol == null ? "." : symbol.toString(), width);
+                line.append(' ')
+                        .append(symbol == null ? console.colorize(Color.DIM, cell) : console.colorize(Color.RED, cell));
             }
-            console.line(line.toString().stripTrailing());
+            console.println(line.toString().stripTrailing());
         }
         console.flush();
     }
 
-    private static char mark(Fault.OfLink rule) {
+    private static char symbolFor(Fault.OfLink rule) {
         if (rule instanceof Fault.Cut) {
             return 'x';
         } else if (rule instanceof Fault.Clog) {
@@ -126,12 +133,12 @@ public final class FaultsCommand implements Callable<Integer> {
         return rule instanceof Fault.Duplicate ? '2' : '^';
     }
 
-    private static char worse(char one, char other) {
+    private static char moreSevereSymbol(char one, char other) {
         String order = "xo%~^2";
         return order.indexOf(one) <= order.indexOf(other) ? one : other;
     }
 
-    private static String pad(String text, int width) {
+    private static String padRight(String text, int width) {
         return text + " ".repeat(Math.max(0, width - text.length()));
     }
 }

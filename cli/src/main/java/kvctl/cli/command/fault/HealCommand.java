@@ -5,9 +5,9 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -35,31 +35,32 @@ public final class HealCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver cluster = new NodeResolver(shell);
-        FaultList before = FaultList.of(cluster);
-        List<FaultList.Item> healed = new ArrayList<>(before.items());
+        NodeResolver resolver = new NodeResolver(shell);
+        ActiveFaults before = ActiveFaults.fetch(resolver);
+        List<ActiveFaults.Entry> healed = new ArrayList<>(before.entries());
         if (!ids.isEmpty()) {
-            healed.removeIf(item -> !ids.contains(item.id()));
+            healed.removeIf(entry -> !ids.contains(entry.id()));
             for (String id : ids) {
                 if (before.paused().isEmpty()
-                        && healed.stream().noneMatch(item -> item.id().equals(id))
-                        && !FaultIds.wasGiven(shell, id)) {
+                        && healed.stream().noneMatch(entry -> entry.id().equals(id))
+                        && !FaultIdAllocator.wasAllocated(shell, id)) {
                     throw new UserException(ExitCode.CONFLICT, "There is no fault '" + id + "'.", "kvctl faults");
                 }
             }
         }
-        List<String> silent = cluster.faults().heal(ids.isEmpty() ? List.of("") : ids);
-        try (Rows rows = shell.rows("healed", Column.text("id"), Column.text("fault"), Column.ms("age_ms", "AGE"))) {
-            healed.forEach(item -> rows.row(item.id(), item.text(), item.ageMs()));
+        List<String> unresponsive = resolver.faults().heal(ids.isEmpty() ? List.of("") : ids);
+        try (RowWriter rows =
+                shell.openRows("healed", Column.text("id"), Column.text("fault"), Column.durationMs("age_ms", "AGE"))) {
+            healed.forEach(entry -> rows.writeRow(entry.id(), entry.command(), entry.ageMs()));
         }
-        if (!silent.isEmpty()) {
-            throw FaultList.incomplete(silent, "kvctl heal");
+        if (!unresponsive.isEmpty()) {
+            throw ActiveFaults.unresponsiveNodesError(unresponsive, "kvctl heal");
         }
         if (shell.console().outIsTty()) {
-            shell.note(
+            shell.printInfo(
                     healed.isEmpty()
                             ? "There were no active faults. Nodes that are down: 'start all' starts them."
-                            : "Healed " + Words.count(healed.size(), "fault") + ".");
+                            : "Healed " + CliText.formatCount(healed.size(), "fault") + ".");
         }
         return 0;
     }

@@ -30,7 +30,7 @@ public final class IsolateCommand implements Callable<Integer> {
             arity = "1..*",
             paramLabel = "NODE",
             description = "The nodes: names, random, leader:GROUP or " + "leader-of:KEY.")
-    private List<String> words;
+    private List<String> nodeArgs;
 
     @Mixin
     private final FaultOptions options = new FaultOptions();
@@ -41,12 +41,12 @@ public final class IsolateCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver cluster = new NodeResolver(shell);
-        return new Injection(shell, cluster, options).run(links -> {
-            List<String> nodes = links.side(String.join(",", words));
-            Set<Links.Link> cut = new LinkedHashSet<>();
-            nodes.forEach(node -> cut.addAll(links.of(List.of(node + ">all", "all>" + node))));
-            return PartitionCommand.cut("isolate " + String.join(" ", nodes), cut, cluster);
+        NodeResolver resolver = new NodeResolver(shell);
+        return new FaultInjector(shell, resolver, options).inject(links -> {
+            List<String> nodes = links.resolveNodes(String.join(",", nodeArgs));
+            Set<LinkSelector.Link> cut = new LinkedHashSet<>();
+            nodes.forEach(node -> cut.addAll(links.parse(List.of(node + ">all", "all>" + node))));
+            return PartitionCommand.createCutFault("isolate " + String.join(" ", nodes), cut, resolver);
         });
     }
 }

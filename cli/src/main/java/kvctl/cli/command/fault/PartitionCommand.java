@@ -44,7 +44,7 @@ public final class PartitionCommand implements Callable<Integer> {
             paramLabel = "SIDE",
             description = "The nodes of a side, separated by commas: names, leader:GROUP, leader-of:KEY or random. Or "
                     + "a shape: halves, bridge or ring.")
-    private List<String> words;
+    private List<String> args;
 
     @Option(names = "--one-way", description = "Cut only what the first side sends; it still receives from the others.")
     private boolean oneWay;
@@ -58,37 +58,37 @@ public final class PartitionCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver cluster = new NodeResolver(shell);
-        return new Injection(shell, cluster, options).run(links -> bound(links, cluster));
+        NodeResolver resolver = new NodeResolver(shell);
+        return new FaultInjector(shell, resolver, options).inject(links -> createPartitionFault(links, resolver));
     }
 
-    private FaultSpec bound(Links links, NodeResolver cluster) {
-        String text = String.join(",", words).trim();
+    private FaultSpec createPartitionFault(LinkSelector links, NodeResolver resolver) {
+        String text = String.join(",", args).trim();
         boolean isShape = text.equals("bridge") || text.equals("ring") || text.equals("halves");
         if (isShape && oneWay) {
             throw UserException.usage("--one-way needs named sides, but '" + text + "' is drawn at random.", null);
         }
         if (text.equals("bridge")) {
-            return cut("partition bridge", links.bridge(options.seed()), cluster);
+            return createCutFault("partition bridge", links.bridgeCuts(options.seed()), resolver);
         } else if (text.equals("ring")) {
-            return cut("partition ring", links.ring(options.seed()), cluster);
+            return createCutFault("partition ring", links.ringCuts(options.seed()), resolver);
         }
         List<List<String>> sides = new ArrayList<>();
         if (text.equals("halves")) {
-            sides.addAll(links.halves(options.seed()));
+            sides.addAll(links.randomHalves(options.seed()));
         } else {
             for (String side : text.split("\\|", -1)) {
-                sides.add(links.side(side));
+                sides.add(links.resolveNodes(side));
             }
         }
-        String shown = sides.stream().map(side -> String.join(",", side)).collect(Collectors.joining(" | "));
-        String made = "partition '" + shown + "'" + (oneWay ? " --one-way" : "");
-        return cut(made, links.apart(sides, oneWay), cluster);
+        String sidesText = sides.stream().map(side -> String.join(",", side)).collect(Collectors.joining(" | "));
+        String command = "partition '" + sidesText + "'" + (oneWay ? " --one-way" : "");
+        return createCutFault(command, links.partitionCuts(sides, oneWay), resolver);
     }
 
-    static FaultSpec cut(String words, Set<Links.Link> links, NodeResolver cluster) {
+    static FaultSpec createCutFault(String command, Set<LinkSelector.Link> links, NodeResolver resolver) {
         List<Fault> rules = new ArrayList<>();
-        links.forEach(link -> rules.add(new Fault.Cut(cluster.id(link.from()), cluster.id(link.to()))));
-        return new FaultSpec(words, rules);
+        links.forEach(link -> rules.add(new Fault.Cut(resolver.nodeId(link.from()), resolver.nodeId(link.to()))));
+        return new FaultSpec(command, rules);
     }
 }

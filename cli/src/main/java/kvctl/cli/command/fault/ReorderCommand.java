@@ -29,7 +29,7 @@ public final class ReorderCommand implements Callable<Integer> {
             arity = "1..*",
             paramLabel = "LINK CHANCE",
             description = "The links, as for 'cut', followed by the percentage of messages to hold back, such as 20%%.")
-    private List<String> words;
+    private List<String> args;
 
     @Option(
             names = "--within",
@@ -47,18 +47,19 @@ public final class ReorderCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver cluster = new NodeResolver(shell);
-        String amount = LinkCommand.amount("reorder", words, "20%");
-        int chance = LinkCommand.chance(amount);
-        int withinMs = DelayCommand.ms(within);
-        List<String> links = words.subList(0, words.size() - 1);
-        String made = amount + " --within " + within;
-        return new Injection(shell, cluster, options)
-                .run(all -> LinkCommand.bound(
+        NodeResolver resolver = new NodeResolver(shell);
+        String amount = LinkFaultCommand.requireAmountArgument("reorder", args, "20%");
+        int probability = LinkFaultCommand.parsePercentage(amount);
+        int withinMs = DelayCommand.parseDurationMs(within);
+        List<String> links = args.subList(0, args.size() - 1);
+        String argsText = amount + " --within " + within;
+        return new FaultInjector(shell, resolver, options)
+                .inject(selector -> LinkFaultCommand.createLinkFault(
                         "reorder",
-                        all,
+                        selector,
                         links,
-                        made,
-                        (from, to) -> new Fault.Reorder(cluster.id(from), cluster.id(to), chance, withinMs)));
+                        argsText,
+                        (from, to) ->
+                                new Fault.Reorder(resolver.nodeId(from), resolver.nodeId(to), probability, withinMs)));
     }
 }

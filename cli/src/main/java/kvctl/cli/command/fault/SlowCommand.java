@@ -3,7 +3,7 @@ package kvctl.cli.command.fault;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.SlowMotion;
 import picocli.CommandLine.Command;
@@ -27,7 +27,7 @@ public final class SlowCommand implements Callable<Integer> {
             paramLabel = "FACTOR",
             defaultValue = "10",
             description = "How many times slower, up to 1000 (default 10); or off.")
-    private String word;
+    private String factorArg;
 
     public SlowCommand(Shell shell) {
         this.shell = shell;
@@ -35,13 +35,13 @@ public final class SlowCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        int factor = SlowMotion.factor(word);
+        int factor = SlowMotion.factor(factorArg);
         SlowMotion.set(new NodeResolver(shell).faults(), factor);
-        try (Rows rows = shell.done("slow", Column.number("times_slower"))) {
-            rows.row(factor);
+        try (RowWriter rows = shell.openConfirmationRow("slow", Column.number("times_slower"))) {
+            rows.writeRow(factor);
         }
         if (factor > 1) {
-            shell.note("undo: kvctl slow off");
+            shell.printInfo("undo: kvctl slow off");
         }
         return 0;
     }

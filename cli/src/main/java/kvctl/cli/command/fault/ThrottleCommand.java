@@ -3,7 +3,7 @@ package kvctl.cli.command.fault;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.NodeResolver;
-import kvctl.cli.core.options.Rates;
+import kvctl.cli.core.options.RateParser;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
 import kvctl.text.UserException;
@@ -31,7 +31,7 @@ public final class ThrottleCommand implements Callable<Integer> {
             arity = "1..*",
             paramLabel = "LINK RATE",
             description = "The links, as for 'cut', followed by the bytes per second, such as 64KiB/s.")
-    private List<String> words;
+    private List<String> args;
 
     @Mixin
     private final FaultOptions options = new FaultOptions();
@@ -42,25 +42,25 @@ public final class ThrottleCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver cluster = new NodeResolver(shell);
-        String amount = LinkCommand.amount("throttle", words, "64KiB/s");
-        long rate = Rates.parse(amount);
+        NodeResolver resolver = new NodeResolver(shell);
+        String amount = LinkFaultCommand.requireAmountArgument("throttle", args, "64KiB/s");
+        long rate = RateParser.parse(amount);
         if (rate > Fault.BYTES_PER_S_MAX) {
             throw UserException.usage("'" + amount + "' is too fast; 1GiB/s is the limit.", null);
         }
-        if (!shell.isOfPrograms()) {
+        if (!shell.targetsExternalProgram()) {
             // Nodes of earlier releases would close the connection on receiving an unknown fault type.
             throw UserException.usage(
                     "'throttle' needs programs with a port of their own, and this cluster has kvctl's own nodes.",
                     "kvctl delay n1-n2 80ms slows down a link of any cluster");
         }
-        List<String> links = words.subList(0, words.size() - 1);
-        return new Injection(shell, cluster, options)
-                .run(all -> LinkCommand.bound(
+        List<String> links = args.subList(0, args.size() - 1);
+        return new FaultInjector(shell, resolver, options)
+                .inject(selector -> LinkFaultCommand.createLinkFault(
                         "throttle",
-                        all,
+                        selector,
                         links,
                         amount,
-                        (from, to) -> new Fault.Throttle(cluster.id(from), cluster.id(to), (int) rate)));
+                        (from, to) -> new Fault.Throttle(resolver.nodeId(from), resolver.nodeId(to), (int) rate)));
     }
 }

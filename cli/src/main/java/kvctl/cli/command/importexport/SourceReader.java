@@ -16,37 +16,37 @@ import kvctl.text.UserException;
  * endings.
  */
 final class SourceReader implements Closeable {
-    static final int END = -1;
+    static final int EOF = -1;
 
     /** The maximum number of characters in a cell or line, which is enough for the largest value in any format. */
-    private static final int CELL_CHARS_MOST = 2 * Limits.MAX_VALUE_BYTES;
+    private static final int MAX_CELL_CHARS = 2 * Limits.MAX_VALUE_BYTES;
 
-    private static final int AHEAD_CHARS_MOST = 1 << 16;
+    private static final int MAX_LOOKAHEAD_CHARS = 1 << 16;
 
-    private final String name;
+    private final String fileName;
     private final Reader reader;
     private char[] buffer = new char[1 << 13];
     private int from;
     private int to;
     private int line = 1;
     private int column = 1;
-    private boolean isFenced;
+    private boolean isInCodeFence;
 
     /** A position in the input. Lines and columns are counted from 1. */
-    record Place(int line, int column) {}
+    record Position(int line, int column) {}
 
     /**
      * Creates a reader that is positioned at the start of the input.
      *
      * @param fileName the name to use in error messages
      */
-    SourceReader(String name, Reader reader) {
-        this.name = name;
+    SourceReader(String fileName, Reader reader) {
+        this.fileName = fileName;
         this.reader = reader;
     }
 
-    Place place() {
-        return new Place(line, column);
+    Position position() {
+        return new Position(line, column);
     }
 
     int peek() throws IOException {
@@ -57,25 +57,25 @@ final class SourceReader implements Closeable {
      * Returns the character {@code offset} positions ahead without consuming anything, or {@link #EOF} if the input
      * ends before it.
      */
-    int peek(int ahead) throws IOException {
-        while (from + ahead >= to) {
+    int peek(int offset) throws IOException {
+        while (from + offset >= to) {
             System.arraycopy(buffer, from, buffer, 0, to - from);
             to -= from;
             from = 0;
             buffer = to == buffer.length ? Arrays.copyOf(buffer, 2 * to) : buffer;
             int count = reader.read(buffer, to, buffer.length - to);
             if (count <= 0) {
-                return END;
+                return EOF;
             }
             to += count;
         }
-        return buffer[from + ahead];
+        return buffer[from + offset];
     }
 
     int next() throws IOException {
         int c = peek();
-        if (c == END) {
-            return END;
+        if (c == EOF) {
+            return EOF;
         }
         boolean endsLine = c == '\n' || c == '\r' && peek(1) != '\n';
         from++;
@@ -86,7 +86,7 @@ final class SourceReader implements Closeable {
 
     boolean isAtLineEnd() throws IOException {
         int c = peek();
-        return c == END || c == '\n' || c == '\r';
+        return c == EOF || c == '\n' || c == '\r';
     }
 
     /** Consumes one line terminator (LF, CRLF or CR) at the current position. */
@@ -98,46 +98,46 @@ final class SourceReader implements Closeable {
 
     /** Skips line terminators and empty lines, and also Markdown code fences if the input started with one. */
     void skipLineEnds() throws IOException {
-        while (isFenced && isAtFence() ? !rest().isEmpty() : isAtLineEnd() && next() != END) {
+        while (isInCodeFence && isAtCodeFence() ? !readRestOfLine().isEmpty() : isAtLineEnd() && next() != EOF) {
             // The loop condition consumes both characters of a CRLF, empty lines and fence lines.
         }
     }
 
     /** Skips a Markdown code fence at the current position. If there is one, later fence lines are skipped, too. */
-    void skipFences() throws IOException {
+    void skipCodeFences() throws IOException {
         skipLineEnds();
-        isFenced = isAtFence();
+        isInCodeFence = isAtCodeFence();
         skipLineEnds();
     }
 
-    private boolean isAtFence() throws IOException {
+    private boolean isAtCodeFence() throws IOException {
         return column == 1 && peek() == '`' && peek(1) == '`' && peek(2) == '`';
     }
 
     /** Returns whether the character is a tab or any kind of Unicode space. */
-    static boolean isBlank(int c) {
+    static boolean isSpace(int c) {
         return c == ' ' || c == '\t' || " ".equals(Confusables.asciiReplacement(c));
     }
 
     /** Returns the text without leading and trailing tabs and Unicode spaces. */
-    static String stripped(String text) {
+    static String stripSpaces(String text) {
         int start = 0;
         int end = text.length();
-        while (start < end && isBlank(text.charAt(start))) {
+        while (start < end && isSpace(text.charAt(start))) {
             start++;
         }
-        while (start < end && isBlank(text.charAt(end - 1))) {
+        while (start < end && isSpace(text.charAt(end - 1))) {
             end--;
         }
         return text.substring(start, end);
     }
 
     /** Consumes and returns the rest of the current line, excluding its terminator. */
-    String rest() throws IOException {
-        Place start = place();
+    String readRestOfLine() throws IOException {
+        Position start = position();
         StringBuilder rest = new StringBuilder();
         while (!isAtLineEnd()) {
-            add(rest, next(), start);
+            appendToCell(rest, next(), start);
         }
         return rest.toString();
     }
@@ -146,10 +146,10 @@ final class SourceReader implements Closeable {
      * Returns the rest of the current line without consuming it. A very long line is truncated to
      * {@code MAX_LOOKAHEAD_CHARS}.
      */
-    String restAhead() throws IOException {
+    String peekRestOfLine() throws IOException {
         StringBuilder rest = new StringBuilder();
         int c = peek();
-        while (c != END && c != '\n' && c != '\r' && rest.length() < AHEAD_CHARS_MOST) {
+        while (c != EOF && c != '\n' && c != '\r' && rest.length() < MAX_LOOKAHEAD_CHARS) {
             rest.append((char) c);
             c = peek(rest.length());
         }
@@ -162,19 +162,22 @@ final class SourceReader implements Closeable {
      *
      * @param needsNext decides for each line whether to block until the following line has arrived
      */
-    List<String> linesAhead(Predicate<String> needsNext) throws IOException {
+    List<String> peekLines(Predicate<String> needsNext) throws IOException {
         List<String> lines = new ArrayList<>();
-        int at = 0;
+        int offset = 0;
         do {
-            int start = at;
-            while (at < AHEAD_CHARS_MOST && peek(at) != END && peek(at) != '\n' && peek(at) != '\r') {
-                at++;
+            int start = offset;
+            while (offset < MAX_LOOKAHEAD_CHARS
+                    && peek(offset) != EOF
+                    && peek(offset) != '\n'
+                    && peek(offset) != '\r') {
+                offset++;
             }
-            lines.add(new String(buffer, from + start, at - start));
-            at += peek(at) == '\r' && peek(at + 1) == '\n' ? 2 : 1;
-        } while (at < AHEAD_CHARS_MOST
-                && (from + at < to || needsNext.test(lines.get(lines.size() - 1)))
-                && peek(at) != END);
+            lines.add(new String(buffer, from + start, offset - start));
+            offset += peek(offset) == '\r' && peek(offset + 1) == '\n' ? 2 : 1;
+        } while (offset < MAX_LOOKAHEAD_CHARS
+                && (from + offset < to || needsNext.test(lines.get(lines.size() - 1)))
+                && peek(offset) != EOF);
         return lines;
     }
 
@@ -182,31 +185,31 @@ final class SourceReader implements Closeable {
      * Appends a character to the cell that starts at {@code start}. Fails if the cell grows longer than any value can
      * be, which suggests a missing closing quote or delimiter.
      */
-    void add(StringBuilder cell, int c, Place start) {
-        if (cell.length() == CELL_CHARS_MOST) {
-            throw error(start, "What begins here is longer than any value can be. Is its end missing?", null);
+    void appendToCell(StringBuilder cell, int c, Position start) {
+        if (cell.length() == MAX_CELL_CHARS) {
+            throw syntaxError(start, "What begins here is longer than any value can be. Is its end missing?", null);
         }
         cell.append((char) c);
     }
 
-    UserException error(Place place, String sentence, String hint) {
-        return UserException.usage(name + ":" + place.line() + ":" + place.column() + ": " + sentence, hint);
+    UserException syntaxError(Position position, String message, String hint) {
+        return UserException.usage(fileName + ":" + position.line() + ":" + position.column() + ": " + message, hint);
     }
 
     /**
      * Creates the error for a missing separator. If the text contains a character that only looks like a separator,
      * such as a fullwidth comma, the error reports that character instead.
      */
-    UserException missing(Place start, String cell, String sentence, String hint) {
-        int at = lookalike(cell);
-        return at < 0 ? error(start, sentence, hint) : odd(start, cell, at, null);
+    UserException missingSeparatorError(Position start, String cell, String message, String hint) {
+        int index = indexOfSeparatorLookalike(cell);
+        return index < 0 ? syntaxError(start, message, hint) : confusableCharacterError(start, cell, index, null);
     }
 
     /**
      * Returns the index of the first character that looks like a separator but is not one, such as a fullwidth comma,
      * or -1 if there is none.
      */
-    static int lookalike(String cell) {
+    static int indexOfSeparatorLookalike(String cell) {
         for (int i = 0; i < cell.length(); i++) {
             String typed = Confusables.asciiReplacement(cell.charAt(i));
             if (typed != null && typed.length() == 1 && " ,;|:=".contains(typed)) {
@@ -217,26 +220,28 @@ final class SourceReader implements Closeable {
     }
 
     /** Creates the error for a confusable character at {@code index} in the cell that starts at {@code start}. */
-    UserException odd(Place start, String cell, int at, String hint) {
-        return error(
-                new Place(start.line(), start.column() + at), Confusables.formatAdvice(cell.charAt(at)) + ".", hint);
+    UserException confusableCharacterError(Position start, String cell, int index, String hint) {
+        return syntaxError(
+                new Position(start.line(), start.column() + index),
+                Confusables.formatAdvice(cell.charAt(index)) + ".",
+                hint);
     }
 
     /**
      * Rejects invisible characters that are unlikely to be intended: any in a key, any at the start or end of a value,
      * and unusual line separators anywhere, because another key may follow them.
      */
-    void refuseUnseen(Place start, String cell, boolean isKey, String keeps) {
-        for (int i = unseen(cell, 0); i >= 0; i = unseen(cell, i + 1)) {
+    void rejectInvisibleCharacters(Position start, String cell, boolean isKey, String literalHint) {
+        for (int i = indexOfInvisible(cell, 0); i >= 0; i = indexOfInvisible(cell, i + 1)) {
             char c = cell.charAt(i);
             boolean isInside =
                     !isKey && i > 0 && i < cell.length() - 1 && !"\n".equals(Confusables.asciiReplacement(c));
             if (!isInside) {
-                throw error(
-                        new Place(start.line(), start.column() + i),
+                throw syntaxError(
+                        new Position(start.line(), start.column() + i),
                         "Does " + Confusables.describeCharacter(c) + " belong to the " + (isKey ? "key" : "value")
                                 + "? It is invisible.",
-                        "if not, delete it; " + keeps);
+                        "if not, delete it; " + literalHint);
             }
         }
     }
@@ -245,7 +250,7 @@ final class SourceReader implements Closeable {
      * Returns the index of the next character that is invisible or looks like an ordinary space, or -1 if there is
      * none.
      */
-    static int unseen(String cell, int from) {
+    static int indexOfInvisible(String cell, int from) {
         for (int i = from; i < cell.length(); i++) {
             if (Confusables.isConfusableAt(cell, i)
                     && Confusables.asciiReplacement(cell.charAt(i)).isBlank()) {
@@ -259,7 +264,7 @@ final class SourceReader implements Closeable {
      * Returns a sentence to append to an unclosed-quote error if the text contains a typographic quote that only
      * appears to close it. Returns an empty string otherwise.
      */
-    static String seemingEnd(CharSequence quoted) {
+    static String describeLookalikeQuote(CharSequence quoted) {
         return quoted.chars()
                 .filter(c -> "\"".equals(Confusables.asciiReplacement(c)))
                 .mapToObj(c -> " " + Confusables.formatCodePoint(c) + " does not close it.")
@@ -278,9 +283,9 @@ final class SourceReader implements Closeable {
     }
 
     /** Returns the name of a character for error messages, such as "a tab" or "the end of the line". */
-    static String shown(int c) {
+    static String describeChar(int c) {
         return switch (c) {
-            case END -> "the end of the file";
+            case EOF -> "the end of the file";
             case '\n', '\r' -> "the end of the line";
             case '\t' -> "a tab";
             case ' ' -> "a blank";

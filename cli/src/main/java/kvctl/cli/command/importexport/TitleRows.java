@@ -24,16 +24,18 @@ final class TitleRows {
      *
      * @throws UserException if the rows above a header may be data and the user gave no format
      */
-    static void skip(SourceReader text, FormatDetector.Choice choice, String separators, Set<String> remarks)
+    static void skipToHeader(
+            SourceReader text, FormatDetector.FormatOptions options, String separators, Set<String> warnings)
             throws IOException {
-        List<String> lines = text.linesAhead(line -> line.matches("(?s)|.*[,;\t]"));
-        for (int i = 0; i < lines.size() && text.place().line() + i <= MAX_HEADER_LINE; i++) {
+        List<String> lines = text.peekLines(line -> line.matches("(?s)|.*[,;\t]"));
+        for (int i = 0; i < lines.size() && text.position().line() + i <= MAX_HEADER_LINE; i++) {
             for (char separator : separators.toCharArray()) {
-                List<String> cells = FormatDetector.names(lines.get(i), separator);
+                List<String> cells = FormatDetector.parseColumnNames(lines.get(i), separator);
                 if (i == 0 && FormatDetector.isHeader(cells)) {
                     return;
                 } else if (separator != '=' && isLaterHeader(cells, separator)) {
-                    skipAbove(text, choice, lines.subList(0, i), separators.replace(" ", "") + separator, remarks);
+                    skipRowsAboveHeader(
+                            text, options, lines.subList(0, i), separators.replace(" ", "") + separator, warnings);
                     return;
                 }
             }
@@ -51,21 +53,25 @@ final class TitleRows {
         return FormatDetector.isHeader(cells)
                 && cells.get(0).matches("[-#\\p{L}\\p{N}_]*")
                 && cells.stream().noneMatch(cell -> cell.matches("[0-9]+"))
-                && (separator != ' ' || countFilled(cells) == 2);
+                && (separator != ' ' || countNonEmptyCells(cells) == 2);
     }
 
-    private static void skipAbove(
-            SourceReader text, FormatDetector.Choice choice, List<String> rows, String separators, Set<String> remarks)
+    private static void skipRowsAboveHeader(
+            SourceReader text,
+            FormatDetector.FormatOptions options,
+            List<String> rows,
+            String separators,
+            Set<String> warnings)
             throws IOException {
-        int headerLine = text.place().line() + rows.size();
+        int headerLine = text.position().line() + rows.size();
         if (rows.stream().allMatch(row -> isTitle(row, separators))) {
             for (int i = 0; i < rows.size(); i++) {
-                text.rest();
+                text.readRestOfLine();
                 text.skipLineEnd();
             }
-            remarks.add("The title above the header in line " + headerLine + " was skipped.");
-        } else if (choice.format() == null) {
-            throw possibleTitle(text, text.place(), headerLine);
+            warnings.add("The title above the header in line " + headerLine + " was skipped.");
+        } else if (options.format() == null) {
+            throw ambiguousTitleError(text, text.position(), headerLine);
         }
     }
 
@@ -74,10 +80,11 @@ final class TitleRows {
         return row.startsWith("# ")
                 || separators
                         .chars()
-                        .allMatch(separator -> countFilled(FormatDetector.names(row, (char) separator)) <= 1);
+                        .allMatch(separator ->
+                                countNonEmptyCells(FormatDetector.parseColumnNames(row, (char) separator)) <= 1);
     }
 
-    private static long countFilled(List<String> cells) {
+    private static long countNonEmptyCells(List<String> cells) {
         return cells.stream().filter(cell -> !cell.isEmpty()).count();
     }
 
@@ -85,22 +92,22 @@ final class TitleRows {
      * Wraps the reader of a table that seems to have no header, so that it rejects a header which had not yet arrived
      * from a pipe when {@link #skipToHeader} ran.
      */
-    static Entries rejectLateHeader(SourceReader text, Entries entries) {
-        SourceReader.Place start = text.place();
+    static EntryReader rejectLateHeader(SourceReader text, EntryReader entries) {
+        SourceReader.Position start = text.position();
         return () -> {
-            Entry entry = entries.next();
+            ImportEntry entry = entries.next();
             if (entry != null
                     && entry.line() <= MAX_HEADER_LINE
                     && Bytes.toText(entry.key()).equalsIgnoreCase("key")
                     && Bytes.toText(entry.value()).equalsIgnoreCase("value")) {
-                throw possibleTitle(text, start, entry.line());
+                throw ambiguousTitleError(text, start, entry.line());
             }
             return entry;
         };
     }
 
-    private static UserException possibleTitle(SourceReader text, SourceReader.Place start, int headerLine) {
-        return text.error(
+    private static UserException ambiguousTitleError(SourceReader text, SourceReader.Position start, int headerLine) {
+        return text.syntaxError(
                 start,
                 "Is this a title row? Line " + headerLine + " looks like a header.",
                 "delete the lines above the header; if all lines are data, add --format csv, tsv or lines");

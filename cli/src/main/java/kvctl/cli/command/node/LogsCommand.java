@@ -10,12 +10,12 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.process.LogTail;
 import kvctl.cluster.process.NodeLauncher;
 import kvctl.text.UserException;
@@ -36,7 +36,7 @@ import picocli.CommandLine.Parameters;
             "    kvctl cluster logs --follow"
         })
 final class LogsCommand implements Callable<Integer> {
-    private static final long STEP_MS = 200;
+    private static final long POLL_INTERVAL_MS = 200;
 
     private final Shell shell;
 
@@ -66,19 +66,19 @@ final class LogsCommand implements Callable<Integer> {
             throw UserException.usage("-n must be 0 or more, not " + count + ".", null);
         }
         ClusterDir dir = ClusterDir.selected(
-                Home.of(shell.console().env()), shell.settings().cluster());
+                KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
         List<String> names =
                 dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList();
-        if (node != null && NodeSelector.isRole(node)) {
-            node = ProcessCommand.choose(shell, dir, List.of(node))
+        if (node != null && NodeSelector.isRoleSelector(node)) {
+            node = ProcessCommand.selectNodes(shell, dir, List.of(node))
                     .nodes()
                     .get(0)
                     .name();
         }
         if (node != null && !names.contains(node)) {
             throw UserException.usage(
-                    "Cluster '" + dir.name() + "' has no node '" + node + "'." + Words.didYouMean(node, names),
-                    Words.nodes(names));
+                    "Cluster '" + dir.name() + "' has no node '" + node + "'." + CliText.didYouMean(node, names),
+                    CliText.formatNodeList(names));
         }
         Map<LogTail, String> tails = new LinkedHashMap<>();
         List<String[]> lines = new ArrayList<>();
@@ -86,41 +86,42 @@ final class LogsCommand implements Callable<Integer> {
             for (Path file : List.of(NodeLauncher.outFile(dir, name), NodeLauncher.logFile(dir, name))) {
                 LogTail tail = new LogTail(file);
                 tails.put(tail, name);
-                tail.last(count).forEach(line -> lines.add(new String[] {name, line}));
+                tail.readLastLines(count).forEach(line -> lines.add(new String[] {name, line}));
             }
         }
         if (follow) {
-            return follow(tails, lines);
+            return followLogs(tails, lines);
         }
-        show(lines);
+        printLines(lines);
         return 0;
     }
 
-    private void show(List<String[]> lines) {
-        if (plain()) {
-            lines.forEach(this::line);
+    private void printLines(List<String[]> lines) {
+        if (isPlainText()) {
+            lines.forEach(this::printPlainLine);
             return;
         }
-        try (Rows rows = shell.rows("cluster-logs", Column.text("node"), Column.text("line"))) {
-            lines.forEach(line -> rows.row(line[0], line[1]));
+        try (RowWriter rows = shell.openRows("cluster-logs", Column.text("node"), Column.text("line"))) {
+            lines.forEach(line -> rows.writeRow(line[0], line[1]));
         }
     }
 
-    private int follow(Map<LogTail, String> tails, List<String[]> first) throws IOException {
+    private int followLogs(Map<LogTail, String> tails, List<String[]> initialLines) throws IOException {
         Format format = shell.settings().format();
-        if (!plain() && format != Format.NDJSON) {
+        if (!isPlainText() && format != Format.NDJSON) {
             throw UserException.usage(
-                    "'logs --follow' never ends, so it cannot be written as " + format.word() + ".", "-o ndjson");
+                    "'logs --follow' never ends, so it cannot be written as " + format.optionValue() + ".",
+                    "-o ndjson");
         }
-        show(first);
+        printLines(initialLines);
         while (true) {
             List<String[]> lines = new ArrayList<>();
             for (Map.Entry<LogTail, String> tail : tails.entrySet()) {
-                tail.getKey().more().forEach(line -> lines.add(new String[] {tail.getValue(), line}));
+                tail.getKey().readNewLines().forEach(line -> lines.add(new String[] {tail.getValue(), line}));
             }
-            show(lines);
+            printLines(lines);
             shell.console().flush();
-            shell.pause(STEP_MS);
+            shell.sleep(POLL_INTERVAL_MS);
         }
     }
 
@@ -128,12 +129,12 @@ final class LogsCommand implements Callable<Integer> {
      * Returns whether log lines are printed as plain text. This is the default; tables and other structured formats are
      * used only on request.
      */
-    private boolean plain() {
+    private boolean isPlainText() {
         Format format = shell.settings().format();
         return format == Format.AUTO || format == Format.RAW;
     }
 
-    private void line(String[] line) {
-        shell.console().line(node == null ? line[0] + " | " + line[1] : line[1]);
+    private void printPlainLine(String[] line) {
+        shell.console().println(node == null ? line[0] + " | " + line[1] : line[1]);
     }
 }

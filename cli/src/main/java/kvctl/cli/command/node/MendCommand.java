@@ -11,7 +11,7 @@ import kvctl.cli.command.cluster.ClusterLock;
 import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.RunningFaults;
@@ -37,7 +37,7 @@ import picocli.CommandLine.Option;
                         + "can't be resumed or started from here; only their faults end.",
         footer = {"  After an experiment, or when somebody else has left the cluster broken:", "    kvctl mend"})
 public final class MendCommand implements Callable<Integer> {
-    private static final long STEP_MS = 50;
+    private static final long POLL_INTERVAL_MS = 50;
 
     private final Shell shell;
 
@@ -48,7 +48,7 @@ public final class MendCommand implements Callable<Integer> {
     private String wait;
 
     /** One row of the output: the affected node or fault id, the action taken and, for a fault, its description. */
-    private record Mended(String what, String done, String fault) {}
+    private record RepairAction(String target, String action, String fault) {}
 
     public MendCommand(Shell shell) {
         this.shell = shell;
@@ -56,29 +56,30 @@ public final class MendCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = NodeStarter.waitMs(shell, wait);
+        long waitMs = NodeStarter.startTimeoutMs(shell, wait);
         ClusterDir dir = shell.connection().target().dir();
-        List<Mended> mended = new ArrayList<>();
+        List<RepairAction> repairs = new ArrayList<>();
         if (dir == null) {
-            heal(mended);
+            removeAllFaults(repairs);
         } else {
-            ClusterLock.holding(shell, dir, () -> {
-                mend(dir, mended, waitMs);
+            ClusterLock.withLock(shell, dir, () -> {
+                repairLocalCluster(dir, repairs, waitMs);
                 return null;
             });
         }
-        try (Rows rows = shell.rows("mend", Column.text("what"), Column.text("done"), Column.text("fault"))) {
-            mended.forEach(each -> rows.row(each.what(), each.done(), each.fault()));
+        try (RowWriter rows = shell.openRows("mend", Column.text("what"), Column.text("done"), Column.text("fault"))) {
+            repairs.forEach(each -> rows.writeRow(each.target(), each.action(), each.fault()));
         }
-        String missing = waitMs == 0 ? null : shell.poll(waitMs, STEP_MS, this::missing, Objects::isNull);
-        if (missing != null) {
+        String problem =
+                waitMs == 0 ? null : shell.poll(waitMs, POLL_INTERVAL_MS, this::findHealthProblem, Objects::isNull);
+        if (problem != null) {
             throw new UserException(
                     ExitCode.EXPECTATION,
-                    "The cluster is not healthy after " + Durations.format(waitMs) + ": " + missing,
+                    "The cluster is not healthy after " + Durations.format(waitMs) + ": " + problem,
                     "kvctl status");
         }
         if (waitMs > 0) {
-            shell.note(mended.isEmpty() ? "Nothing was broken." : "The cluster is healthy.");
+            shell.printInfo(repairs.isEmpty() ? "Nothing was broken." : "The cluster is healthy.");
         }
         return 0;
     }
@@ -87,46 +88,46 @@ public final class MendCommand implements Callable<Integer> {
      * Resumes paused nodes, removes all faults and then starts the nodes that are down. The order matters: a paused
      * node cannot remove its faults, and a starting node needs working links to the others.
      */
-    private void mend(ClusterDir dir, List<Mended> mended, long waitMs) throws IOException {
-        Topology topology = ProcessCommand.topology(dir);
-        ProcessManager fleet = new ProcessManager(dir);
+    private void repairLocalCluster(ClusterDir dir, List<RepairAction> repairs, long waitMs) throws IOException {
+        Topology topology = ProcessCommand.readTopology(dir);
+        ProcessManager manager = new ProcessManager(dir);
         List<Topology.Node> down = new ArrayList<>();
         for (Topology.Node node : topology.present()) {
-            if (fleet.state(node.name()) == State.PAUSED) {
-                fleet.resume(node.name());
-                mended.add(new Mended(node.name(), "resumed", null));
-            } else if (!fleet.state(node.name()).alive()) {
+            if (manager.state(node.name()) == State.PAUSED) {
+                manager.resume(node.name());
+                repairs.add(new RepairAction(node.name(), "resumed", null));
+            } else if (!manager.state(node.name()).alive()) {
                 down.add(node);
-                mended.add(new Mended(node.name(), "started", null));
+                repairs.add(new RepairAction(node.name(), "started", null));
             }
         }
         if (down.size() < topology.present().size()) {
-            heal(mended);
+            removeAllFaults(repairs);
         }
         if (!down.isEmpty()) {
             new NodeStarter(shell, dir, topology).start(down, waitMs);
         }
     }
 
-    private void heal(List<Mended> mended) {
+    private void removeAllFaults(List<RepairAction> repairs) {
         RunningFaults faults = new NodeResolver(shell).faults();
-        Map<String, String> texts = new LinkedHashMap<>();
-        faults.inForce().forEach(fault -> texts.putIfAbsent(fault.id(), fault.description()));
-        List<String> silent = faults.heal(List.of(""));
-        if (!silent.isEmpty()) {
+        Map<String, String> descriptions = new LinkedHashMap<>();
+        faults.inForce().forEach(fault -> descriptions.putIfAbsent(fault.id(), fault.description()));
+        List<String> unresponsive = faults.heal(List.of(""));
+        if (!unresponsive.isEmpty()) {
             throw new UserException(
                     ExitCode.UNREACHABLE,
-                    String.join(", ", silent) + (silent.size() == 1 ? " does" : " do")
+                    String.join(", ", unresponsive) + (unresponsive.size() == 1 ? " does" : " do")
                             + " not respond and may still have faults.",
-                    "kvctl restart " + String.join(" ", silent) + " --at-once");
+                    "kvctl restart " + String.join(" ", unresponsive) + " --at-once");
         }
-        texts.forEach((id, text) -> mended.add(new Mended(id, "healed", text)));
+        descriptions.forEach((id, text) -> repairs.add(new RepairAction(id, "healed", text)));
     }
 
     /** Returns a description of the first reason why the cluster is unhealthy, or null if it is healthy. */
-    private String missing() {
+    private String findHealthProblem() {
         try {
-            return shell.connection().view(null).unhealthy();
+            return shell.connection().fetchView(null).unhealthyReason();
         } catch (KvException | UserException e) {
             return e.getMessage();
         }

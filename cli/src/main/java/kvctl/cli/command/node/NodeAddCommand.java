@@ -9,7 +9,7 @@ import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.command.cluster.UpPlan;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.local.Launch;
@@ -77,38 +77,40 @@ public final class NodeAddCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = NodeStarter.waitMs(shell, wait);
+        long waitMs = NodeStarter.startTimeoutMs(shell, wait);
         if (host != null) {
-            return announce();
+            return addRemoteNode();
         }
-        Membership cluster = new Membership(shell);
-        boolean isNew = cluster.holding(() -> add(cluster, waitMs));
+        LocalMembership cluster = new LocalMembership(shell);
+        boolean isNew = cluster.withLock(() -> addLocalNode(cluster, waitMs));
         if (!isNew) {
-            shell.note("Node '" + name + "' already exists.");
+            shell.printInfo("Node '" + name + "' already exists.");
         }
         if (!empty) {
             // Rebalance even if the node already existed, because an earlier attempt may have failed at this step.
-            Membership.spread(shell, "rebalance", List.of());
+            LocalMembership.rebalanceAndWait(shell, "rebalance", List.of());
         }
-        show(cluster);
+        printResult(cluster);
         return 0;
     }
 
     /** Registers and starts a local node. Returns false if the node is already running. */
-    private boolean add(Membership cluster, long waitMs) throws IOException {
-        cluster.clearLeftover(name); // An earlier removal of a node with this name may have been interrupted.
+    private boolean addLocalNode(LocalMembership cluster, long waitMs) throws IOException {
+        cluster.removeLeftoverNode(name); // An earlier removal of a node with this name may have been interrupted.
         if (!wasStarted(cluster)) {
-            cluster.catchUp(); // An earlier attempt to add the node may have been interrupted before it was recorded.
+            cluster
+                    .recordMissingNodes(); // An earlier attempt to add the node may have been interrupted before it was
+                                           // recorded.
         }
-        Topology.Node node = cluster.present(name);
+        Topology.Node node = cluster.findNode(name);
         if (wasStarted(cluster)) {
             if (port != null && port != node.port()
                     || !cluster.dir().state(name).alive()) {
-                throw isThere();
+                throw alreadyExistsError();
             }
             return false;
         } else if (node == null) {
-            node = make(cluster);
+            node = registerLocalNode(cluster);
         } else if (port != null && port != node.port()) {
             throw new UserException(
                     ExitCode.CONFLICT,
@@ -116,7 +118,7 @@ public final class NodeAddCommand implements Callable<Integer> {
                             + ", from an earlier 'node add'.",
                     "kvctl node remove " + name + " first");
         }
-        cluster.start(node, waitMs);
+        cluster.startNode(node, waitMs);
         return true;
     }
 
@@ -124,12 +126,12 @@ public final class NodeAddCommand implements Callable<Integer> {
      * Returns whether the node is an initial member or has been started on this machine, as opposed to only being
      * registered with the controller.
      */
-    private boolean wasStarted(Membership cluster) {
-        Topology.Node node = cluster.present(name);
+    private boolean wasStarted(LocalMembership cluster) {
+        Topology.Node node = cluster.findNode(name);
         return node != null && (!node.added() || cluster.dir().run(name).isPresent());
     }
 
-    private UserException isThere() {
+    private UserException alreadyExistsError() {
         return new UserException(ExitCode.CONFLICT, "Node '" + name + "' already exists.", "choose another name");
     }
 
@@ -137,66 +139,69 @@ public final class NodeAddCommand implements Callable<Integer> {
      * Registers a new local node with the controller and records it. Local checks such as port availability come first,
      * because a registered node would have to be removed again if it could not start.
      */
-    private Topology.Node make(Membership cluster) throws IOException {
+    private Topology.Node registerLocalNode(LocalMembership cluster) throws IOException {
         Topology before = cluster.topology();
-        int free = port != null
+        int nodePort = port != null
                 ? port
                 : 1
                         + before.present().stream()
                                 .mapToInt(Topology.Node::port)
                                 .max()
                                 .orElse(Topology.DEFAULT_BASE_PORT);
-        Topology next = Membership.checked(before.adding(before.nodes().size() + 1, name, Topology.DEFAULT_HOST, free));
+        Topology next = LocalMembership.validate(
+                before.adding(before.nodes().size() + 1, name, Topology.DEFAULT_HOST, nodePort));
         Launch launch = cluster.dir().launch().map(Launch::now).orElse(Launch.PLAIN);
-        UpPlan.checkFree(cluster.dir(), next, next.node(name), launch);
-        tell(Topology.DEFAULT_HOST, free);
-        cluster.catchUp();
+        UpPlan.checkResourcesAvailable(cluster.dir(), next, next.node(name), launch);
+        registerWithController(Topology.DEFAULT_HOST, nodePort);
+        cluster.recordMissingNodes();
         return cluster.topology().node(name);
     }
 
-    private void tell(String at, int there) {
-        shell.connection().reconfigure("node add " + name, new Change.AddNode(name, at, there), 0);
+    private void registerWithController(String nodeHost, int nodePort) {
+        shell.connection().reconfigure("node add " + name, new Change.AddNode(name, nodeHost, nodePort), 0);
     }
 
     /** Registers a node on another machine with the controller and prints instructions for starting it there. */
-    private int announce() {
-        boolean isElsewhere = !isLoopback(host);
+    private int addRemoteNode() {
+        boolean isRemote = !isLoopback(host);
         if (shell.connection().target().dir() != null
-                || isElsewhere
-                        && shell.connection().freshMap().nodes().stream().anyMatch(node -> isLoopback(node.host()))) {
+                || isRemote
+                        && shell.connection().fetchMap().nodes().stream().anyMatch(node -> isLoopback(node.host()))) {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "The nodes of this cluster run on this machine and could not reach a node on another one.",
                     "for several machines, use kvctl topology export and run kvctl node run on each; then kvctl -c HOST:PORT"
                             + " node add " + name + " --host " + host);
         }
-        int there = port == null ? Topology.DEFAULT_BASE_PORT : port;
+        int nodePort = port == null ? Topology.DEFAULT_BASE_PORT : port;
         try {
-            tell(host, there);
+            registerWithController(host, nodePort);
         } catch (KvException e) {
-            if (e.code() != KvException.Code.BAD_REQUEST || !Membership.isMember(shell, name)) {
+            if (e.code() != KvException.Code.BAD_REQUEST || !LocalMembership.isMember(shell, name)) {
                 throw e;
             } // Otherwise an earlier attempt has already registered the node.
         }
-        ShardMap map = Membership.decidedMap(shell);
-        ShardMap.Node made = NodeSelector.named(map, name);
-        if (!made.host().equals(host) || made.port() != there) {
-            throw isThere();
+        ShardMap map = LocalMembership.committedShardMap(shell);
+        ShardMap.Node added = NodeSelector.requireNode(map, name);
+        if (!added.host().equals(host) || added.port() != nodePort) {
+            throw alreadyExistsError();
         }
-        if (made.nodeId() > map.nodes().size()) {
-            shell.note(
+        if (added.nodeId() > map.nodes().size()) {
+            shell.printInfo(
                     "The topology still lists a removed node with this name. Rename that one, also in controller: and "
                             + "groups:, to:");
-            shell.note("  " + name + ".removed-PLACE     where PLACE is its position in the list of nodes, from 1");
+            shell.printInfo(
+                    "  " + name + ".removed-PLACE     where PLACE is its position in the list of nodes, from 1");
         }
-        shell.note("Add this line at the end of the nodes in the topology, and copy the file to the new machine:");
-        shell.note("  " + name + ": { host: " + host + ", port: " + made.port() + ", added: true }");
-        shell.note("Start the node there, with the same tokens as the others:");
-        shell.note("  kvctl node run --topology topology.yaml --tokens TOKENS --node " + name + " --data DATA");
-        shell.note("When it runs, give it its share of the replicas:");
-        shell.note("  kvctl rebalance");
-        try (Rows rows = shell.row("node-add", Column.text("node"), Column.text("addr"), Column.number("pid"))) {
-            rows.row(name, made.host() + ":" + made.port(), null);
+        shell.printInfo("Add this line at the end of the nodes in the topology, and copy the file to the new machine:");
+        shell.printInfo("  " + name + ": { host: " + host + ", port: " + added.port() + ", added: true }");
+        shell.printInfo("Start the node there, with the same tokens as the others:");
+        shell.printInfo("  kvctl node run --topology topology.yaml --tokens TOKENS --node " + name + " --data DATA");
+        shell.printInfo("When it runs, give it its share of the replicas:");
+        shell.printInfo("  kvctl rebalance");
+        try (RowWriter rows =
+                shell.openSingleRow("node-add", Column.text("node"), Column.text("addr"), Column.number("pid"))) {
+            rows.writeRow(name, added.host() + ":" + added.port(), null);
         }
         return 0;
     }
@@ -209,10 +214,11 @@ public final class NodeAddCommand implements Callable<Integer> {
         }
     }
 
-    private void show(Membership cluster) {
+    private void printResult(LocalMembership cluster) {
         Topology.Node node = cluster.topology().node(name);
-        try (Rows rows = shell.row("node-add", Column.text("node"), Column.text("addr"), Column.number("pid"))) {
-            rows.row(name, node.address(), new ProcessManager(cluster.dir()).pid(name));
+        try (RowWriter rows =
+                shell.openSingleRow("node-add", Column.text("node"), Column.text("addr"), Column.number("pid"))) {
+            rows.writeRow(name, node.address(), new ProcessManager(cluster.dir()).pid(name));
         }
     }
 }

@@ -6,9 +6,9 @@ import java.util.concurrent.Callable;
 import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.protocol.Change;
 import kvctl.protocol.QuorumHealth;
 import kvctl.protocol.ShardMap;
@@ -52,32 +52,33 @@ final class NodeRemoveCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        Membership cluster = Membership.isElsewhere(shell) ? null : new Membership(shell);
-        if (cluster != null && !cluster.hasLeftover(name) && wasRemoved(cluster)) {
-            shell.note("Node '" + name + "' was already removed.");
-        } else if (cluster == null || !cluster.hasLeftover(name)) {
-            ShardMap.Node node = remove();
+        LocalMembership cluster = LocalMembership.isRemoteCluster(shell) ? null : new LocalMembership(shell);
+        if (cluster != null && !cluster.hasLeftoverNode(name) && wasRemoved(cluster)) {
+            shell.printInfo("Node '" + name + "' was already removed.");
+        } else if (cluster == null || !cluster.hasLeftoverNode(name)) {
+            ShardMap.Node node = removeFromCluster();
             if (cluster == null) {
-                shell.note(
+                shell.printInfo(
                         "Stop the node on its machine, and delete its data. Keep its line in the topology, because the"
                                 + " ids of the other nodes depend on it:");
-                shell.note("  " + name + ": { host: " + node.host() + ", port: " + node.port() + ", removed: true }");
+                shell.printInfo(
+                        "  " + name + ": { host: " + node.host() + ", port: " + node.port() + ", removed: true }");
             }
         }
         if (cluster != null) {
-            cluster.holding(NodeStarter.waitMs(shell, null), () -> {
-                cluster.clearLeftover(name);
+            cluster.withLock(NodeStarter.startTimeoutMs(shell, null), () -> {
+                cluster.removeLeftoverNode(name);
                 return 0;
             });
         }
-        try (Rows rows = shell.done("node-remove", Column.text("node"))) {
-            rows.row(name);
+        try (RowWriter rows = shell.openConfirmationRow("node-remove", Column.text("node"))) {
+            rows.writeRow(name);
         }
         return 0;
     }
 
-    private boolean wasRemoved(Membership cluster) {
-        return cluster.present(name) == null
+    private boolean wasRemoved(LocalMembership cluster) {
+        return cluster.findNode(name) == null
                 && cluster.topology().nodes().stream()
                         .anyMatch(node -> node.removed() && node.firstName().equals(name));
     }
@@ -85,21 +86,22 @@ final class NodeRemoveCommand implements Callable<Integer> {
     /**
      * Moves all replicas off the node and removes it from the cluster's membership. The node's process is not stopped.
      */
-    private ShardMap.Node remove() {
-        ShardMap.Node node = NodeSelector.named(shell.connection().freshMap(), name);
-        int left = shell.connection().freshMap().nodes().size() - 1;
-        if (left == 0) {
+    private ShardMap.Node removeFromCluster() {
+        ShardMap.Node node = NodeSelector.requireNode(shell.connection().fetchMap(), name);
+        int remaining = shell.connection().fetchMap().nodes().size() - 1;
+        if (remaining == 0) {
             throw new UserException(ExitCode.UNSAFE, "'" + name + "' is the last node.", "kvctl cluster down");
         }
-        if (!yes && left < QuorumHealth.MIN_FAULT_TOLERANT_SIZE) {
+        if (!yes && remaining < QuorumHealth.MIN_FAULT_TOLERANT_SIZE) {
             throw new UserException(
                     ExitCode.UNSAFE,
-                    "Only " + Words.count(left, "node") + " would remain: the loss of one more would stop groups.",
+                    "Only " + CliText.formatCount(remaining, "node")
+                            + " would remain: the loss of one more would stop groups.",
                     "add another node first: kvctl node add NAME; --yes removes it anyway");
         }
-        if (shell.connection().freshMap().groups().stream()
+        if (shell.connection().fetchMap().groups().stream()
                 .anyMatch(group -> group.nodeIds().contains(node.nodeId()))) {
-            Membership.spread(shell, "node remove " + name, List.of(node.nodeId()));
+            LocalMembership.rebalanceAndWait(shell, "node remove " + name, List.of(node.nodeId()));
         }
         shell.connection().reconfigure("node remove " + name, new Change.RemoveNode(node.nodeId()), 0);
         return node;

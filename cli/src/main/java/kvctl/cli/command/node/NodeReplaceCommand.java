@@ -9,7 +9,7 @@ import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.ConfirmPrompt;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.node.NodeMain;
@@ -36,7 +36,7 @@ final class NodeReplaceCommand implements Callable<Integer> {
      * An effectively unlimited timeout, because copying a large data set can take a long time. The user can stop
      * waiting with Ctrl-C.
      */
-    private static final long FOREVER_MS = TimeUnit.DAYS.toMillis(365);
+    private static final long CATCH_UP_TIMEOUT_MS = TimeUnit.DAYS.toMillis(365);
 
     private final Shell shell;
 
@@ -57,29 +57,32 @@ final class NodeReplaceCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = NodeStarter.waitMs(shell, wait);
-        Membership cluster = new Membership(shell);
-        ShardMap.Node node = NodeSelector.named(shell.connection().freshMap(), name);
-        boolean asks = !yes
-                && shell.console().interactive()
+        long waitMs = NodeStarter.startTimeoutMs(shell, wait);
+        LocalMembership cluster = new LocalMembership(shell);
+        ShardMap.Node node = NodeSelector.requireNode(shell.connection().fetchMap(), name);
+        boolean needsConfirmation = !yes
+                && shell.console().isInteractive()
                 && !NodeMain.hasLostData(cluster.dir().dataDir(name));
-        if (asks && !ConfirmPrompt.yes(shell.console(), "Delete all data on " + name + "?")) {
+        if (needsConfirmation && !ConfirmPrompt.confirm(shell.console(), "Delete all data on " + name + "?")) {
             throw new UserException(
                     ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
         }
-        cluster.holding(() -> {
+        cluster.withLock(() -> {
             // Check under the lock: if two nodes were replaced concurrently, each check would rely on the other node's
             // data.
-            RemovalSafetyCheck.check(shell, cluster.dir(), node);
-            new ProcessManager(cluster.dir()).stop(List.of(name), DownCommand.STOP_MS);
+            RemovalSafetyCheck.requireRemovable(shell, cluster.dir(), node);
+            new ProcessManager(cluster.dir()).stop(List.of(name), DownCommand.STOP_TIMEOUT_MS);
             cluster.dir().forgetNode(name);
-            cluster.start(cluster.topology().node(node.nodeId()), waitMs);
+            cluster.startNode(cluster.topology().node(node.nodeId()), waitMs);
             return 0;
         });
-        RemovalSafetyCheck.await(
-                shell, RemovalSafetyCheck.look(shell), FOREVER_MS, safe -> safe.isWhole(node.nodeId()));
-        try (Rows rows = shell.row("node-replace", Column.text("node"), Column.number("pid"))) {
-            rows.row(name, new ProcessManager(cluster.dir()).pid(name));
+        RemovalSafetyCheck.awaitCondition(
+                shell,
+                RemovalSafetyCheck.createPoller(shell),
+                CATCH_UP_TIMEOUT_MS,
+                check -> check.isCaughtUpInAllGroups(node.nodeId()));
+        try (RowWriter rows = shell.openSingleRow("node-replace", Column.text("node"), Column.number("pid"))) {
+            rows.writeRow(name, new ProcessManager(cluster.dir()).pid(name));
         }
         return 0;
     }

@@ -84,14 +84,14 @@ public final class NodeRunCommand implements Callable<Integer> {
      * Parses the simple command line that {@code cluster up} uses to start a node. This fast path bypasses picocli,
      * which would take a tenth of the node's startup time.
      *
-     * @param words the complete command line
+     * @param args the complete command line
      * @return the command, or null if the arguments need the full parser
      */
-    public static Callable<Integer> plain(Shell shell, String[] words) {
+    public static Callable<Integer> tryFastParse(Shell shell, String[] args) {
         NodeRunCommand run = new NodeRunCommand(shell);
-        for (int i = 2; i < words.length; i += 2) {
-            String value = i + 1 < words.length && words[i + 1].matches("[\\w/][ -~]*") ? words[i + 1] : null;
-            switch (value == null ? "" : words[i]) {
+        for (int i = 2; i < args.length; i += 2) {
+            String value = i + 1 < args.length && args[i + 1].matches("[\\w/][ -~]*") ? args[i + 1] : null;
+            switch (value == null ? "" : args[i]) {
                 case "--topology" -> run.topology = value;
                 case "--node" -> run.node = value;
                 case "--data" -> run.data = value;
@@ -109,17 +109,17 @@ public final class NodeRunCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         NodeArguments.Secrets secrets = new NodeArguments.Secrets(
-                path(tokens, "KVCTL_TOKENS"),
-                path(shell.settings().access().tls(), "KVCTL_TLS"),
-                secret("KVCTL_ADMIN_TOKEN"),
-                secret("KVCTL_DATA_TOKEN"));
+                pathOptionOrEnv(tokens, "KVCTL_TOKENS"),
+                pathOptionOrEnv(shell.settings().auth().tls(), "KVCTL_TLS"),
+                secretFromEnv("KVCTL_ADMIN_TOKEN"),
+                secretFromEnv("KVCTL_DATA_TOKEN"));
         return NodeMain.run(new NodeArguments(
-                needed(topology, "KVCTL_TOPOLOGY", "--topology FILE"),
-                needed(node, "KVCTL_NODE", "--node NAME"),
-                Path.of(needed(data, "KVCTL_DATA", "--data DIR")),
+                requireOptionOrEnv(topology, "KVCTL_TOPOLOGY", "--topology FILE"),
+                requireOptionOrEnv(node, "KVCTL_NODE", "--node NAME"),
+                Path.of(requireOptionOrEnv(data, "KVCTL_DATA", "--data DIR")),
                 log,
-                or(listen, "KVCTL_LISTEN"),
-                or(advertise, "KVCTL_ADVERTISE"),
+                optionOrEnv(listen, "KVCTL_LISTEN"),
+                optionOrEnv(advertise, "KVCTL_ADVERTISE"),
                 secrets,
                 launcher,
                 insecure));
@@ -129,27 +129,27 @@ public final class NodeRunCommand implements Callable<Integer> {
      * Returns the option's value if it was given, or else the value of the environment variable, or null if that is
      * unset or empty.
      */
-    private String or(String said, String variable) {
-        String found = shell.console().env().getOrDefault(variable, "");
-        return said != null ? said : found.isEmpty() ? null : found;
+    private String optionOrEnv(String optionValue, String variable) {
+        String value = shell.console().env().getOrDefault(variable, "");
+        return optionValue != null ? optionValue : value.isEmpty() ? null : value;
     }
 
-    private String secret(String variable) {
+    private String secretFromEnv(String variable) {
         return shell.console().env().getOrDefault(variable, "").strip();
     }
 
-    private Path path(String said, String variable) {
-        String found = or(said, variable);
-        return found == null ? null : Path.of(found);
+    private Path pathOptionOrEnv(String optionValue, String variable) {
+        String value = optionOrEnv(optionValue, variable);
+        return value == null ? null : Path.of(value);
     }
 
-    private String needed(String said, String variable, String option) {
-        String found = or(said, variable);
-        if (found == null) {
+    private String requireOptionOrEnv(String optionValue, String variable, String option) {
+        String value = optionOrEnv(optionValue, variable);
+        if (value == null) {
             throw UserException.usage(
                     "'node run' needs " + option + " or the environment variable " + variable + ".",
                     "kvctl node run --topology topology.yaml --node n1 --data /var/lib/kvctl");
         }
-        return found;
+        return value;
     }
 }

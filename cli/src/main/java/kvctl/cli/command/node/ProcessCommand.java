@@ -18,13 +18,13 @@ import kvctl.cli.command.cluster.UpPlan;
 import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.SlowMotion;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.OutageImpact;
@@ -42,18 +42,18 @@ import picocli.CommandLine.Spec;
 
 /**
  * Implements the {@code kill}, {@code stop}, {@code start}, {@code restart}, {@code pause} and {@code resume} commands,
- * each of which applies one {@link NodeVerb} to selected nodes of a local cluster.
+ * each of which applies one {@link ProcessAction} to selected nodes of a local cluster.
  */
 @Command
 public final class ProcessCommand implements Callable<Integer> {
-    private static final int ASK_MS = 500;
-    private static final long STEP_MS = 50;
+    private static final int STATUS_TIMEOUT_MS = 500;
+    private static final long POLL_INTERVAL_MS = 50;
 
     private final Shell shell;
-    private final NodeVerb verb;
+    private final ProcessAction action;
 
     /** Used only by the {@code restart} command. */
-    private RestartOptions manner = new RestartOptions();
+    private RestartOptions restartOptions = new RestartOptions();
 
     @Parameters(
             paramLabel = "NODE",
@@ -61,7 +61,7 @@ public final class ProcessCommand implements Callable<Integer> {
             description =
                     "Nodes by name, all, or random; leader:GROUP or follower:GROUP, where GROUP is a group's name or "
                             + "a shard's number; leader-of:KEY or follower-of:KEY.")
-    private List<String> words;
+    private List<String> selectors;
 
     @Option(
             names = "--wait",
@@ -69,69 +69,72 @@ public final class ProcessCommand implements Callable<Integer> {
             description = "How long to wait until a started node has joined its groups (default 30s); 0 does not wait.")
     private String wait;
 
-    ProcessCommand(Shell shell, CommandTable.Row row) {
+    ProcessCommand(Shell shell, CommandTable.CommandInfo row) {
         this.shell = shell;
-        this.verb = NodeVerb.valueOf(row.name().toUpperCase(Locale.ROOT));
+        this.action = ProcessAction.valueOf(row.name().toUpperCase(Locale.ROOT));
     }
 
     @Spec
-    void describe(CommandSpec spec) {
-        if (verb == NodeVerb.RESTART) {
-            spec.addMixin("manner", CommandSpec.forAnnotatedObject(manner));
+    void configureSpec(CommandSpec spec) {
+        if (action == ProcessAction.RESTART) {
+            spec.addMixin("manner", CommandSpec.forAnnotatedObject(restartOptions));
         }
-        spec.usageMessage().header(verb.header()).footer(verb.examples().toArray(String[]::new));
+        spec.usageMessage().header(action.header()).footer(action.helpExamples().toArray(String[]::new));
     }
 
     @Override
     public Integer call() throws IOException {
-        long waitMs = NodeStarter.waitMs(shell, wait);
+        long waitMs = NodeStarter.startTimeoutMs(shell, wait);
         ClusterDir dir = ClusterDir.selected(
-                Home.of(shell.console().env()), shell.settings().cluster());
-        return doTo(dir, waitMs);
+                KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
+        return applyToSelection(dir, waitMs);
     }
 
     /** Applies this command's action to all nodes of a cluster. */
-    int doToAll(ClusterDir dir, RestartOptions how, long waitMs) throws IOException {
-        words = List.of("all");
-        manner = how;
-        return doTo(dir, waitMs);
+    int applyToAll(ClusterDir dir, RestartOptions options, long waitMs) throws IOException {
+        selectors = List.of("all");
+        restartOptions = options;
+        return applyToSelection(dir, waitMs);
     }
 
-    private int doTo(ClusterDir dir, long waitMs) throws IOException {
-        Topology topology = topology(dir);
-        Chosen chosen = choose(shell, dir, words);
-        Survey before = chosen.survey();
-        return ClusterLock.holding(shell, dir, () -> {
-            List<Topology.Node> nodes = possible(dir, chosen.nodes());
+    private int applyToSelection(ClusterDir dir, long waitMs) throws IOException {
+        Topology topology = readTopology(dir);
+        NodeSelection selection = selectNodes(shell, dir, selectors);
+        Survey before = selection.survey();
+        return ClusterLock.withLock(shell, dir, () -> {
+            List<Topology.Node> nodes = applicableNodes(dir, selection.nodes());
             if (nodes.isEmpty()) {
-                columns().close();
-                shell.note("Nothing to " + verb.word() + ": " + states(dir, chosen.nodes()) + ".");
+                openResultRows().close();
+                shell.printInfo(
+                        "Nothing to " + action.commandName() + ": " + describeStates(dir, selection.nodes()) + ".");
                 return 0;
             }
             List<String> names = nodes.stream().map(Topology.Node::name).toList();
-            Set<String> working =
-                    running(dir).stream().map(Endpoints.Node::name).collect(Collectors.toSet());
-            ProcessManager fleet = new ProcessManager(dir);
+            Set<String> runningNodes =
+                    runningEndpoints(dir).stream().map(Endpoints.Node::name).collect(Collectors.toSet());
+            ProcessManager manager = new ProcessManager(dir);
             Map<String, Long> oldPids = new LinkedHashMap<>();
-            names.forEach(node -> oldPids.put(node, fleet.pid(node)));
-            act(dir, topology, nodes, waitMs);
-            if (!verb.interrupts() || verb == NodeVerb.RESTART) {
-                alignSlowMotion(before, nodes);
+            names.forEach(node -> oldPids.put(node, manager.pid(node)));
+            performAction(dir, topology, nodes, waitMs);
+            if (!action.isDisruptive() || action == ProcessAction.RESTART) {
+                syncSlowMotion(before, nodes);
             }
-            OutageImpact cost = OutageImpact.NOTHING;
-            Map<String, List<String>> led = new TreeMap<>();
-            if (verb.interrupts()) {
-                boolean isLedAgain = verb == NodeVerb.RESTART && (!manner.atOnce() || topology.program() != null);
-                cost = isLedAgain
-                        ? cost
-                        : OutageImpact.of(topology, before, Set.copyOf(names), working, verb != NodeVerb.RESTART);
-                names.forEach(node -> led.put(node, before.leads(node)));
+            OutageImpact impact = OutageImpact.NONE;
+            Map<String, List<String>> ledGroups = new TreeMap<>();
+            if (action.isDisruptive()) {
+                boolean hasLeadersAfterwards =
+                        action == ProcessAction.RESTART && (!restartOptions.isAtOnce() || topology.program() != null);
+                impact = hasLeadersAfterwards
+                        ? impact
+                        : OutageImpact.of(
+                                topology, before, Set.copyOf(names), runningNodes, action != ProcessAction.RESTART);
+                names.forEach(node -> ledGroups.put(node, before.leads(node)));
             }
-            show(fleet, oldPids, led, cost);
+            printResult(manager, oldPids, ledGroups, impact);
             if (topology.isInMemory()
-                    && verb != NodeVerb.PAUSE
-                    && !cost.noQuorum().isEmpty()) {
-                shell.note("Their data was in memory and is lost. To start again empty: kvctl cluster down, then "
+                    && action != ProcessAction.PAUSE
+                    && !impact.groupsLosingQuorum().isEmpty()) {
+                shell.printInfo("Their data was in memory and is lost. To start again empty: kvctl cluster down, then "
                         + "kvctl cluster up.");
             }
             return 0;
@@ -139,7 +142,7 @@ public final class ProcessCommand implements Callable<Integer> {
     }
 
     /** The selected nodes, together with the status poll of the cluster that the selection was based on. */
-    record Chosen(Survey survey, List<Topology.Node> nodes) {}
+    record NodeSelection(Survey survey, List<Topology.Node> nodes) {}
 
     /**
      * Resolves node selectors such as {@code n1} or {@code leader:g1} to nodes. Waits up to the request timeout for a
@@ -147,31 +150,34 @@ public final class ProcessCommand implements Callable<Integer> {
      *
      * @throws UserException if the selectors match no node
      */
-    static Chosen choose(Shell shell, ClusterDir dir, List<String> words) {
-        Topology topology = topology(dir);
-        return shell.retry(shell.settings().requestMs(), STEP_MS, ProcessCommand::mayCome, last -> {
-            Survey survey = Survey.of(dir, running(dir), ASK_MS);
-            NodeSelector selector = new NodeSelector(NodeSelector.of(survey, topology), RandomGenerator.getDefault());
+    static NodeSelection selectNodes(Shell shell, ClusterDir dir, List<String> selectors) {
+        Topology topology = readTopology(dir);
+        return shell.retry(shell.settings().requestTimeoutMs(), POLL_INTERVAL_MS, ProcessCommand::isRetryable, last -> {
+            Survey survey = Survey.of(dir, runningEndpoints(dir), STATUS_TIMEOUT_MS);
+            NodeSelector selector =
+                    new NodeSelector(NodeSelector.clusterInfoOf(survey, topology), RandomGenerator.getDefault());
             try {
-                return new Chosen(
+                return new NodeSelection(
                         survey,
-                        selector.select(words).stream().map(topology::node).toList());
+                        selector.select(selectors).stream().map(topology::node).toList());
             } catch (UserException e) {
                 boolean isDown = e.code() == ExitCode.NO_QUORUM && !dir.running();
-                throw isDown ? ClusterDir.noneRuns(Home.of(shell.console().env()), dir.name(), e) : e;
+                throw isDown
+                        ? ClusterDir.noneRuns(KvctlHome.resolve(shell.console().env()), dir.name(), e)
+                        : e;
             }
         });
     }
 
-    private static boolean mayCome(RuntimeException failure) {
+    private static boolean isRetryable(RuntimeException failure) {
         return failure instanceof UserException e && (e.code() == ExitCode.NO_QUORUM || e.code() == ExitCode.CONFLICT);
     }
 
-    public static Topology topology(ClusterDir dir) {
+    public static Topology readTopology(ClusterDir dir) {
         try {
             return StoredTopology.read(dir);
         } catch (TopologyException e) {
-            throw UpPlan.invalid(e);
+            throw UpPlan.toConfigError(e);
         }
     }
 
@@ -179,11 +185,11 @@ public final class ProcessCommand implements Callable<Integer> {
      * Polls the status of all running nodes as the basis for a decision. Each node gets the full request timeout, so
      * that a busy node is not mistaken for a dead one.
      */
-    public static Survey surveyForDecision(Shell shell, ClusterDir dir) {
-        return Survey.of(dir, running(dir), shell.settings().requestMs());
+    public static Survey pollRunningNodes(Shell shell, ClusterDir dir) {
+        return Survey.of(dir, runningEndpoints(dir), shell.settings().requestTimeoutMs());
     }
 
-    private static List<Endpoints.Node> running(ClusterDir dir) {
+    private static List<Endpoints.Node> runningEndpoints(ClusterDir dir) {
         return dir.endpoints().nodes().stream()
                 .filter(node -> dir.state(node.name()) == State.RUNNING)
                 .toList();
@@ -195,32 +201,32 @@ public final class ProcessCommand implements Callable<Integer> {
      * @throws UserException for the first node that cannot be brought into the target state, unless the user selected
      *     {@code all}
      */
-    private List<Topology.Node> possible(ClusterDir dir, List<Topology.Node> chosen) {
-        List<Topology.Node> possible = chosen.stream()
-                .filter(node -> verb.suits(dir.state(node.name())))
+    private List<Topology.Node> applicableNodes(ClusterDir dir, List<Topology.Node> selected) {
+        List<Topology.Node> applicable = selected.stream()
+                .filter(node -> action.appliesTo(dir.state(node.name())))
                 .toList();
-        Topology.Node unfit = chosen.stream()
-                .filter(each -> !possible.contains(each) && !verb.isDone(dir.state(each.name())))
+        Topology.Node inapplicable = selected.stream()
+                .filter(each -> !applicable.contains(each) && !action.isSatisfiedBy(dir.state(each.name())))
                 .findFirst()
                 .orElse(null);
-        if (unfit == null || words.contains("all")) {
-            return possible;
+        if (inapplicable == null || selectors.contains("all")) {
+            return applicable;
         }
-        String node = unfit.name();
+        String node = inapplicable.name();
         State state = dir.state(node);
         long pid = new ProcessManager(dir).pid(node);
         throw new UserException(
                 ExitCode.CONFLICT,
-                node + " " + predicate(state, true) + (pid == 0 ? "" : " (pid " + pid + ")") + ": nothing to "
-                        + verb.word() + ".",
-                hint(state, node));
+                node + " " + stateVerbPhrase(state, true) + (pid == 0 ? "" : " (pid " + pid + ")") + ": nothing to "
+                        + action.commandName() + ".",
+                hintForState(state, node));
     }
 
     /**
      * Describes the states of nodes, for example {@code all nodes are running}, {@code n1, n3 running, n2 paused} or
      * {@code n1 is running}.
      */
-    private static String states(ClusterDir dir, List<Topology.Node> nodes) {
+    private static String describeStates(ClusterDir dir, List<Topology.Node> nodes) {
         Map<State, List<String>> byState = new TreeMap<>(Comparator.comparing(State::text));
         for (Topology.Node node : nodes) {
             byState.computeIfAbsent(dir.state(node.name()), state -> new ArrayList<>())
@@ -228,12 +234,13 @@ public final class ProcessCommand implements Callable<Integer> {
         }
         if (nodes.size() == 1) {
             return nodes.get(0).name() + " "
-                    + predicate(byState.keySet().iterator().next(), true);
+                    + stateVerbPhrase(byState.keySet().iterator().next(), true);
         }
-        return byState.size() == 1 && nodes.size() == topology(dir).present().size()
-                ? "all nodes " + predicate(byState.keySet().iterator().next(), false)
+        return byState.size() == 1
+                        && nodes.size() == readTopology(dir).present().size()
+                ? "all nodes " + stateVerbPhrase(byState.keySet().iterator().next(), false)
                 : byState.entrySet().stream()
-                        .map(each -> String.join(", ", each.getValue()) + " " + participle(each.getKey()))
+                        .map(each -> String.join(", ", each.getValue()) + " " + stateLabel(each.getKey()))
                         .collect(Collectors.joining(", "));
     }
 
@@ -241,56 +248,57 @@ public final class ProcessCommand implements Callable<Integer> {
      * Returns the verb phrase for a node state, for example {@code is paused}, {@code have died} or
      * {@code was never started}.
      */
-    private static String predicate(State state, boolean isOfOne) {
+    private static String stateVerbPhrase(State state, boolean singular) {
         String auxiliary = switch (state) {
-            case DIED -> isOfOne ? "has" : "have";
-            case NEW -> isOfOne ? "was" : "were";
-            default -> isOfOne ? "is" : "are";
+            case DIED -> singular ? "has" : "have";
+            case NEW -> singular ? "was" : "were";
+            default -> singular ? "is" : "are";
         };
-        return auxiliary + " " + participle(state);
+        return auxiliary + " " + stateLabel(state);
     }
 
-    private static String participle(State state) {
+    private static String stateLabel(State state) {
         return state == State.NEW ? "never started" : state.text();
     }
 
-    private String hint(State state, String node) {
+    private String hintForState(State state, String node) {
         return switch (state) {
-            case RUNNING -> verb == NodeVerb.START ? "kvctl restart " + node : null;
+            case RUNNING -> action == ProcessAction.START ? "kvctl restart " + node : null;
             case PAUSED -> "kvctl resume " + node;
-            default -> verb == NodeVerb.START ? null : "kvctl start " + node;
+            default -> action == ProcessAction.START ? null : "kvctl start " + node;
         };
     }
 
-    private void act(ClusterDir dir, Topology topology, List<Topology.Node> chosen, long waitMs) throws IOException {
-        ProcessManager fleet = new ProcessManager(dir);
-        NodeStarter starts = new NodeStarter(shell, dir, topology);
-        List<String> names = chosen.stream().map(Topology.Node::name).toList();
-        switch (verb) {
-            case KILL -> fleet.kill(names);
-            case STOP -> starts.stop(names);
+    private void performAction(ClusterDir dir, Topology topology, List<Topology.Node> selected, long waitMs)
+            throws IOException {
+        ProcessManager manager = new ProcessManager(dir);
+        NodeStarter starter = new NodeStarter(shell, dir, topology);
+        List<String> names = selected.stream().map(Topology.Node::name).toList();
+        switch (action) {
+            case KILL -> manager.kill(names);
+            case STOP -> starter.stop(names);
             case PAUSE -> {
                 for (String name : names) {
-                    fleet.pause(name);
+                    manager.pause(name);
                 }
             }
             case RESUME -> {
                 for (String name : names) {
-                    fleet.resume(name);
+                    manager.resume(name);
                 }
             }
             case RESTART -> {
-                if (manner.atOnce() || topology.program() != null) {
+                if (restartOptions.isAtOnce() || topology.program() != null) {
                     // An external program cannot be asked to transfer leadership, so it gets no rolling restart.
-                    refuseToForget(topology, chosen);
-                    starts.restart(chosen, () -> {}, waitMs);
+                    checkRestartKeepsData(topology, selected);
+                    starter.restart(selected, () -> {}, waitMs);
                     return;
                 }
-                try (RollingRestart rolling = new RollingRestart(starts)) {
-                    rolling.run(chosen, waitMs);
+                try (RollingRestart rolling = new RollingRestart(starter)) {
+                    rolling.run(selected, waitMs);
                 }
             }
-            case START -> starts.start(chosen, waitMs);
+            case START -> starter.start(selected, waitMs);
         }
     }
 
@@ -299,17 +307,18 @@ public final class ProcessCommand implements Callable<Integer> {
      *
      * @param before the status poll taken before the nodes were started or resumed
      */
-    private void alignSlowMotion(Survey before, List<Topology.Node> back) {
+    private void syncSlowMotion(Survey before, List<Topology.Node> returnedNodes) {
         boolean isSlow = before.answers().values().stream()
                 .anyMatch(node -> node.faults().contains(SlowMotion.ID));
-        boolean mayHaveBeen = verb == NodeVerb.RESUME && back.get(0).settings().faults();
-        if (isSlow || mayHaveBeen && !before.answers().isEmpty()) {
+        boolean mayHaveStaleFault = action == ProcessAction.RESUME
+                && returnedNodes.get(0).settings().faults();
+        if (isSlow || mayHaveStaleFault && !before.answers().isEmpty()) {
             SlowMotion.align(new NodeResolver(shell).faults(), before.answers().keySet());
         }
     }
 
-    private static void refuseToForget(Topology topology, List<Topology.Node> chosen) {
-        if (topology.isInMemory() && chosen.size() > 1) {
+    private static void checkRestartKeepsData(Topology topology, List<Topology.Node> selected) {
+        if (topology.isInMemory() && selected.size() > 1) {
             throw new UserException(
                     ExitCode.UNSAFE,
                     "All data is in memory and would be lost if all nodes restart at once.",
@@ -318,9 +327,9 @@ public final class ProcessCommand implements Callable<Integer> {
         }
     }
 
-    private Rows columns() {
-        return shell.rows(
-                "node-" + verb.word(),
+    private RowWriter openResultRows() {
+        return shell.openRows(
+                "node-" + action.commandName(),
                 Column.text("node"),
                 Column.text("state"),
                 Column.number("old_pid"),
@@ -329,28 +338,33 @@ public final class ProcessCommand implements Callable<Integer> {
                 Column.text("without_quorum"));
     }
 
-    private void show(
-            ProcessManager fleet, Map<String, Long> oldPids, Map<String, List<String>> led, OutageImpact cost) {
-        try (Rows rows = columns()) {
+    private void printResult(
+            ProcessManager manager,
+            Map<String, Long> oldPids,
+            Map<String, List<String>> ledGroups,
+            OutageImpact impact) {
+        try (RowWriter rows = openResultRows()) {
             oldPids.forEach((name, old) -> {
-                long now = fleet.pid(name);
-                rows.row(
+                long now = manager.pid(name);
+                rows.writeRow(
                         name,
-                        verb.done(),
+                        action.pastTense(),
                         old == 0 ? null : old,
                         now == 0 ? null : (Object) now,
-                        led.getOrDefault(name, List.of()),
-                        cost.noQuorum());
+                        ledGroups.getOrDefault(name, List.of()),
+                        impact.groupsLosingQuorum());
             });
         }
-        if (!cost.leaderOf().isEmpty()) {
-            shell.note("The leader of " + String.join(", ", cost.leaderOf()) + " is gone: a new one must be elected.");
+        if (!impact.groupsLosingLeader().isEmpty()) {
+            shell.printInfo("The leader of " + String.join(", ", impact.groupsLosingLeader())
+                    + " is gone: a new one must be elected.");
         }
-        if (!cost.noQuorum().isEmpty()) {
-            shell.note("No majority now in " + String.join(", ", cost.noQuorum()) + ": writes there wait.");
+        if (!impact.groupsLosingQuorum().isEmpty()) {
+            shell.printInfo(
+                    "No majority now in " + String.join(", ", impact.groupsLosingQuorum()) + ": writes there wait.");
         }
-        if (verb.undo() != null) {
-            shell.note("undo: kvctl " + verb.undo().word() + " " + String.join(" ", oldPids.keySet()));
+        if (action.inverse() != null) {
+            shell.printInfo("undo: kvctl " + action.inverse().commandName() + " " + String.join(" ", oldPids.keySet()));
         }
     }
 }

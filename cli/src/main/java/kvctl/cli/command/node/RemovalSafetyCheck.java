@@ -24,50 +24,55 @@ import kvctl.text.UserException;
  * counts toward a majority only once every entry that its log held at the first poll is committed.
  */
 record RemovalSafetyCheck(ClusterView before, ClusterView now) {
-    private static final long PAUSE_MS = 20;
+    private static final long INITIAL_POLL_INTERVAL_MS = 20;
 
     /**
      * Upper limit on the growing interval between two polls. Under continuous writes, the entries seen in the first
      * poll need time to commit, which can be seconds on slow disks.
      */
-    private static final long PAUSE_MAX_MS = 3_000;
+    private static final long MAX_POLL_INTERVAL_MS = 3_000;
 
     /** Polls the status of all nodes, waiting at most the given time for each. */
-    interface Look {
-        ClusterView at(long nodeMs);
+    interface StatusPoller {
+        ClusterView poll(long nodeTimeoutMs);
     }
 
     /** A node that does not count toward its group's majority, with the reason. */
-    record Gap(int nodeId, String why) {}
+    record BlockingNode(int nodeId, String reason) {}
 
     /**
      * Polls the cluster until the condition holds or the time limit expires, and returns the last check. The timeout
      * for each node grows with every poll, up to the request timeout, so that busy nodes can respond.
      */
-    static RemovalSafetyCheck await(Shell shell, Look look, long limitMs, Predicate<RemovalSafetyCheck> isEnough) {
-        long endNs = shell.time().nowNs() + limitMs * 1_000_000;
-        long nodeMs = ClusterView.NODE_MS;
-        long pauseMs = PAUSE_MS;
-        ClusterView first = look.at(nodeMs);
-        RemovalSafetyCheck safe = new RemovalSafetyCheck(first, first);
-        while (!isEnough.test(safe) && shell.time().nowNs() - endNs < 0) {
-            shell.pause(pauseMs);
-            pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
-            nodeMs = Math.max(nodeMs, Math.min(4 * nodeMs, shell.settings().requestMs()));
-            safe = new RemovalSafetyCheck(safe.now, look.at(nodeMs));
+    static RemovalSafetyCheck awaitCondition(
+            Shell shell, StatusPoller poller, long timeoutMs, Predicate<RemovalSafetyCheck> condition) {
+        long deadlineNs = shell.time().nowNs() + timeoutMs * 1_000_000;
+        long nodeTimeoutMs = ClusterView.NODE_TIMEOUT_MS;
+        long pauseMs = INITIAL_POLL_INTERVAL_MS;
+        ClusterView first = poller.poll(nodeTimeoutMs);
+        RemovalSafetyCheck check = new RemovalSafetyCheck(first, first);
+        while (!condition.test(check) && shell.time().nowNs() - deadlineNs < 0) {
+            shell.sleep(pauseMs);
+            pauseMs = Math.min(2 * pauseMs, MAX_POLL_INTERVAL_MS);
+            nodeTimeoutMs = Math.max(
+                    nodeTimeoutMs, Math.min(4 * nodeTimeoutMs, shell.settings().requestTimeoutMs()));
+            check = new RemovalSafetyCheck(check.now, poller.poll(nodeTimeoutMs));
         }
-        return safe;
+        return check;
     }
 
     /**
      * Waits until the cluster can continue without the node, allowing at least enough time for an election. Returns
      * early if too few of the other nodes are running for that to happen.
      */
-    static RemovalSafetyCheck awaitWithout(Shell shell, ClusterDir dir, Look look, int nodeId) {
-        return await(
-                shell, look, Math.max(ClusterView.ELECTION_MS, shell.settings().requestMs()), safe -> {
-                    ShardMap.Group group = safe.needing(nodeId);
-                    return group == null || !safe.mayDoWithout(dir, group, nodeId);
+    static RemovalSafetyCheck awaitRemovable(Shell shell, ClusterDir dir, StatusPoller poller, int nodeId) {
+        return awaitCondition(
+                shell,
+                poller,
+                Math.max(ClusterView.ELECTION_WAIT_MS, shell.settings().requestTimeoutMs()),
+                check -> {
+                    ShardMap.Group group = check.findDependentGroup(nodeId);
+                    return group == null || !check.hasRunningMajorityWithout(dir, group, nodeId);
                 });
     }
 
@@ -77,47 +82,48 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
      * @throws UserException if one of the node's groups has data that only this node holds, or could not make progress
      *     without it
      */
-    static void check(Shell shell, ClusterDir dir, ShardMap.Node node) {
-        RemovalSafetyCheck safe = awaitWithout(shell, dir, look(shell), node.nodeId());
-        ShardMap.Group group = safe.needing(node.nodeId());
+    static void requireRemovable(Shell shell, ClusterDir dir, ShardMap.Node node) {
+        RemovalSafetyCheck check = awaitRemovable(shell, dir, createPoller(shell), node.nodeId());
+        ShardMap.Group group = check.findDependentGroup(node.nodeId());
         if (group == null) {
             return;
         }
-        String who = group.nodeIds().stream()
-                .filter(id -> id != node.nodeId() && safe.lacks(group, id) != null)
-                .map(id -> " " + safe.now.map().nodeName(id) + " is not ready yet: " + safe.lacks(group, id) + ".")
+        String detail = group.nodeIds().stream()
+                .filter(id -> id != node.nodeId() && check.notReadyReason(group, id) != null)
+                .map(id -> " " + check.now.map().nodeName(id) + " is not ready yet: " + check.notReadyReason(group, id)
+                        + ".")
                 .findFirst()
                 .orElse("");
-        LostQuorums lost = safe.now.lost();
-        if (!lost.isNothing()) {
+        LostQuorums lost = check.now.lostQuorums();
+        if (!lost.isEmpty()) {
             throw new UserException(
                     ExitCode.UNSAFE,
-                    node.name() + " can't be spared: " + lost.text(),
-                    lost.wayOut(shell.connection().target().name()));
+                    node.name() + " can't be spared: " + lost.describe(),
+                    lost.recoveryHint(shell.connection().target().name()));
         }
         throw new UserException(
                 ExitCode.UNSAFE,
                 group.name() + " has no majority without " + node.name() + ": what only that node has would be lost."
-                        + who,
-                safe.mayDoWithout(dir, group, node.nodeId())
+                        + detail,
+                check.hasRunningMajorityWithout(dir, group, node.nodeId())
                         ? "kvctl wait healthy, then run the same command again"
                         : "kvctl start all, or kvctl replica add " + group.name() + " NODE");
     }
 
     /** Returns a poller that uses the shell's connection to the cluster. */
-    static Look look(Shell shell) {
-        return nodeMs -> shell.connection().ask(client -> ClusterView.ask(client, null, nodeMs));
+    static StatusPoller createPoller(Shell shell) {
+        return nodeTimeoutMs -> shell.connection().call(client -> ClusterView.fetch(client, null, nodeTimeoutMs));
     }
 
     /**
      * Returns a group that would have no majority, or no replica to copy data from, without the given node. Returns
      * null if there is no such group.
      */
-    ShardMap.Group needing(int nodeId) {
+    ShardMap.Group findDependentGroup(int nodeId) {
         return now.groups().stream()
                 .filter(group ->
-                        group.nodeIds().contains(nodeId) || voters(group).contains(nodeId))
-                .filter(group -> !canSpare(group, nodeId))
+                        group.nodeIds().contains(nodeId) || currentVoters(group).contains(nodeId))
+                .filter(group -> !hasReadyMajorityWithout(group, nodeId))
                 .findFirst()
                 .orElse(null);
     }
@@ -126,7 +132,7 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
      * Returns whether a majority of the group is running without the given node. If so, the others may just be busy,
      * catching up or about to elect a leader, and waiting can help.
      */
-    private boolean mayDoWithout(ClusterDir dir, ShardMap.Group group, int nodeId) {
+    private boolean hasRunningMajorityWithout(ClusterDir dir, ShardMap.Group group, int nodeId) {
         long running = group.nodeIds().stream()
                 .filter(id -> id != nodeId && dir.state(now.map().nodeName(id)) == State.RUNNING)
                 .count();
@@ -134,28 +140,28 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
     }
 
     /** Returns whether a majority of the group's voters is caught up without counting the given node. */
-    private boolean canSpare(ShardMap.Group group, int nodeId) {
-        Set<Integer> voters = voters(group);
-        long whole = voters.stream()
-                .filter(id -> id != nodeId && lacks(group, id) == null)
+    private boolean hasReadyMajorityWithout(ShardMap.Group group, int nodeId) {
+        Set<Integer> voters = currentVoters(group);
+        long ready = voters.stream()
+                .filter(id -> id != nodeId && notReadyReason(group, id) == null)
                 .count();
-        return whole > voters.size() / 2;
+        return ready > voters.size() / 2;
     }
 
     /**
      * Returns the group's voters according to its current leader, rather than the planned membership. An unresponsive
      * member is assumed to be a voter.
      */
-    private Set<Integer> voters(ShardMap.Group group) {
+    private Set<Integer> currentVoters(ShardMap.Group group) {
         ClusterView.Node leader = now.leader(group.groupId());
         if (leader == null) {
             return Set.copyOf(group.nodeIds());
         }
         Set<Integer> voters = new TreeSet<>();
-        voters.add(leader.place().nodeId());
+        voters.add(leader.info().nodeId());
         leader.replica(group.groupId()).peers().forEach(peer -> voters.add(peer.nodeId()));
         voters.removeIf(id -> {
-            NodeStatus.Replica replica = replica(now, group.groupId(), id);
+            NodeStatus.Replica replica = findReplica(now, group.groupId(), id);
             return replica != null && replica.is(Role.LEARNER);
         });
         return voters;
@@ -166,47 +172,47 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
      * groups. Returns null if there is none.
      *
      * @param down the nodes that are not running and are not expected back soon; they are not waited for
-     * @param forgets whether a node loses its data when it stops, so that a majority must hold the data without this
+     * @param losesDataOnStop whether a node loses its data when it stops, so that a majority must hold the data without this
      *     node and those that are down
      */
-    Gap gap(int nodeId, Set<Integer> down, boolean forgets) {
+    BlockingNode findRestartBlocker(int nodeId, Set<Integer> down, boolean losesDataOnStop) {
         for (ShardMap.Group group : now.groups()) {
-            List<Integer> missed =
+            List<Integer> downMembers =
                     group.nodeIds().stream().filter(down::contains).toList();
             // The group has no majority even with this node, so stopping the node changes nothing.
-            boolean isLost = missed.size() * 2 >= group.nodeIds().size();
+            boolean isLost = downMembers.size() * 2 >= group.nodeIds().size();
             if (isLost || !group.nodeIds().contains(nodeId)) {
                 continue;
             }
             for (int other : group.nodeIds()) {
-                String why = other == nodeId || missed.contains(other) ? null : lacks(group, other);
-                if (why != null) {
-                    return new Gap(other, why);
+                String reason = other == nodeId || downMembers.contains(other) ? null : notReadyReason(group, other);
+                if (reason != null) {
+                    return new BlockingNode(other, reason);
                 }
             }
-            if (forgets && !missed.isEmpty() && !canSpare(group, nodeId)) {
-                String without = "without " + now.map().nodeName(nodeId) + " as well, no majority has what ";
-                return new Gap(missed.get(0), without + group.name() + " keeps in memory");
+            if (losesDataOnStop && !downMembers.isEmpty() && !hasReadyMajorityWithout(group, nodeId)) {
+                String prefix = "without " + now.map().nodeName(nodeId) + " as well, no majority has what ";
+                return new BlockingNode(downMembers.get(0), prefix + group.name() + " keeps in memory");
             }
         }
         return null;
     }
 
     /** Returns whether the node is a caught-up voter in every group that is assigned a replica on it. */
-    boolean isWhole(int nodeId) {
+    boolean isCaughtUpInAllGroups(int nodeId) {
         return now.groups().stream()
                 .filter(group -> group.nodeIds().contains(nodeId))
-                .allMatch(group -> lacks(group, nodeId) == null);
+                .allMatch(group -> notReadyReason(group, nodeId) == null);
     }
 
     /**
      * Returns the reason why the node does not count toward the group's majority, or null if it is a voter and has
      * caught up.
      */
-    private String lacks(ShardMap.Group group, int nodeId) {
+    private String notReadyReason(ShardMap.Group group, int nodeId) {
         ClusterView.Node leader = now.leader(group.groupId());
         if (leader == null) {
-            return now.up() == 0 ? "no node responds" : group.name() + " has no leader";
+            return now.upCount() == 0 ? "no node responds" : group.name() + " has no leader";
         }
         ClusterView.Node node = now.node(nodeId);
         if (node == null || !node.isUp()) {
@@ -216,35 +222,38 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
         if (replica == null || !Role.of(replica.role()).votes()) {
             return "it is still copying " + group.name();
         }
-        if (replica.leaderId() != leader.place().nodeId()) {
-            return "it does not follow " + leader.place().name() + " in " + group.name();
+        if (replica.leaderId() != leader.info().nodeId()) {
+            return "it does not follow " + leader.info().name() + " in " + group.name();
         }
-        return hasAll(leader, replica, nodeId) ? null : "it is still copying " + group.name();
+        return isCaughtUp(leader, replica, nodeId) ? null : "it is still copying " + group.name();
     }
 
     /**
      * Returns whether a replica has caught up: it was already a voter at the first poll, it has all entries that were
      * committed at that time, and all entries that it had then are now committed.
      */
-    private boolean hasAll(ClusterView.Node leader, NodeStatus.Replica replica, int nodeId) {
+    private boolean isCaughtUp(ClusterView.Node leader, NodeStatus.Replica replica, int nodeId) {
         int groupId = replica.groupId();
-        ClusterView.Node first = before.leader(groupId);
-        NodeStatus.Replica then = replica(before, groupId, nodeId);
-        if (first == null || then == null || !Role.of(then.role()).votes()) {
+        ClusterView.Node earlierLeader = before.leader(groupId);
+        NodeStatus.Replica earlierReplica = findReplica(before, groupId, nodeId);
+        if (earlierLeader == null
+                || earlierReplica == null
+                || !Role.of(earlierReplica.role()).votes()) {
             return false;
         }
-        long committed = Math.max(first.replica(groupId).commitIndex(), then.commitIndex());
+        long committed = Math.max(earlierLeader.replica(groupId).commitIndex(), earlierReplica.commitIndex());
         return replica.lastLogIndex() >= committed
-                && copied(leader, groupId, nodeId) >= committed
-                && leader.replica(groupId).commitIndex() >= Math.min(then.lastLogIndex(), replica.lastLogIndex());
+                && matchIndex(leader, groupId, nodeId) >= committed
+                && leader.replica(groupId).commitIndex()
+                        >= Math.min(earlierReplica.lastLogIndex(), replica.lastLogIndex());
     }
 
     /**
      * Returns the index up to which the node's log is known to match the leader's, or -1 if the leader is not in
      * contact with the node.
      */
-    private static long copied(ClusterView.Node leader, int groupId, int nodeId) {
-        if (leader.place().nodeId() == nodeId) {
+    private static long matchIndex(ClusterView.Node leader, int groupId, int nodeId) {
+        if (leader.info().nodeId() == nodeId) {
             return Long.MAX_VALUE;
         }
         return leader.replica(groupId).peers().stream()
@@ -254,7 +263,7 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
                 .orElse(-1);
     }
 
-    private static NodeStatus.Replica replica(ClusterView view, int groupId, int nodeId) {
+    private static NodeStatus.Replica findReplica(ClusterView view, int groupId, int nodeId) {
         ClusterView.Node node = view.node(nodeId);
         return node == null ? null : node.replica(groupId);
     }

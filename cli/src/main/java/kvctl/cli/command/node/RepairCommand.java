@@ -8,11 +8,11 @@ import java.util.concurrent.Callable;
 import kvctl.cli.command.cluster.ClusterLock;
 import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.node.topology.Topology;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
@@ -54,13 +54,13 @@ final class RepairCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         long startNs = System.nanoTime();
         ClusterDir dir = ClusterDir.selected(
-                Home.of(shell.console().env()), shell.settings().cluster());
-        Topology topology = ProcessCommand.topology(dir);
+                KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
+        Topology topology = ProcessCommand.readTopology(dir);
         Topology.Node node = topology.present(name);
         if (node == null) {
             List<String> names =
                     topology.present().stream().map(Topology.Node::name).toList();
-            throw UserException.usage(Words.noNode(name, names), Words.nodes(names));
+            throw UserException.usage(CliText.unknownNodeMessage(name, names), CliText.formatNodeList(names));
         }
         if (topology.isInMemory()) {
             throw new UserException(
@@ -69,23 +69,26 @@ final class RepairCommand implements Callable<Integer> {
                     "kvctl restart " + name + " copies it again " + "from the others");
         }
         Path data = dir.dataDir(name).resolve("env");
-        Path aside = free(data);
-        ClusterLock.holding(shell, dir, () -> {
+        Path quarantineDir = nextQuarantineDir(data);
+        ClusterLock.withLock(shell, dir, () -> {
             try (RollingRestart restart = new RollingRestart(new NodeStarter(shell, dir, topology))) {
-                restart.repair(node, () -> Files.move(data, aside), Durations.parseMs(wait));
+                restart.repair(node, () -> Files.move(data, quarantineDir), Durations.parseMs(wait));
             }
             return null;
         });
-        try (Rows rows = shell.row(
-                "cluster-repair", Column.text("node"), Column.text("set_aside"), Column.ms("took_ms", "TIME"))) {
-            rows.row(name, aside.toString(), (System.nanoTime() - startNs) / 1_000_000);
+        try (RowWriter rows = shell.openSingleRow(
+                "cluster-repair",
+                Column.text("node"),
+                Column.text("set_aside"),
+                Column.durationMs("took_ms", "TIME"))) {
+            rows.writeRow(name, quarantineDir.toString(), (System.nanoTime() - startNs) / 1_000_000);
         }
-        shell.note(name + " has copied everything from the others. The old data is in " + aside
+        shell.printInfo(name + " has copied everything from the others. The old data is in " + quarantineDir
                 + "; delete it when you no longer " + "need it.");
         return 0;
     }
 
-    private static Path free(Path data) {
+    private static Path nextQuarantineDir(Path data) {
         int number = 1;
         while (Files.exists(data.resolveSibling("env.damaged-" + number))) {
             number++;

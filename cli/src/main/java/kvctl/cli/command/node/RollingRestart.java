@@ -28,34 +28,34 @@ import kvctl.text.UserException;
  * because while it is down a write may need all the remaining replicas.
  */
 final class RollingRestart implements AutoCloseable {
-    private static final long STEP_MS = 20;
+    private static final long POLL_INTERVAL_MS = 20;
 
     /** Lower bound for the client's request timeout. */
-    private static final long ASK_MS = 2_000;
+    private static final long MIN_REQUEST_TIMEOUT_MS = 2_000;
 
     /** Minimum time that a restarted node is given to rejoin before the next node is stopped. */
-    private static final long BACK_MS = 60_000;
+    private static final long MIN_REJOIN_TIMEOUT_MS = 60_000;
 
     /**
      * How long to wait for the leadership transfer of one group, unless the request timeout is longer. If the transfer
      * has not completed by then, the node tries again itself during its shutdown.
      */
-    private static final long HAND_OVER_MS = 2_000;
+    private static final long LEADER_TRANSFER_TIMEOUT_MS = 2_000;
 
-    private final NodeStarter starts;
+    private final NodeStarter starter;
     private final Shell shell;
     private final KvClient client;
     private final Set<Integer> restarted = new HashSet<>();
 
-    RollingRestart(NodeStarter starts) {
-        this.starts = starts;
-        this.shell = starts.shell();
-        Endpoints endpoints = starts.dir().endpoints();
+    RollingRestart(NodeStarter starter) {
+        this.starter = starter;
+        this.shell = starter.shell();
+        Endpoints endpoints = starter.dir().endpoints();
         this.client = KvClient.builder()
                 .endpoints(
                         endpoints.nodes().stream().map(Endpoints.Node::address).toList())
                 .clusterId(endpoints.clusterId())
-                .credentials(starts.dir().credentials(endpoints))
+                .credentials(starter.dir().credentials(endpoints))
                 .name("kvctl restart")
                 .giveUpWhenAllRefuse(true)
                 .build();
@@ -68,25 +68,25 @@ final class RollingRestart implements AutoCloseable {
      * @param waitMs how long to wait for the last node to become ready; 0 starts it without waiting
      */
     void run(List<Topology.Node> nodes, long waitMs) throws IOException {
-        List<Topology.Node> left = new ArrayList<>(nodes);
-        List<Topology.Node> down = nodes.stream().filter(this::isAway).toList();
-        left.removeAll(down);
+        List<Topology.Node> remaining = new ArrayList<>(nodes);
+        List<Topology.Node> down = nodes.stream().filter(this::isDown).toList();
+        remaining.removeAll(down);
         if (!down.isEmpty()) {
             // These nodes are not serving requests, so restarting them together is harmless.
-            starts.restart(down, () -> {}, left.isEmpty() ? waitMs : Math.max(waitMs, BACK_MS));
+            starter.restart(down, () -> {}, remaining.isEmpty() ? waitMs : Math.max(waitMs, MIN_REJOIN_TIMEOUT_MS));
             down.forEach(node -> restarted.add(node.id()));
         }
-        if (left.size() > 1) {
+        if (remaining.size() > 1) {
             // Restart the node that leads the most groups last, so that its leaderships go to already restarted nodes
             // and need not move again.
-            ClusterView view = look();
-            left.sort(Comparator.comparingInt(node -> led(view, node.id())));
+            ClusterView view = pollCluster();
+            remaining.sort(Comparator.comparingInt(node -> countLedGroups(view, node.id())));
         }
-        for (Topology.Node node : left) {
-            awaitOthers(node, nodes, Math.max(waitMs, BACK_MS));
-            handOver(node.id());
-            boolean isLast = node.equals(left.get(left.size() - 1));
-            starts.restart(List.of(node), () -> {}, isLast ? waitMs : Math.max(waitMs, BACK_MS));
+        for (Topology.Node node : remaining) {
+            awaitOthersCaughtUp(node, nodes, Math.max(waitMs, MIN_REJOIN_TIMEOUT_MS));
+            transferLeaderships(node.id());
+            boolean isLast = node.equals(remaining.get(remaining.size() - 1));
+            starter.restart(List.of(node), () -> {}, isLast ? waitMs : Math.max(waitMs, MIN_REJOIN_TIMEOUT_MS));
             restarted.add(node.id());
         }
     }
@@ -97,9 +97,9 @@ final class RollingRestart implements AutoCloseable {
      * @throws UserException if one of the node's groups would have no majority or no replica to copy from, and this
      *     does not resolve quickly; nothing has been changed in that case
      */
-    void repair(Topology.Node node, NodeStarter.Between between, long waitMs) throws IOException {
-        ShardMap.Group group = RemovalSafetyCheck.awaitWithout(shell, starts.dir(), this::look, node.id())
-                .needing(node.id());
+    void repair(Topology.Node node, NodeStarter.WhileStoppedAction whileStopped, long waitMs) throws IOException {
+        ShardMap.Group group = RemovalSafetyCheck.awaitRemovable(shell, starter.dir(), this::pollCluster, node.id())
+                .findDependentGroup(node.id());
         if (group != null) {
             throw new UserException(
                     ExitCode.UNSAFE,
@@ -107,30 +107,30 @@ final class RollingRestart implements AutoCloseable {
                             + ": too few of the group's other nodes are up to date. Nothing was done.",
                     "kvctl status");
         }
-        handOver(node.id());
-        starts.restart(List.of(node), between, waitMs);
+        transferLeaderships(node.id());
+        starter.restart(List.of(node), whileStopped, waitMs);
     }
 
     /**
      * Returns whether a node is already out of service. In an in-memory cluster a paused node does not count as down,
      * because it still holds its data.
      */
-    private boolean isAway(Topology.Node node) {
-        State state = starts.dir().state(node.name());
-        return starts.topology().isInMemory() ? !state.alive() : state != State.RUNNING;
+    private boolean isDown(Topology.Node node) {
+        State state = starter.dir().state(node.name());
+        return starter.topology().isInMemory() ? !state.alive() : state != State.RUNNING;
     }
 
-    private ClusterView look() {
-        return look(ClusterView.NODE_MS);
+    private ClusterView pollCluster() {
+        return pollCluster(ClusterView.NODE_TIMEOUT_MS);
     }
 
     /** Polls the status of all nodes. If none responds, the view takes its groups from the stored topology. */
-    private ClusterView look(long nodeMs) {
-        client.setRequestTimeoutMs(Math.max(nodeMs, ASK_MS));
-        return client.await(ClusterView.ask(client, starts.topology().shardMap(), nodeMs));
+    private ClusterView pollCluster(long nodeTimeoutMs) {
+        client.setRequestTimeoutMs(Math.max(nodeTimeoutMs, MIN_REQUEST_TIMEOUT_MS));
+        return client.await(ClusterView.fetch(client, starter.topology().shardMap(), nodeTimeoutMs));
     }
 
-    private static int led(ClusterView view, int nodeId) {
+    private static int countLedGroups(ClusterView view, int nodeId) {
         return (int) view.groups().stream()
                 .filter(group -> view.leaderId(group.groupId()) == nodeId)
                 .count();
@@ -145,41 +145,41 @@ final class RollingRestart implements AutoCloseable {
      * @param nodes all nodes in this rolling restart; any other node that is down is expected to stay down
      * @throws UserException if another node does not catch up in time; the next node then keeps running unchanged
      */
-    private void awaitOthers(Topology.Node next, List<Topology.Node> nodes, long waitMs) {
-        Set<Integer> down = starts.topology().present().stream()
-                .filter(node -> !nodes.contains(node) && isAway(node))
+    private void awaitOthersCaughtUp(Topology.Node next, List<Topology.Node> nodes, long waitMs) {
+        Set<Integer> down = starter.topology().present().stream()
+                .filter(node -> !nodes.contains(node) && isDown(node))
                 .map(Topology.Node::id)
                 .collect(Collectors.toSet());
-        boolean forgets = starts.topology().isInMemory();
+        boolean losesDataOnStop = starter.topology().isInMemory();
         // Restarting this one node may be what fixes the cluster, and its data is safe on disk.
-        boolean mayCure = nodes.size() == 1 && !forgets;
-        RemovalSafetyCheck safe =
-                RemovalSafetyCheck.await(shell, this::look, mayCure ? ClusterView.ELECTION_MS : waitMs, each -> {
-                    RemovalSafetyCheck.Gap gap = each.gap(next.id(), down, forgets);
-                    return gap == null || down.contains(gap.nodeId());
+        boolean proceedAnyway = nodes.size() == 1 && !losesDataOnStop;
+        RemovalSafetyCheck check = RemovalSafetyCheck.awaitCondition(
+                shell, this::pollCluster, proceedAnyway ? ClusterView.ELECTION_WAIT_MS : waitMs, each -> {
+                    RemovalSafetyCheck.BlockingNode blocker = each.findRestartBlocker(next.id(), down, losesDataOnStop);
+                    return blocker == null || down.contains(blocker.nodeId());
                 });
-        RemovalSafetyCheck.Gap gap = safe.gap(next.id(), down, forgets);
-        if (gap == null || mayCure) {
+        RemovalSafetyCheck.BlockingNode blocker = check.findRestartBlocker(next.id(), down, losesDataOnStop);
+        if (blocker == null || proceedAnyway) {
             return;
         }
-        String name = safe.now().map().nodeName(gap.nodeId());
-        String rest = ": " + gap.why() + ". " + next.name() + " was not restarted.";
-        if (down.contains(gap.nodeId())) {
-            throw new UserException(ExitCode.UNSAFE, name + " is not running" + rest, "kvctl start " + name);
+        String name = check.now().map().nodeName(blocker.nodeId());
+        String suffix = ": " + blocker.reason() + ". " + next.name() + " was not restarted.";
+        if (down.contains(blocker.nodeId())) {
+            throw new UserException(ExitCode.UNSAFE, name + " is not running" + suffix, "kvctl start " + name);
         }
-        if (safe.now().up() == 0) {
+        if (check.now().upCount() == 0) {
             throw new UserException(
                     ExitCode.NO_QUORUM,
                     "No node responds. " + next.name() + " was not restarted.",
                     "kvctl status says why; --at-once restarts nodes without asking them, as after their certificates have ended");
         }
-        boolean wasRestarted = restarted.contains(gap.nodeId());
+        boolean wasRestarted = restarted.contains(blocker.nodeId());
         throw new UserException(
                 ExitCode.NO_QUORUM,
                 name
                         + (wasRestarted ? " was restarted, but has not caught up after " : " has not caught up after ")
                         + Durations.format(waitMs)
-                        + rest,
+                        + suffix,
                 "kvctl status" + (wasRestarted ? "; kvctl restart " + next.name() + " continues" : ""));
     }
 
@@ -187,37 +187,37 @@ final class RollingRestart implements AutoCloseable {
      * Transfers all of a node's leaderships, one group at a time, so that no two groups are leaderless at the same
      * moment.
      */
-    private void handOver(int nodeId) {
-        ClusterView view = look();
+    private void transferLeaderships(int nodeId) {
+        ClusterView view = pollCluster();
         for (ShardMap.Group group : view.groups()) {
             if (view.leaderId(group.groupId()) == nodeId) {
-                view = handOver(view, group, nodeId);
+                view = transferLeadership(view, group, nodeId);
             }
         }
     }
 
     /** Transfers the leadership of one group away from a node and returns the resulting view of the cluster. */
-    private ClusterView handOver(ClusterView before, ShardMap.Group group, int nodeId) {
-        ClusterView.Node next = successor(before, group, nodeId);
+    private ClusterView transferLeadership(ClusterView before, ShardMap.Group group, int nodeId) {
+        ClusterView.Node next = chooseSuccessor(before, group, nodeId);
         if (next == null) {
             return before;
         }
         try {
-            client.await(client.transferAsync(group.groupId(), next.place().nodeId()));
+            client.await(client.transferAsync(group.groupId(), next.info().nodeId()));
         } catch (KvException e) {
             // The node is no longer the leader, or it will retry the transfer itself during its shutdown.
-            return look();
+            return pollCluster();
         }
-        List<Integer> notYet = List.of(0, nodeId);
+        List<Integer> pendingLeaderIds = List.of(0, nodeId);
         ClusterView view = shell.poll(
-                Math.max(HAND_OVER_MS, shell.settings().requestMs()),
-                STEP_MS,
-                this::look,
-                now -> !notYet.contains(now.leaderId(group.groupId())));
+                Math.max(LEADER_TRANSFER_TIMEOUT_MS, shell.settings().requestTimeoutMs()),
+                POLL_INTERVAL_MS,
+                this::pollCluster,
+                now -> !pendingLeaderIds.contains(now.leaderId(group.groupId())));
         int leaderId = view.leaderId(group.groupId());
-        if (!notYet.contains(leaderId)) {
-            shell.note(group.name() + ": " + view.node(leaderId).place().name() + " now leads instead of "
-                    + before.node(nodeId).place().name());
+        if (!pendingLeaderIds.contains(leaderId)) {
+            shell.printInfo(group.name() + ": " + view.node(leaderId).info().name() + " now leads instead of "
+                    + before.node(nodeId).info().name());
         }
         return view;
     }
@@ -227,18 +227,18 @@ final class RollingRestart implements AutoCloseable {
      * node that has already been restarted, so that leadership need not move again, and then the node that leads the
      * most groups, because nodes that share a machine perform best with co-located leaders.
      */
-    private ClusterView.Node successor(ClusterView view, ShardMap.Group group, int nodeId) {
+    private ClusterView.Node chooseSuccessor(ClusterView view, ShardMap.Group group, int nodeId) {
         return group.nodeIds().stream()
                 .filter(id -> id != nodeId)
                 .map(view::node)
-                .filter(node -> node != null && follows(node, group.groupId(), nodeId))
+                .filter(node -> node != null && isEligibleSuccessor(node, group.groupId(), nodeId))
                 .min(Comparator.comparing((ClusterView.Node node) ->
-                                !restarted.contains(node.place().nodeId()))
-                        .thenComparing(node -> -led(view, node.place().nodeId())))
+                                !restarted.contains(node.info().nodeId()))
+                        .thenComparing(node -> -countLedGroups(view, node.info().nodeId())))
                 .orElse(null);
     }
 
-    private static boolean follows(ClusterView.Node node, int groupId, int leaderId) {
+    private static boolean isEligibleSuccessor(ClusterView.Node node, int groupId, int leaderId) {
         NodeStatus.Replica replica = node.replica(groupId);
         return replica != null
                 && replica.leaderId() == leaderId

@@ -11,7 +11,7 @@ import org.jline.reader.impl.history.DefaultHistory;
 final class CommandHistory extends DefaultHistory {
     @Override
     public void add(Instant time, String text) {
-        for (CommandReader.Command each : CommandReader.all(text)) {
+        for (CommandReader.Command each : CommandReader.readAll(text)) {
             if (!each.text().isBlank() && !isPrivate(text, each)) {
                 super.add(time, each.text().stripLeading());
             }

@@ -9,56 +9,58 @@ import org.jline.reader.LineReader;
  */
 final class HistorySearch {
     private final LineReader reader;
-    private String typed;
-    private String shown;
-    private int at;
+    private String prefix;
+    private String shownEntry;
+    private int historyIndex;
 
     HistorySearch(LineReader reader) {
         this.reader = reader;
     }
 
     /** Discards the current search. Called before each new prompt. */
-    void begin() {
-        shown = null;
+    void reset() {
+        shownEntry = null;
     }
 
     /**
      * Handles the Up key: moves the cursor up within a multi-line command, or else shows the previous matching history
      * entry.
      */
-    boolean up() {
-        return reader.getBuffer().up() || find(-1);
+    boolean moveUp() {
+        return reader.getBuffer().up() || showNextMatch(-1);
     }
 
     /**
      * Handles the Down key: moves the cursor down within a multi-line command, or else shows the next matching history
      * entry. After the newest match, restores the text that the user typed.
      */
-    boolean down() {
-        return reader.getBuffer().down() || find(1);
+    boolean moveDown() {
+        return reader.getBuffer().down() || showNextMatch(1);
     }
 
-    private boolean find(int step) {
+    private boolean showNextMatch(int step) {
         History history = reader.getHistory();
         String text = reader.getBuffer().toString();
-        if (!text.equals(shown)) {
-            typed = text;
-            at = history.last() + 1;
+        if (!text.equals(shownEntry)) {
+            prefix = text;
+            historyIndex = history.last() + 1;
         }
-        for (at += step; at >= history.first() && at <= history.last(); at += step) {
-            String line = history.get(at);
-            if (line.startsWith(typed) && !line.equals(text)) {
-                return show(line);
+        for (historyIndex += step;
+                historyIndex >= history.first() && historyIndex <= history.last();
+                historyIndex += step) {
+            String line = history.get(historyIndex);
+            if (line.startsWith(prefix) && !line.equals(text)) {
+                return replaceBuffer(line);
             }
         }
-        at = step < 0 ? history.first() : history.last() + 1;
-        return step < 0 || show(typed);
+        historyIndex = step < 0 ? history.first() : history.last() + 1;
+        return step < 0 || replaceBuffer(prefix);
     }
 
-    private boolean show(String line) {
+    private boolean replaceBuffer(String line) {
         reader.getBuffer().clear();
         reader.getBuffer().write(line);
-        shown = line;
+        shownEntry = line;
         return true;
     }
 }

@@ -10,16 +10,16 @@ import java.time.temporal.ChronoUnit;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import kvctl.cli.core.options.HomeFolder;
+import kvctl.cli.core.options.TildeExpansion;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Rows;
-import kvctl.cli.core.shell.Overview;
-import kvctl.cli.core.shell.Runner;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.HelpOverview;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.Tokenizer;
-import kvctl.cli.core.syntax.Words;
 import kvctl.text.Bytes;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
@@ -33,174 +33,183 @@ import org.jline.utils.InfoCmp.Capability;
  * that they never collide with regular kvctl commands.
  */
 public final class MetaCommands {
-    private static final Map<String, String> KNOWN = new LinkedHashMap<>();
+    private static final Map<String, String> HELP_TEXTS = new LinkedHashMap<>();
 
     static {
-        KNOWN.put("\\?", "Show this list.");
-        KNOWN.put("\\q", "Leave the prompt; so do exit and Ctrl-D.");
-        KNOWN.put("\\history", "[N]  Show the last commands; so does history.");
-        KNOWN.put("\\clear", "Clear the screen; so do clear and Ctrl-L.");
-        KNOWN.put("\\watch", "[TIME] COMMAND  Repeat a command every second, or every TIME.");
-        KNOWN.put("\\timing", "[on|off]  Show time, shard, node and log index of answers.");
-        KNOWN.put("\\format", "[FORMAT]  Choose the format of results, such as json.");
-        KNOWN.put("\\x", "[on|off]  Show each cell of a table on a line of its own.");
-        KNOWN.put("\\o", "[FILE]  Write results to a file; without FILE to the terminal.");
-        KNOWN.put("\\i", "FILE  Run the commands in a file.");
-        KNOWN.put("\\e", "Edit the last command in $EDITOR, then run it.");
-        KNOWN.put("\\!", "[COMMAND]  Run a command of the shell.");
-        KNOWN.put("\\set", "[NAME [VALUE]]  Show the settings, or change one.");
+        HELP_TEXTS.put("\\?", "Show this list.");
+        HELP_TEXTS.put("\\q", "Leave the prompt; so do exit and Ctrl-D.");
+        HELP_TEXTS.put("\\history", "[N]  Show the last commands; so does history.");
+        HELP_TEXTS.put("\\clear", "Clear the screen; so do clear and Ctrl-L.");
+        HELP_TEXTS.put("\\watch", "[TIME] COMMAND  Repeat a command every second, or every TIME.");
+        HELP_TEXTS.put("\\timing", "[on|off]  Show time, shard, node and log index of answers.");
+        HELP_TEXTS.put("\\format", "[FORMAT]  Choose the format of results, such as json.");
+        HELP_TEXTS.put("\\x", "[on|off]  Show each cell of a table on a line of its own.");
+        HELP_TEXTS.put("\\o", "[FILE]  Write results to a file; without FILE to the terminal.");
+        HELP_TEXTS.put("\\i", "FILE  Run the commands in a file.");
+        HELP_TEXTS.put("\\e", "Edit the last command in $EDITOR, then run it.");
+        HELP_TEXTS.put("\\!", "[COMMAND]  Run a command of the shell.");
+        HELP_TEXTS.put("\\set", "[NAME [VALUE]]  Show the settings, or change one.");
     }
 
-    public static final List<String> NAMES = List.copyOf(KNOWN.keySet());
+    public static final List<String> NAMES = List.copyOf(HELP_TEXTS.keySet());
 
     private final Shell shell;
     private final Repl repl;
-    private final Runner commands;
-    private Console.Target terminalTarget;
-    private int code;
+    private final CommandRunner commands;
+    private Console.Destination terminalTarget;
+    private int exitCode;
 
-    MetaCommands(Shell shell, Repl repl, Runner commands) {
+    MetaCommands(Shell shell, Repl repl, CommandRunner commands) {
         this.shell = shell;
         this.repl = repl;
         this.commands = commands;
     }
 
     static String describe(String name) {
-        return KNOWN.get(name).replaceFirst("^.*  ", "");
+        return HELP_TEXTS.get(name).replaceFirst("^.*  ", "");
     }
 
     /** Runs a backslash command and reports any error. Returns the exit code, which is 0 on success. */
     int run(String text, Tokenizer.Line line) {
-        code = 0;
+        exitCode = 0;
         try {
             dispatch(text, line);
-        } catch (UserException | Shell.Cancelled e) {
-            code = shell.errors().report(e);
+        } catch (UserException | Shell.CancelledException e) {
+            exitCode = shell.errors().report(e);
         }
-        return code;
+        return exitCode;
     }
 
     private void dispatch(String text, Tokenizer.Line line) {
-        String[] words = line.words();
-        String name = words[0];
-        String argument = words.length > 1 ? words[1] : null;
+        String[] args = line.args();
+        String name = args[0];
+        String argument = args.length > 1 ? args[1] : null;
         if (name.startsWith("\\!")) {
-            code = shell(text.strip().substring(2).strip());
+            exitCode = runShellCommand(text.strip().substring(2).strip());
             return;
         }
-        if (line.state() == Tokenizer.State.BAD) {
-            throw UserException.usage(line.problem() + ".", null);
+        if (line.state() == Tokenizer.State.INVALID) {
+            throw UserException.usage(line.error() + ".", null);
         }
         switch (name) {
-            case "\\?" -> help();
-            case "\\timing" -> toggle("timing", argument);
-            case "\\x" -> toggle("vertical", argument);
-            case "\\watch" -> watch(text, line);
-            case "\\o" -> output(argument);
-            case "\\i" -> input(argument);
-            case "\\e" -> edit();
-            case "\\format" -> format(argument);
-            case "\\set" -> set(words);
-            case "\\history" -> history(argument);
-            case "\\clear" -> clear();
+            case "\\?" -> printHelp();
+            case "\\timing" -> toggleSetting("timing", argument);
+            case "\\x" -> toggleSetting("vertical", argument);
+            case "\\watch" -> repeatCommand(text, line);
+            case "\\o" -> redirectOutput(argument);
+            case "\\i" -> runScriptFile(argument);
+            case "\\e" -> editLastCommand();
+            case "\\format" -> showOrSetFormat(argument);
+            case "\\set" -> showOrChangeSettings(args);
+            case "\\history" -> printHistory(argument);
+            case "\\clear" -> clearScreen();
             default -> {
-                String near = Words.nearest(name, NAMES);
-                String meant = near == null ? "" : " Did you mean '" + near + "'?";
-                throw UserException.usage("Unknown command '" + name + "'." + meant, "\\? lists them");
+                String closest = CliText.findClosest(name, NAMES);
+                String suggestion = closest == null ? "" : " Did you mean '" + closest + "'?";
+                throw UserException.usage("Unknown command '" + name + "'." + suggestion, "\\? lists them");
             }
         }
     }
 
-    private void help() {
+    private void printHelp() {
         Console console = shell.console();
-        console.line("Commands, by what they are for:");
-        Overview.groups(console, List.of());
-        console.line("Commands of this prompt:");
-        KNOWN.forEach((name, text) -> {
+        console.println("Commands, by what they are for:");
+        HelpOverview.printGroups(console, List.of());
+        console.println("Commands of this prompt:");
+        HELP_TEXTS.forEach((name, text) -> {
             int gap = text.indexOf("  ");
             String arguments = gap < 0 ? "" : " " + text.substring(0, gap);
-            entry(name + arguments, gap < 0 ? text : text.substring(gap + 2));
+            printHelpEntry(name + arguments, gap < 0 ? text : text.substring(gap + 2));
         });
-        entry("COMMAND \\| SHELL", "Send the result of a command to a command of the shell.");
-        console.line("TAB completes, Ctrl-R searches, Up finds lines that begin like yours, and Right");
-        console.line("takes the grey suggestion. 'help COMMAND' explains a command.");
+        printHelpEntry("COMMAND \\| SHELL", "Send the result of a command to a command of the shell.");
+        console.println("TAB completes, Ctrl-R searches, Up finds lines that begin like yours, and Right");
+        console.println("takes the grey suggestion. 'help COMMAND' explains a command.");
     }
 
-    private void entry(String left, String meaning) {
+    private void printHelpEntry(String usage, String description) {
         Console console = shell.console();
-        console.line("  " + console.paint(Color.BOLD, left) + " ".repeat(Math.max(2, 23 - left.length())) + meaning);
+        console.println("  " + console.colorize(Color.BOLD, usage) + " ".repeat(Math.max(2, 23 - usage.length()))
+                + description);
     }
 
-    private void toggle(String setting, String value) {
+    private void toggleSetting(String setting, String value) {
         String next = value != null ? value : repl.settings().isOn(setting) ? "off" : "on";
         repl.settings().set(setting, next);
-        effect(setting);
-        shell.note(setting + " is " + repl.settings().get(setting));
+        applySetting(setting);
+        shell.printInfo(setting + " is " + repl.settings().get(setting));
     }
 
-    private void format(String word) {
-        if (word != null) {
-            repl.settings().set("format", word);
-            effect("format");
+    private void showOrSetFormat(String value) {
+        if (value != null) {
+            repl.settings().set("format", value);
+            applySetting("format");
         }
-        shell.note("format is " + repl.settings().get("format"));
+        shell.printInfo("format is " + repl.settings().get("format"));
     }
 
     /** Applies the current value of a setting to the shell or the line reader, if that component holds its own copy. */
-    private void effect(String name) {
+    private void applySetting(String name) {
         ReplSettings settings = repl.settings();
         switch (name) {
-            case "suggest" -> repl.suggest(settings.isOn("suggest"));
+            case "suggest" -> repl.setSuggestionsEnabled(settings.isOn("suggest"));
             case "vertical" ->
-                shell.base(shell.base().withOutput(shell.base().output().vertical(settings.isOn("vertical"))));
-            case "format" -> shell.base(shell.base().withFormat(ReplSettings.format(settings.get("format"))));
-            case "timeout" -> shell.base(shell.base().withTimeout(Durations.parseMs(settings.get("timeout"))));
-            case "read" -> shell.base(shell.base().withReads(ReplSettings.reads(settings.get("read"))));
-            case "ack" -> shell.base(shell.base().withAck(ReplSettings.ack(settings.get("ack"))));
+                shell.setBaseSettings(shell.baseSettings()
+                        .withOutput(shell.baseSettings().output().withVertical(settings.isOn("vertical"))));
+            case "format" ->
+                shell.setBaseSettings(
+                        shell.baseSettings().withFormat(ReplSettings.parseFormat(settings.get("format"))));
+            case "timeout" ->
+                shell.setBaseSettings(shell.baseSettings().withTimeout(Durations.parseMs(settings.get("timeout"))));
+            case "read" ->
+                shell.setBaseSettings(
+                        shell.baseSettings().withReads(ReplSettings.parseReadLevel(settings.get("read"))));
+            case "ack" ->
+                shell.setBaseSettings(shell.baseSettings().withAck(ReplSettings.parseAckLevel(settings.get("ack"))));
             default -> {}
         }
     }
 
-    private void set(String[] words) {
-        if (words.length > 2) {
-            repl.settings().set(words[1], String.join(" ", List.of(words).subList(2, words.length)));
-            effect(words[1]);
+    private void showOrChangeSettings(String[] args) {
+        if (args.length > 2) {
+            repl.settings().set(args[1], String.join(" ", List.of(args).subList(2, args.length)));
+            applySetting(args[1]);
             return;
         }
-        try (Rows rows = shell.rows("settings", Column.text("name"), Column.text("value"), Column.text("default"))) {
-            for (String[] row : repl.settings().rows()) {
-                if (words.length == 1 || row[0].equals(words[1])) {
-                    rows.row(row[0], row[1], row[2]);
+        try (RowWriter rows =
+                shell.openRows("settings", Column.text("name"), Column.text("value"), Column.text("default"))) {
+            for (String[] row : repl.settings().toTableRows()) {
+                if (args.length == 1 || row[0].equals(args[1])) {
+                    rows.writeRow(row[0], row[1], row[2]);
                 }
             }
         }
-        if (words.length == 2) {
+        if (args.length == 2) {
             // Setting the current value changes nothing, but reports an error if the setting does not exist.
-            repl.settings().set(words[1], String.valueOf(repl.settings().get(words[1])));
+            repl.settings().set(args[1], String.valueOf(repl.settings().get(args[1])));
         }
     }
 
-    private void history(String count) {
-        int most = count == null ? 50 : count.matches("[0-9]{1,6}") ? Integer.parseInt(count) : -1;
-        if (most < 0) {
+    private void printHistory(String count) {
+        int limit = count == null ? 50 : count.matches("[0-9]{1,6}") ? Integer.parseInt(count) : -1;
+        if (limit < 0) {
             throw UserException.usage("'" + count + "' is not a number.", null);
         }
         History history = repl.lineReader().getHistory();
-        int skip = Math.max(0, history.size() - most);
+        int skip = Math.max(0, history.size() - limit);
         for (History.Entry entry : history) {
             if (skip-- <= 0) {
-                shell.console().line(String.format("%5d  %s", entry.index() + 1, entry.line()));
+                shell.console().println(String.format("%5d  %s", entry.index() + 1, entry.line()));
             }
         }
     }
 
-    private void clear() {
+    private void clearScreen() {
         repl.terminal().puts(Capability.clear_screen);
         repl.terminal().flush();
     }
 
-    private void output(String word) {
-        String file = word == null ? null : HomeFolder.named(shell, word);
+    private void redirectOutput(String fileArgument) {
+        String file = fileArgument == null ? null : TildeExpansion.expandPath(shell, fileArgument);
         Console console = shell.console();
         if (terminalTarget != null) {
             OutputStream old = console.redirect(terminalTarget).stream();
@@ -212,64 +221,68 @@ public final class MetaCommands {
             }
         }
         if (file == null) {
-            shell.note("results go to the terminal");
+            shell.printInfo("results go to the terminal");
             return;
         }
         try {
-            OutputStream to = new BufferedOutputStream(Files.newOutputStream(Path.of(file)));
-            terminalTarget = console.redirect(new Console.Target(to, false));
-            shell.note("results go to " + file + "; \\o ends it");
+            OutputStream fileStream = new BufferedOutputStream(Files.newOutputStream(Path.of(file)));
+            terminalTarget = console.redirect(new Console.Destination(fileStream, false));
+            shell.printInfo("results go to " + file + "; \\o ends it");
         } catch (IOException e) {
             throw UserException.usage("Cannot write " + file + ": " + FileError.reason(e) + ".", null);
         }
     }
 
-    private void input(String file) {
+    private void runScriptFile(String file) {
         if (file == null) {
             throw UserException.usage("'\\i' needs a file.", "\\i tour.kv");
         }
-        code = commands.runFile(HomeFolder.named(shell, file));
+        exitCode = commands.runFile(TildeExpansion.expandPath(shell, file));
     }
 
-    private void watch(String text, Tokenizer.Line line) {
+    private void repeatCommand(String text, Tokenizer.Line line) {
         List<Tokenizer.Token> tokens = line.tokens();
-        boolean timed = tokens.size() > 2 && tokens.get(1).text().matches("[0-9.]+(ms|s|m|h)?");
+        boolean hasInterval = tokens.size() > 2 && tokens.get(1).text().matches("[0-9.]+(ms|s|m|h)?");
         if (tokens.size() < 2) {
             throw UserException.usage("'\\watch' needs a command.", "\\watch 1 status");
         }
-        long everyMs = Math.max(100, timed ? Durations.parseMs(tokens.get(1).text()) : 1_000);
-        String command = repl.meant(text.substring(tokens.get(timed ? 2 : 1).start()));
-        Tokenizer.Line watched = Tokenizer.split(command);
+        long intervalMs =
+                Math.max(100, hasInterval ? Durations.parseMs(tokens.get(1).text()) : 1_000);
+        String command = repl.expandAliases(
+                text.substring(tokens.get(hasInterval ? 2 : 1).start()));
+        Tokenizer.Line watched = Tokenizer.tokenize(command);
         Console console = shell.console();
         while (!shell.isCancelled()) {
             if (!repl.isDumb() && console.outIsTty()) {
-                clear();
+                clearScreen();
             }
             LocalTime now = LocalTime.now().truncatedTo(ChronoUnit.SECONDS);
-            shell.note("every " + Durations.format(everyMs) + ": " + command + "   " + now + "   Ctrl-C ends it");
-            code = repl.runCommand(command, watched);
-            if (code == ExitCode.USAGE.code()) {
+            shell.printInfo(
+                    "every " + Durations.format(intervalMs) + ": " + command + "   " + now + "   Ctrl-C ends it");
+            exitCode = repl.runCommand(command, watched);
+            if (exitCode == ExitCode.USAGE.code()) {
                 // Only a usage error stops the watch. Any other error may be the condition that the user is watching.
                 return;
             }
             try {
-                shell.pause(everyMs);
-            } catch (Shell.Cancelled e) {
+                shell.sleep(intervalMs);
+            } catch (Shell.CancelledException e) {
                 return; // Ctrl-C is the normal way to stop a watch, so it is not reported as an error.
             }
         }
     }
 
-    private int shell(String command) {
-        String run = command.isEmpty() ? shell.console().env().getOrDefault("SHELL", "sh") : command;
+    private int runShellCommand(String command) {
+        String commandLine = command.isEmpty() ? shell.console().env().getOrDefault("SHELL", "sh") : command;
         shell.console().flush();
         try {
-            Process process = new ProcessBuilder("sh", "-c", run).inheritIO().start();
-            int code = process.waitFor();
-            if (code != 0) {
-                shell.note("exit code " + code);
+            Process process =
+                    new ProcessBuilder("sh", "-c", commandLine).inheritIO().start();
+            int exitCode = process.waitFor();
+            if (exitCode != 0) {
+                shell.printInfo("exit code " + exitCode);
             }
-            return code;
+            return exitCode;
         } catch (IOException e) {
             throw UserException.usage("Cannot run sh: " + e.getMessage() + ".", null);
         } catch (InterruptedException e) {
@@ -278,7 +291,7 @@ public final class MetaCommands {
         }
     }
 
-    private void edit() {
+    private void editLastCommand() {
         History history = repl.lineReader().getHistory();
         String last = "";
         for (History.Entry entry : history) {
@@ -290,14 +303,14 @@ public final class MetaCommands {
             Path file = Files.createTempFile("kvctl-", ".kv");
             try {
                 Files.write(file, Bytes.of(last + "\n"));
-                if (shell(editor + " '" + file + "'") != 0) {
+                if (runShellCommand(editor + " '" + file + "'") != 0) {
                     return;
                 }
                 String edited = Bytes.toText(Files.readAllBytes(file)).strip();
                 if (!edited.isEmpty()) {
-                    shell.note(edited);
+                    shell.printInfo(edited);
                     history.add(edited);
-                    repl.runText(edited);
+                    repl.runInput(edited);
                 }
             } finally {
                 Files.deleteIfExists(file);

@@ -37,9 +37,9 @@ public final class RecordCommand implements Callable<Integer> {
             index = "0",
             arity = "0..1",
             paramLabel = "on|off",
-            completionCandidates = OnOff.class,
+            completionCandidates = OnOffCandidates.class,
             description = "Without a word it says whether recording is on.")
-    private String wanted;
+    private String action;
 
     @Parameters(
             index = "1",
@@ -49,7 +49,7 @@ public final class RecordCommand implements Callable<Integer> {
     private String file;
 
     /** The tab completion candidates for the {@code on|off} argument. */
-    static final class OnOff implements Iterable<String> {
+    static final class OnOffCandidates implements Iterable<String> {
         @Override
         public java.util.Iterator<String> iterator() {
             return List.of("on", "off").iterator();
@@ -67,22 +67,24 @@ public final class RecordCommand implements Callable<Integer> {
                     "'record' works at the prompt, where it writes down what you type.",
                     "open the prompt with kvctl, and type there: record on");
         }
-        Recorder recorder = shell.typedLines() instanceof Recorder running ? running : null;
-        if (wanted == null) {
-            shell.console().line(recorder == null ? "off" : "on: " + recorder.state());
-        } else if (wanted.equals("on")) {
+        SessionRecorder recorder = shell.replListener() instanceof SessionRecorder running ? running : null;
+        if (action == null) {
+            shell.console().println(recorder == null ? "off" : "on: " + recorder.describeProgress());
+        } else if (action.equals("on")) {
             if (recorder != null) {
                 throw new UserException(
-                        ExitCode.CONFLICT, "Recording is on already: " + recorder.state() + ".", "record off");
+                        ExitCode.CONFLICT,
+                        "Recording is on already: " + recorder.describeProgress() + ".",
+                        "record off");
             }
-            Recorder begun = new Recorder(shell, file);
-            shell.typedLines(begun);
-            shell.note("recording to " + begun.file() + "; record off ends it");
-        } else if (wanted.equals("off") && file == null) {
+            SessionRecorder newRecorder = new SessionRecorder(shell, file);
+            shell.setReplListener(newRecorder);
+            shell.printInfo("recording to " + newRecorder.file() + "; record off ends it");
+        } else if (action.equals("off") && file == null) {
             if (recorder == null) {
-                shell.note("Recording is off.");
+                shell.printInfo("Recording is off.");
             } else {
-                recorder.left();
+                recorder.onReplExit();
             }
         } else {
             throw UserException.usage("'record' takes on or off.", "record on [FILE]; record off");

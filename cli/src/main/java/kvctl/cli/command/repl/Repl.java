@@ -16,17 +16,17 @@ import java.util.function.Consumer;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TerminalModes;
-import kvctl.cli.core.shell.CommandRun;
-import kvctl.cli.core.shell.Position;
-import kvctl.cli.core.shell.Runner;
+import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.LineExecutor;
+import kvctl.cli.core.shell.ReplListener;
+import kvctl.cli.core.shell.ScriptPosition;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.TypedLines;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.CommandReader;
 import kvctl.cli.core.syntax.PastePrefix;
 import kvctl.cli.core.syntax.Tokenizer;
-import kvctl.cli.core.syntax.Words;
 import kvctl.client.Result;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.protocol.Build;
 import kvctl.text.ExitCode;
 import kvctl.text.FileError;
@@ -51,42 +51,42 @@ import picocli.CommandLine;
  * {@link MetaCommands}.
  */
 public final class Repl {
-    private static final long FIRST_LOOK_MS = 2_000;
-    private static final int HISTORY_LINES = 5_000;
-    private static final int NOTICES_MOST = 5;
-    private static final long NOTICES_WINDOW_NS = 2_000_000_000L;
+    private static final long FIRST_POLL_TIMEOUT_MS = 2_000;
+    private static final int MAX_HISTORY_LINES = 5_000;
+    private static final int MAX_NOTICES_PER_WINDOW = 5;
+    private static final long NOTICE_WINDOW_NS = 2_000_000_000L;
 
     private final Shell shell;
-    private final Runner commands;
+    private final CommandRunner commands;
     private final Terminal terminal;
     private final boolean dumb;
     private final ReplSettings settings;
-    private final ClusterPoll poll;
+    private final ReplClusterPoller poller;
     private final CommandLine root;
     private final LineReaderImpl reader;
-    private final MetaCommands backslash;
-    private final ArrayDeque<String> waitingNotices = new ArrayDeque<>();
+    private final MetaCommands metaCommands;
+    private final ArrayDeque<String> pendingNotices = new ArrayDeque<>();
     private AutosuggestionWidgets suggestions;
-    private HistorySearch search;
-    private long noticesSinceNs;
+    private HistorySearch historySearch;
+    private long noticeWindowStartNs;
     private int noticesShown;
-    private volatile boolean ended;
-    private volatile Thread runner;
-    private volatile boolean busy;
+    private volatile boolean stopRequested;
+    private volatile Thread replThread;
+    private volatile boolean commandRunning;
     private volatile String shownPrompt;
 
-    Repl(Shell shell, Runner commands, Terminal terminal) {
+    Repl(Shell shell, CommandRunner commands, Terminal terminal) {
         this.shell = shell;
         this.commands = commands;
-        this.settings = new ReplSettings(shell.base());
+        this.settings = new ReplSettings(shell.baseSettings());
         this.terminal = terminal;
         this.dumb = terminal.getType().startsWith(Terminal.TYPE_DUMB);
-        this.poll = new ClusterPoll(shell.console().env(), shell.base(), this::looked);
-        this.root = commands.tree();
-        this.reader = reader();
-        this.backslash = new MetaCommands(shell, this, commands);
+        this.poller = new ReplClusterPoller(shell.console().env(), shell.baseSettings(), this::onPollCompleted);
+        this.root = commands.commandTree();
+        this.reader = createLineReader();
+        this.metaCommands = new MetaCommands(shell, this, commands);
         shell.enterRepl();
-        shell.console().terminal(terminal);
+        shell.console().setTerminal(terminal);
     }
 
     /**
@@ -95,21 +95,22 @@ public final class Repl {
      * @param shell the shell whose base settings select the cluster
      * @return the exit code, which is always 0
      */
-    public static int run(Shell shell, Runner commands) {
-        return run(shell, commands, end -> {});
+    public static int run(Shell shell, CommandRunner commands) {
+        return run(shell, commands, stop -> {});
     }
 
     /**
      * Runs the REPL on the process's terminal until the user quits or the caller stops it.
      *
-     * @param onStart called before the first prompt with an action that stops the REPL; see {@link #end}
+     * @param onStart called before the first prompt with an action that stops the REPL; see {@link #requestStop}
      */
-    public static int run(Shell shell, Runner commands, Consumer<Runnable> onStart) {
+    public static int run(Shell shell, CommandRunner commands, Consumer<Runnable> onStart) {
         TerminalModes modes = new TerminalModes();
-        try (Terminal terminal = TerminalModes.open(Home.of(shell.console().env()))) {
+        try (Terminal terminal =
+                TerminalModes.openTerminal(KvctlHome.resolve(shell.console().env()))) {
             Repl repl = new Repl(shell, commands, terminal);
-            onStart.accept(repl::end);
-            return repl.loop();
+            onStart.accept(repl::requestStop);
+            return repl.runLoop();
         } catch (IOException e) {
             throw new UserException(ExitCode.INTERNAL, "Cannot use the terminal: " + e.getMessage() + ".", null, e);
         } finally {
@@ -118,22 +119,22 @@ public final class Repl {
     }
 
     /** Stops the REPL as if the user had quit. May be called from any thread, even while a command is running. */
-    private void end() {
-        ended = true;
+    private void requestStop() {
+        stopRequested = true;
         shell.cancel();
-        Thread thread = runner;
+        Thread thread = replThread;
         if (thread != null) {
             thread.interrupt();
         }
     }
 
-    private LineReaderImpl reader() {
+    private LineReaderImpl createLineReader() {
         LineReaderBuilder builder = LineReaderBuilder.builder()
                 .terminal(terminal)
                 .appName("kvctl")
                 .parser(new ReplParser())
                 .history(new CommandHistory())
-                .completer(new ReplCompleter(shell, root, poll))
+                .completer(new ReplCompleter(shell, root, poller))
                 .option(LineReader.Option.DISABLE_EVENT_EXPANSION, true)
                 .option(LineReader.Option.HISTORY_IGNORE_SPACE, true)
                 .option(LineReader.Option.HISTORY_IGNORE_DUPS, true)
@@ -141,65 +142,70 @@ public final class Repl {
                 .option(LineReader.Option.AUTO_FRESH_LINE, !dumb)
                 .option(LineReader.Option.BRACKETED_PASTE, !dumb)
                 .variable(LineReader.SECONDARY_PROMPT_PATTERN, "   ...> ")
-                .variable(LineReader.HISTORY_SIZE, HISTORY_LINES)
+                .variable(LineReader.HISTORY_SIZE, MAX_HISTORY_LINES)
                 .variable(LineReader.BELL_STYLE, "none");
-        if (!dumb && shell.console().colorsOut()) {
+        if (!dumb && shell.console().usesColorOnOut()) {
             builder.highlighter(new ReplHighlighter(root));
         }
-        Path history = historyFile();
+        Path history = createHistoryFile();
         if (history != null) {
             builder.variable(LineReader.HISTORY_FILE, history);
         }
-        LineReaderImpl made = (LineReaderImpl) builder.build();
+        LineReaderImpl lineReader = (LineReaderImpl) builder.build();
         if (!dumb) {
-            bindHistory(made);
-            bindInterrupt(made);
-            Paste.bind(made);
+            bindHistoryKeys(lineReader);
+            bindInterruptKey(lineReader);
+            BracketedPaste.install(lineReader);
         }
-        return made;
+        return lineReader;
     }
 
-    private void bindHistory(LineReader made) {
-        search = new HistorySearch(made);
-        bind(made, "kvctl-up", search::up, KeyMap.key(terminal, Capability.key_up), "\u001b[A");
-        bind(made, "kvctl-down", search::down, KeyMap.key(terminal, Capability.key_down), "\u001b[B");
+    private void bindHistoryKeys(LineReader lineReader) {
+        historySearch = new HistorySearch(lineReader);
+        bindKeys(lineReader, "kvctl-up", historySearch::moveUp, KeyMap.key(terminal, Capability.key_up), "\u001b[A");
+        bindKeys(
+                lineReader,
+                "kvctl-down",
+                historySearch::moveDown,
+                KeyMap.key(terminal, Capability.key_down),
+                "\u001b[B");
     }
 
     /**
      * Binds keys to a JLine widget. The widget is registered by name, because unnamed widgets do not work while a
      * completion list is shown.
      */
-    private static void bind(LineReader made, String name, Widget widget, String... keys) {
-        made.getWidgets().put(name, widget);
-        made.getKeyMaps().get(LineReader.MAIN).bind(new Reference(name), keys);
+    private static void bindKeys(LineReader lineReader, String name, Widget widget, String... keys) {
+        lineReader.getWidgets().put(name, widget);
+        lineReader.getKeyMaps().get(LineReader.MAIN).bind(new Reference(name), keys);
     }
 
     /**
      * Makes Ctrl-C an ordinary key instead of a signal while a line is being read. A signal is not ordered with respect
      * to the input: it can be handled before earlier keys or after later ones.
      */
-    private void bindInterrupt(LineReader made) {
-        made.getWidgets().put(LineReader.CALLBACK_INIT, () -> {
+    private void bindInterruptKey(LineReader lineReader) {
+        lineReader.getWidgets().put(LineReader.CALLBACK_INIT, () -> {
             Attributes attributes = terminal.getAttributes();
             attributes.setControlChar(Attributes.ControlChar.VINTR, 0);
             terminal.setAttributes(attributes);
             return true;
         });
         Widget interrupt = () -> {
-            throw new UserInterruptException(made.getBuffer().toString());
+            throw new UserInterruptException(lineReader.getBuffer().toString());
         };
-        bind(made, "kvctl-interrupt", interrupt, KeyMap.ctrl('C'));
+        bindKeys(lineReader, "kvctl-interrupt", interrupt, KeyMap.ctrl('C'));
     }
 
     /**
      * Returns the history file, creating it with owner-only permissions before JLine can create it readable by others.
      * Returns null if that fails, in which case the history is not saved.
      */
-    private Path historyFile() {
-        Path home = Home.of(shell.console().env());
+    private Path createHistoryFile() {
+        Path home = KvctlHome.resolve(shell.console().env());
         Path file = home.resolve("history");
         try {
-            Home.createPrivate(home);
+            KvctlHome.createPrivateDirectory(home);
             if (file.getFileSystem().supportedFileAttributeViews().contains("posix")) {
                 var ownerOnly = PosixFilePermissions.fromString("rw-------");
                 try {
@@ -210,49 +216,49 @@ public final class Repl {
             }
             return file;
         } catch (FileSystemException e) {
-            shell.note("the history is not saved: " + e.getFile() + ": " + FileError.reason(e));
+            shell.printInfo("the history is not saved: " + e.getFile() + ": " + FileError.reason(e));
             return null;
         } catch (IOException e) {
             return null;
         }
     }
 
-    int loop() {
-        runner = Thread.currentThread();
-        suggest(settings.isOn("suggest"));
-        poll.awaitFirst(FIRST_LOOK_MS);
-        banner();
+    int runLoop() {
+        replThread = Thread.currentThread();
+        setSuggestionsEnabled(settings.isOn("suggest"));
+        poller.awaitFirstResult(FIRST_POLL_TIMEOUT_MS);
+        printBanner();
         // The handler stays installed for the whole session, because a Ctrl-C between the prompt and a command must not
         // terminate the process and its nodes.
-        Terminal.SignalHandler before = terminal.handle(Terminal.Signal.INT, signal -> interrupt());
-        Object beforeDumb = dumb ? Signals.register("INT", this::raise) : null;
-        Attributes attributes = hideControlKeys();
+        Terminal.SignalHandler previousHandler = terminal.handle(Terminal.Signal.INT, signal -> cancelRunningCommand());
+        Object previousDumbHandler = dumb ? Signals.register("INT", this::forwardInterruptSignal) : null;
+        Attributes attributes = disableControlCharEcho();
         try {
-            while (!ended && !shell.isOutputClosed()) {
-                stay();
-                showWaitingNotices();
-                sizeChanged();
-                String text = read();
-                if (text == null || !runText(text)) {
+            while (!stopRequested && !shell.isOutputClosed()) {
+                pinCurrentCluster();
+                printPendingNotices();
+                updateConsoleSize();
+                String text = readInput();
+                if (text == null || !runInput(text)) {
                     break;
                 }
             }
         } finally {
-            if (beforeDumb != null) {
-                Signals.unregister("INT", beforeDumb);
+            if (previousDumbHandler != null) {
+                Signals.unregister("INT", previousDumbHandler);
             }
-            terminal.handle(Terminal.Signal.INT, before);
+            terminal.handle(Terminal.Signal.INT, previousHandler);
             terminal.setAttributes(attributes);
-            runner = null;
+            replThread = null;
             // Clears a late interrupt from requestStop(), so that it does not affect the cleanup code.
             Thread.interrupted();
-            poll.close();
-            save();
-            if (shell.typedLines() != null) {
-                shell.typedLines().left();
+            poller.close();
+            saveHistory();
+            if (shell.replListener() != null) {
+                shell.replListener().onReplExit();
             }
             shell.leaveRepl();
-            shell.console().terminal(null);
+            shell.console().setTerminal(null);
         }
         return ExitCode.OK.code();
     }
@@ -261,11 +267,11 @@ public final class Repl {
      * Binds the session to the cluster that the poller found, unless a cluster is already selected. Otherwise commands
      * would go to a different cluster as soon as one is started.
      */
-    private void stay() {
-        String name = poll.latest().name();
-        if (shell.base().cluster() == null && name != null) {
-            shell.base(shell.base().withCluster(name));
-            followBase();
+    private void pinCurrentCluster() {
+        String name = poller.latest().name();
+        if (shell.baseSettings().cluster() == null && name != null) {
+            shell.setBaseSettings(shell.baseSettings().withCluster(name));
+            updatePolledCluster();
         }
     }
 
@@ -273,7 +279,7 @@ public final class Repl {
      * Turns off the terminal's echo of control characters, and returns the previous attributes. Otherwise {@code ^C}
      * would appear in the first line that an interrupted command prints.
      */
-    private Attributes hideControlKeys() {
+    private Attributes disableControlCharEcho() {
         Attributes before = terminal.getAttributes();
         Attributes quiet = new Attributes(before);
         quiet.setLocalFlag(Attributes.LocalFlag.ECHOCTL, false);
@@ -285,58 +291,63 @@ public final class Repl {
      * Shows the prompt and reads the next input. Returns an empty string after Ctrl-C, and null at the end of input or
      * when the REPL is stopped.
      */
-    private String read() {
+    private String readInput() {
         try {
-            shownPrompt = prompt();
-            if (search != null) {
-                search.begin();
+            shownPrompt = renderPrompt();
+            if (historySearch != null) {
+                historySearch.reset();
             }
             return reader.readLine(shownPrompt);
         } catch (UserInterruptException e) {
-            return ended ? null : "";
+            return stopRequested ? null : "";
         } catch (EndOfFileException e) {
             return null;
         }
     }
 
-    private void save() {
+    private void saveHistory() {
         try {
             reader.getHistory().save();
         } catch (IOException e) {
-            shell.note("the history was not saved: " + e.getMessage());
+            shell.printInfo("the history was not saved: " + e.getMessage());
         }
     }
 
-    private void banner() {
-        if (shell.base().quiet()) {
+    private void printBanner() {
+        if (shell.baseSettings().quiet()) {
             return;
         }
-        ClusterPoll.Seen seen = poll.latest();
+        ReplClusterPoller.PollResult result = poller.latest();
         Console console = shell.console();
-        boolean answers = seen.view() != null && seen.view().up() > 0;
-        String cluster = seen.name() == null
+        boolean isReachable = result.view() != null && result.view().upCount() > 0;
+        String cluster = result.name() == null
                 ? "no cluster is running; 'cluster up --detach' starts one"
-                : !answers
-                        ? "cluster " + seen.name() + ", no node responds"
-                                + (poll.isDown() ? "; 'cluster up " + seen.name() + "' starts it" : "")
-                        : "cluster " + seen.name() + ", " + seen.view().up() + " of "
-                                + seen.view().nodes().size() + " nodes up, "
-                                + Words.count(seen.view().map().dataGroups().size(), "group");
-        console.line(console.paint(Color.BOLD, "kvctl " + Build.CURRENT.version()) + "  " + cluster);
-        console.line(console.paint(
+                : !isReachable
+                        ? "cluster " + result.name() + ", no node responds"
+                                + (poller.isLocalClusterStopped()
+                                        ? "; 'cluster up " + result.name() + "' starts it"
+                                        : "")
+                        : "cluster " + result.name() + ", " + result.view().upCount() + " of "
+                                + result.view().nodes().size() + " nodes up, "
+                                + CliText.formatCount(
+                                        result.view().map().dataGroups().size(), "group");
+        console.println(console.colorize(Color.BOLD, "kvctl " + Build.CURRENT.version()) + "  " + cluster);
+        console.println(console.colorize(
                 Color.DIM, "Type ? for help, 'help prompt' for the next line, TAB to complete, \\q to leave."));
     }
 
-    private String prompt() {
+    private String renderPrompt() {
         String pattern = settings.get("prompt");
-        boolean colors = !dumb && shell.console().colorsOut();
-        String text = colors ? ReplPrompt.painted(poll.latest(), pattern) : ReplPrompt.text(poll.latest(), pattern);
+        boolean colors = !dumb && shell.console().usesColorOnOut();
+        String text = colors
+                ? ReplPrompt.renderColored(poller.latest(), pattern)
+                : ReplPrompt.renderPlain(poller.latest(), pattern);
         return text.replace("%", "%%");
     }
 
-    private void sizeChanged() {
+    private void updateConsoleSize() {
         if (!dumb) {
-            shell.console().size(terminal.getWidth(), terminal.getHeight());
+            shell.console().setSize(terminal.getWidth(), terminal.getHeight());
         }
     }
 
@@ -347,57 +358,58 @@ public final class Repl {
      *
      * @return false if the REPL should exit
      */
-    boolean runText(String text) {
-        List<CommandReader.Command> all = CommandReader.all(text).stream()
+    boolean runInput(String text) {
+        List<CommandReader.Command> all = CommandReader.readAll(text).stream()
                 .filter(each -> !each.parsed().tokens().isEmpty()
-                        || each.parsed().state() == Tokenizer.State.BAD
-                        || each.parsed().comment() >= 0)
+                        || each.parsed().state() == Tokenizer.State.INVALID
+                        || each.parsed().commentOffset() >= 0)
                 .toList();
-        shell.uncancel();
-        busy = true;
+        shell.clearCancellation();
+        commandRunning = true;
         try {
-            boolean goesOn = true;
-            for (int i = 0; i < all.size() && goesOn; i++) {
+            boolean proceed = true;
+            for (int i = 0; i < all.size() && proceed; i++) {
                 if (all.size() > 1) {
                     shell.echo(all.get(i).text());
-                    shell.at(Position.of("pasted", all.get(i)));
+                    shell.setPosition(ScriptPosition.of("pasted", all.get(i)));
                 }
-                boolean leaves = leaves(all.get(i).parsed());
-                goesOn = !leaves
+                boolean isExit = isExitCommand(all.get(i).parsed());
+                proceed = !isExit
                         && run(all.get(i), CommandHistory.isPrivate(text, all.get(i))) == 0
                         && !shell.isCancelled()
                         && !shell.isOutputClosed();
-                if (!goesOn) {
-                    tellNotRun(text, all.subList(i + 1, all.size()));
+                if (!proceed) {
+                    reportSkippedCommands(text, all.subList(i + 1, all.size()));
                 }
-                if (leaves) {
+                if (isExit) {
                     return false;
                 }
             }
-        } catch (Console.Closed e) {
+        } catch (Console.BrokenPipeException e) {
             return false; // The terminal has been closed.
         } finally {
-            shell.at(null);
-            busy = false;
+            shell.setPosition(null);
+            commandRunning = false;
             shell.console().flush();
         }
         return true;
     }
 
-    private void tellNotRun(String entered, List<CommandReader.Command> rest) {
-        int commands = (int)
-                rest.stream().filter(each -> !each.parsed().tokens().isEmpty()).count();
+    private void reportSkippedCommands(String entered, List<CommandReader.Command> skipped) {
+        int commands = (int) skipped.stream()
+                .filter(each -> !each.parsed().tokens().isEmpty())
+                .count();
         if (commands > 0) {
-            String were = commands == 1 ? " was" : " were";
-            boolean areInHistory = rest.stream().noneMatch(each -> CommandHistory.isPrivate(entered, each));
+            String verb = commands == 1 ? " was" : " were";
+            boolean areInHistory = skipped.stream().noneMatch(each -> CommandHistory.isPrivate(entered, each));
             shell.console()
-                    .note("Stopped: " + Words.count(commands, "more line") + were + " not run."
+                    .printErr("Stopped: " + CliText.formatCount(commands, "more line") + verb + " not run."
                             + (areInHistory ? " All of them are in the history." : ""));
         }
     }
 
-    private static boolean leaves(Tokenizer.Line line) {
-        String first = line.tokens().isEmpty() ? "" : CommandRun.own(line.words())[0];
+    private static boolean isExitCommand(Tokenizer.Line line) {
+        String first = line.tokens().isEmpty() ? "" : LineExecutor.stripPastePrefix(line.args())[0];
         return first.equalsIgnoreCase("exit") || first.equalsIgnoreCase("quit") || first.equals("\\q");
     }
 
@@ -408,44 +420,44 @@ public final class Repl {
      * @return the exit code of the command
      */
     private int run(CommandReader.Command typed, boolean isPrivate) {
-        String text = meant(typed.text());
-        Tokenizer.Line line = Tokenizer.split(text);
-        TypedLines listener = shell.typedLines();
-        boolean isComment = line.tokens().isEmpty() && line.state() != Tokenizer.State.BAD;
-        int before = PastePrefix.before(line.words());
-        boolean isOwn = !isComment
+        String text = expandAliases(typed.text());
+        Tokenizer.Line line = Tokenizer.tokenize(text);
+        ReplListener listener = shell.replListener();
+        boolean isComment = line.tokens().isEmpty() && line.state() != Tokenizer.State.INVALID;
+        int prefixTokens = PastePrefix.countPrefixTokens(line.args());
+        boolean isMeta = !isComment
                 && !line.tokens().isEmpty()
-                && line.tokens().get(before).text().startsWith("\\");
+                && line.tokens().get(prefixTokens).text().startsWith("\\");
         if (!line.tokens().isEmpty()) {
-            text = text.substring(line.tokens().get(isOwn ? before : 0).start());
-            line = Tokenizer.split(text);
+            text = text.substring(line.tokens().get(isMeta ? prefixTokens : 0).start());
+            line = Tokenizer.tokenize(text);
         }
         if (!isComment) {
-            shell.begin();
+            shell.resetSettings();
             if (listener != null) {
-                listener.begins();
+                listener.onCommandStart();
             }
         }
-        int code = isComment ? 0 : isOwn ? backslash.run(text, line) : runCommand(text, line);
-        if (listener != null && !isPrivate && listener == shell.typedLines()) {
-            listener.ended(text, line, isOwn ? 0 : code);
+        int code = isComment ? 0 : isMeta ? metaCommands.run(text, line) : runCommand(text, line);
+        if (listener != null && !isPrivate && listener == shell.replListener()) {
+            listener.onCommandFinish(text, line, isMeta ? 0 : code);
         }
         return code;
     }
 
     /** Returns the line with aliases and upper-case command names replaced by the canonical names. */
-    String meant(String text) {
-        return InputAliases.meant(root, text);
+    String expandAliases(String text) {
+        return InputAliases.canonicalize(root, text);
     }
 
     /** Runs a regular (non-backslash) command, prints its timing if that is enabled, and returns its exit code. */
     int runCommand(String text, Tokenizer.Line line) {
-        if (line.state() == Tokenizer.State.BAD) {
-            String caret = " ".repeat(Math.max(0, line.problemAt())) + "^";
+        if (line.state() == Tokenizer.State.INVALID) {
+            String caret = " ".repeat(Math.max(0, line.errorOffset())) + "^";
             return shell.errors()
                     .report(UserException.usage(
-                            Character.toUpperCase(line.problem().charAt(0))
-                                    + line.problem().substring(1) + ".",
+                            Character.toUpperCase(line.error().charAt(0))
+                                    + line.error().substring(1) + ".",
                             text.indexOf('\n') < 0 && !dumb && shell.position() == null
                                     ? "here\n" + text + "\n" + caret
                                     : null));
@@ -454,36 +466,36 @@ public final class Repl {
             // Such text can only come from the external editor, because the line reader waits for the closing quote.
             return shell.errors().report(UserException.usage("A quote is opened and never closed.", null));
         }
-        shell.takeAnswer();
-        shell.console().separate();
-        int code = CommandRun.run(shell, commands, line);
-        Shell.Answer answer = shell.takeAnswer();
-        if (answer != null && line.pipe() == null && settings.isOn("timing")) {
-            shell.note(timing(answer));
+        shell.takeLastResult();
+        shell.console().markCommandBoundary();
+        int code = LineExecutor.run(shell, commands, line);
+        Shell.TimedResult response = shell.takeLastResult();
+        if (response != null && line.pipe() == null && settings.isOn("timing")) {
+            shell.printInfo(formatTiming(response));
         }
-        followBase();
+        updatePolledCluster();
         return code;
     }
 
-    private static String timing(Shell.Answer answer) {
-        Result result = answer.result();
+    private static String formatTiming(Shell.TimedResult response) {
+        Result result = response.result();
         String shard = result.shardId() < 0 ? "" : "  shard " + result.shardId() + " @ " + result.node();
         String index = result.index() == 0 ? "" : "  index " + result.index();
-        return String.format(Locale.ROOT, "%.1f ms%s%s", answer.ms(), shard, index);
+        return String.format(Locale.ROOT, "%.1f ms%s%s", response.latencyMs(), shard, index);
     }
 
     /**
      * Handles Ctrl-C by cancelling the running command. A second Ctrl-C also interrupts the thread, which stops
      * commands that do not check for cancellation.
      */
-    private void interrupt() {
-        if (!busy) {
+    private void cancelRunningCommand() {
+        if (!commandRunning) {
             return;
         }
-        boolean again = shell.isCancelled();
+        boolean alreadyCancelled = shell.isCancelled();
         shell.cancel();
-        Thread thread = runner;
-        if (again && thread != null) {
+        Thread thread = replThread;
+        if (alreadyCancelled && thread != null) {
             thread.interrupt();
         }
     }
@@ -492,14 +504,14 @@ public final class Repl {
      * Forwards SIGINT to JLine's dumb terminal, which does not receive signals itself. Starts a new line first, because
      * the underlying terminal has echoed {@code ^C}.
      */
-    private void raise() {
+    private void forwardInterruptSignal() {
         terminal.writer().println();
         terminal.flush();
         terminal.raise(Terminal.Signal.INT);
     }
 
-    private void followBase() {
-        poll.follow(shell.base());
+    private void updatePolledCluster() {
+        poller.switchCluster(shell.baseSettings());
     }
 
     /**
@@ -507,23 +519,23 @@ public final class Repl {
      * a line, and otherwise before the next prompt. A visible prompt is redrawn to show the current state of the
      * cluster.
      */
-    private void looked(List<String> news) {
-        if (ended) {
+    private void onPollCompleted(List<String> notices) {
+        if (stopRequested) {
             return;
         }
         if (settings.isOn("notices")) {
-            keep(news);
+            enqueueNotices(notices);
         }
         if (dumb || !reader.isReading()) {
             return;
         }
         for (String notice : takeNotices()) {
-            showPrompt(prompt());
-            reader.printAbove(shell.console().paint(Color.YELLOW, notice));
+            setPrompt(renderPrompt());
+            reader.printAbove(shell.console().colorize(Color.YELLOW, notice));
         }
-        String now = prompt();
-        if (!now.equals(shownPrompt)) {
-            showPrompt(now);
+        String currentPrompt = renderPrompt();
+        if (!currentPrompt.equals(shownPrompt)) {
+            setPrompt(currentPrompt);
             try {
                 reader.callWidget(LineReader.REDISPLAY);
             } catch (IllegalStateException e) {
@@ -532,55 +544,55 @@ public final class Repl {
         }
     }
 
-    private void showPrompt(String prompt) {
+    private void setPrompt(String prompt) {
         shownPrompt = prompt;
         reader.setPrompt(prompt);
     }
 
-    private void keep(List<String> news) {
+    private void enqueueNotices(List<String> notices) {
         String time = LocalTime.now()
                 .truncatedTo(ChronoUnit.SECONDS)
                 .format(java.time.format.DateTimeFormatter.ofPattern("HH:mm:ss"));
-        synchronized (waitingNotices) {
-            news.forEach(each -> waitingNotices.add("[" + time + "] " + each));
+        synchronized (pendingNotices) {
+            notices.forEach(each -> pendingNotices.add("[" + time + "] " + each));
         }
     }
 
     /**
-     * Removes and returns the pending notices, rate-limited to {@value #NOTICES_MOST} in two seconds. Excess notices
+     * Removes and returns the pending notices, rate-limited to {@value #MAX_NOTICES_PER_WINDOW} in two seconds. Excess notices
      * are dropped, and one additional line reports their number.
      */
     private List<String> takeNotices() {
-        synchronized (waitingNotices) {
+        synchronized (pendingNotices) {
             List<String> taken = new ArrayList<>();
             long now = System.nanoTime();
-            if (now - noticesSinceNs > NOTICES_WINDOW_NS) {
-                noticesSinceNs = now;
+            if (now - noticeWindowStartNs > NOTICE_WINDOW_NS) {
+                noticeWindowStartNs = now;
                 noticesShown = 0;
             }
-            while (!waitingNotices.isEmpty() && noticesShown < NOTICES_MOST) {
-                taken.add(waitingNotices.poll());
+            while (!pendingNotices.isEmpty() && noticesShown < MAX_NOTICES_PER_WINDOW) {
+                taken.add(pendingNotices.poll());
                 noticesShown++;
             }
-            if (noticesShown == NOTICES_MOST && waitingNotices.size() > 0) {
+            if (noticesShown == MAX_NOTICES_PER_WINDOW && pendingNotices.size() > 0) {
                 noticesShown++;
-                taken.add("... and " + waitingNotices.size() + " more changes; 'status' shows how the cluster is now");
+                taken.add("... and " + pendingNotices.size() + " more changes; 'status' shows how the cluster is now");
             }
-            if (noticesShown > NOTICES_MOST) {
-                waitingNotices.clear();
+            if (noticesShown > MAX_NOTICES_PER_WINDOW) {
+                pendingNotices.clear();
             }
             return taken;
         }
     }
 
-    private void showWaitingNotices() {
+    private void printPendingNotices() {
         for (String notice : takeNotices()) {
-            shell.console().note(shell.console().paintErr(Color.YELLOW, notice));
+            shell.console().printErr(shell.console().colorizeErr(Color.YELLOW, notice));
         }
     }
 
     /** Enables or disables the grey inline suggestions from the history. Has no effect on a dumb terminal. */
-    void suggest(boolean on) {
+    void setSuggestionsEnabled(boolean on) {
         if (dumb) {
             return;
         }

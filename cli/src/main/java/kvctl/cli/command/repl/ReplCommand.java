@@ -1,7 +1,7 @@
 package kvctl.cli.command.repl;
 
 import java.util.concurrent.Callable;
-import kvctl.cli.core.shell.Runner;
+import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -13,9 +13,9 @@ import picocli.CommandLine.Command;
         footer = {"  Talk to the current cluster:", "    kvctl repl", "  Talk to another one:", "    kvctl -c demo"})
 public final class ReplCommand implements Callable<Integer> {
     private final Shell shell;
-    private final Runner commands;
+    private final CommandRunner commands;
 
-    public ReplCommand(Shell shell, Runner commands) {
+    public ReplCommand(Shell shell, CommandRunner commands) {
         this.shell = shell;
         this.commands = commands;
     }
@@ -29,7 +29,7 @@ public final class ReplCommand implements Callable<Integer> {
             throw UserException.usage(
                     "The prompt needs a terminal.", "kvctl -e 'COMMAND', kvctl -f FILE, or commands on stdin");
         }
-        shell.base(shell.settings());
+        shell.setBaseSettings(shell.settings());
         return Repl.run(shell, commands);
     }
 }

@@ -16,11 +16,11 @@ import picocli.CommandLine;
  * comments.
  */
 final class ReplHighlighter implements Highlighter {
-    private static final AttributedStyle KNOWN = AttributedStyle.DEFAULT.bold();
-    private static final AttributedStyle BAD = AttributedStyle.DEFAULT.foreground(AttributedStyle.RED);
-    private static final AttributedStyle OPTION = AttributedStyle.DEFAULT.foreground(AttributedStyle.CYAN);
-    private static final AttributedStyle QUOTED = AttributedStyle.DEFAULT.foreground(AttributedStyle.GREEN);
-    private static final AttributedStyle COMMENT = AttributedStyle.DEFAULT.faint();
+    private static final AttributedStyle COMMAND_STYLE = AttributedStyle.DEFAULT.bold();
+    private static final AttributedStyle ERROR_STYLE = AttributedStyle.DEFAULT.foreground(AttributedStyle.RED);
+    private static final AttributedStyle OPTION_STYLE = AttributedStyle.DEFAULT.foreground(AttributedStyle.CYAN);
+    private static final AttributedStyle QUOTED_STYLE = AttributedStyle.DEFAULT.foreground(AttributedStyle.GREEN);
+    private static final AttributedStyle COMMENT_STYLE = AttributedStyle.DEFAULT.faint();
 
     private final CommandLine root;
 
@@ -31,9 +31,9 @@ final class ReplHighlighter implements Highlighter {
     @Override
     public AttributedString highlight(LineReader reader, String buffer) {
         AttributedStyle[] styles = new AttributedStyle[buffer.length()];
-        for (CommandReader.Command each : CommandReader.all(buffer)) {
-            AttributedStyle[] own = styles(each);
-            System.arraycopy(own, 0, styles, each.start(), own.length);
+        for (CommandReader.Command each : CommandReader.readAll(buffer)) {
+            AttributedStyle[] commandStyles = computeStyles(each);
+            System.arraycopy(commandStyles, 0, styles, each.start(), commandStyles.length);
         }
         AttributedStringBuilder out = new AttributedStringBuilder();
         for (int i = 0; i < styles.length; i++) {
@@ -42,68 +42,70 @@ final class ReplHighlighter implements Highlighter {
         return out.toAttributedString();
     }
 
-    private AttributedStyle[] styles(CommandReader.Command typed) {
+    private AttributedStyle[] computeStyles(CommandReader.Command typed) {
         Tokenizer.Line line = typed.parsed();
         int length = typed.text().length();
         AttributedStyle[] styles = new AttributedStyle[length];
         CommandLine command = root;
-        boolean values = false;
+        boolean inArgs = false;
         List<Tokenizer.Token> tokens = line.tokens();
-        int before = PastePrefix.before(line.words());
-        for (int i = 0; i < before; i++) {
-            boolean ours = tokens.get(i).text().equals("kvctl");
-            paint(styles, tokens.get(i).start(), tokens.get(i).end(), ours ? KNOWN : COMMENT);
+        int prefixTokens = PastePrefix.countPrefixTokens(line.args());
+        for (int i = 0; i < prefixTokens; i++) {
+            boolean isKeyword = tokens.get(i).text().equals("kvctl");
+            applyStyle(styles, tokens.get(i).start(), tokens.get(i).end(), isKeyword ? COMMAND_STYLE : COMMENT_STYLE);
         }
-        for (int i = before; i < tokens.size(); i++) {
+        for (int i = prefixTokens; i < tokens.size(); i++) {
             Tokenizer.Token token = tokens.get(i);
             AttributedStyle style = null;
-            String name = values ? null : InputAliases.name(command, token.text());
-            CommandLine next = values ? null : InputAliases.command(command, token.text());
+            String name = inArgs ? null : InputAliases.canonicalCommandName(command, token.text());
+            CommandLine next = inArgs ? null : InputAliases.findSubcommand(command, token.text());
             boolean typing = token.end() == length;
-            if (i == before && token.text().startsWith("\\")) {
-                style = MetaCommands.NAMES.contains(token.text()) ? KNOWN : typing ? null : BAD;
-                values = true;
+            if (i == prefixTokens && token.text().startsWith("\\")) {
+                style = MetaCommands.NAMES.contains(token.text()) ? COMMAND_STYLE : typing ? null : ERROR_STYLE;
+                inArgs = true;
             } else if (token.quote() != 0) {
-                style = QUOTED;
-                values = true;
+                style = QUOTED_STYLE;
+                inArgs = true;
             } else if (token.text().startsWith("-") && token.text().length() > 1) {
-                style = isOption(command, token.text()) ? OPTION : values || typing ? null : BAD;
+                style = isOption(command, token.text()) ? OPTION_STYLE : inArgs || typing ? null : ERROR_STYLE;
             } else if (name != null) {
-                style = KNOWN;
+                style = COMMAND_STYLE;
                 command = next == null ? command : next;
-                values = next == null;
-            } else if (!values && !command.getSubcommands().isEmpty() && !isValueOf(command, tokens, i)) {
-                boolean ours = List.of("exit", "quit", "kvctl").contains(token.text());
-                style = i == before && ours ? KNOWN : typing ? null : BAD;
+                inArgs = next == null;
+            } else if (!inArgs && !command.getSubcommands().isEmpty() && !isOptionValue(command, tokens, i)) {
+                boolean isKeyword = List.of("exit", "quit", "kvctl").contains(token.text());
+                style = i == prefixTokens && isKeyword ? COMMAND_STYLE : typing ? null : ERROR_STYLE;
             } else {
-                values = values || command.getSubcommands().isEmpty();
+                inArgs = inArgs || command.getSubcommands().isEmpty();
             }
-            paint(styles, token.start(), token.end(), style);
+            applyStyle(styles, token.start(), token.end(), style);
         }
-        if (line.comment() >= 0) {
-            paint(styles, line.comment(), length, COMMENT);
+        if (line.commentOffset() >= 0) {
+            applyStyle(styles, line.commentOffset(), length, COMMENT_STYLE);
         }
-        if (line.state() == Tokenizer.State.BAD) {
-            paint(styles, line.problemAt(), length, BAD);
+        if (line.state() == Tokenizer.State.INVALID) {
+            applyStyle(styles, line.errorOffset(), length, ERROR_STYLE);
         }
         return styles;
     }
 
-    private static boolean isOption(CommandLine command, String word) {
-        int equals = word.indexOf('=');
-        return word.equals("--")
-                || command.getCommandSpec().optionsMap().containsKey(equals < 0 ? word : word.substring(0, equals));
+    private static boolean isOption(CommandLine command, String token) {
+        int equals = token.indexOf('=');
+        return token.equals("--")
+                || command.getCommandSpec().optionsMap().containsKey(equals < 0 ? token : token.substring(0, equals));
     }
 
     /** Returns whether the token at {@code index} is the value of the option that precedes it. */
-    private static boolean isValueOf(CommandLine command, List<Tokenizer.Token> tokens, int at) {
-        var option = at == 0
+    private static boolean isOptionValue(CommandLine command, List<Tokenizer.Token> tokens, int index) {
+        var option = index == 0
                 ? null
-                : command.getCommandSpec().optionsMap().get(tokens.get(at - 1).text());
+                : command.getCommandSpec()
+                        .optionsMap()
+                        .get(tokens.get(index - 1).text());
         return option != null && option.arity().max() > 0;
     }
 
-    private static void paint(AttributedStyle[] styles, int start, int end, AttributedStyle style) {
+    private static void applyStyle(AttributedStyle[] styles, int start, int end, AttributedStyle style) {
         for (int i = start; i < end; i++) {
             styles[i] = style;
         }

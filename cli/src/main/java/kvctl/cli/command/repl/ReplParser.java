@@ -2,9 +2,9 @@ package kvctl.cli.command.repl;
 
 import java.util.ArrayList;
 import java.util.List;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.CommandReader;
 import kvctl.cli.core.syntax.Tokenizer;
-import kvctl.cli.core.syntax.Words;
 import org.jline.reader.CompletingParsedLine;
 import org.jline.reader.EOFError;
 import org.jline.reader.ParsedLine;
@@ -15,15 +15,15 @@ final class ReplParser implements Parser {
     @Override
     public ParsedLine parse(String line, int cursor, ParseContext context) {
         if (context == ParseContext.ACCEPT_LINE || context == ParseContext.UNSPECIFIED) {
-            if (last(line).isOpen()) {
+            if (lastCommand(line).isIncomplete()) {
                 throw new EOFError(-1, -1, "the command goes on", null);
             }
         }
-        return new Line(line, cursor);
+        return new CompletionLine(line, cursor);
     }
 
-    private static CommandReader.Command last(String text) {
-        List<CommandReader.Command> all = CommandReader.all(text);
+    private static CommandReader.Command lastCommand(String text) {
+        List<CommandReader.Command> all = CommandReader.readAll(text);
         return all.get(all.size() - 1);
     }
 
@@ -36,29 +36,28 @@ final class ReplParser implements Parser {
     /**
      * The tokens of the current command up to the cursor. The last token is the one under the cursor, and may be empty.
      */
-    static final class Line implements CompletingParsedLine {
+    static final class CompletionLine implements CompletingParsedLine {
         private final String line;
         private final int cursor;
         private final List<String> words = new ArrayList<>();
-        private final Tokenizer.Token last;
-        private final int lastLength;
+        private final Tokenizer.Token cursorToken;
+        private final int cursorTokenLength;
 
-        Line(String line, int cursor) {
+        CompletionLine(String line, int cursor) {
             this.line = line;
             this.cursor = cursor;
-            CommandReader.Command typed = last(line.substring(0, cursor));
+            CommandReader.Command typed = lastCommand(line.substring(0, cursor));
             int length = typed.text().length();
             List<Tokenizer.Token> tokens = typed.text()
                             .strip()
-                            .equals(
-                                    "\\") // A lone backslash is the start of a backslash command, not a line
-                                          // continuation.
+                            .equals("\\") // A lone backslash is the start of a backslash command, not a line
+                    // continuation.
                     ? List.of(new Tokenizer.Token("\\", length - 1, length, (char) 0))
                     : typed.parsed().tokens();
-            Tokenizer.Token end = tokens.isEmpty() ? null : tokens.get(tokens.size() - 1);
-            boolean inside = end != null && end.end() == length;
-            last = inside ? end : null;
-            lastLength = inside ? length - end.start() : 0;
+            Tokenizer.Token lastToken = tokens.isEmpty() ? null : tokens.get(tokens.size() - 1);
+            boolean inside = lastToken != null && lastToken.end() == length;
+            cursorToken = inside ? lastToken : null;
+            cursorTokenLength = inside ? length - lastToken.start() : 0;
             tokens.forEach(token -> words.add(token.text()));
             if (!inside) {
                 words.add("");
@@ -102,12 +101,12 @@ final class ReplParser implements Parser {
         @Override
         public CharSequence escape(CharSequence candidate, boolean complete) {
             String text = candidate.toString();
-            if (text.isEmpty() && !complete && last == null) {
+            if (text.isEmpty() && !complete && cursorToken == null) {
                 // The result must stay empty, because JLine deletes that many characters before it shows its menu.
                 return text;
             }
-            String quoted = Words.quoted(text);
-            boolean isQuoted = !quoted.equals(text) || last != null && last.quote() != 0;
+            String quoted = CliText.quote(text);
+            boolean isQuoted = !quoted.equals(text) || cursorToken != null && cursorToken.quote() != 0;
             if (!isQuoted) {
                 return text;
             }
@@ -117,7 +116,7 @@ final class ReplParser implements Parser {
 
         @Override
         public int rawWordCursor() {
-            return lastLength;
+            return cursorTokenLength;
         }
 
         @Override

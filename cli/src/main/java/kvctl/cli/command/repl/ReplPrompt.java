@@ -5,51 +5,51 @@ import kvctl.cluster.view.ClusterView;
 
 /** Renders the REPL's prompt from the latest poll result. It never sends a request to the cluster. */
 final class ReplPrompt {
-    private static final long STALE_MS = 3_000;
+    private static final long STALE_AFTER_MS = 3_000;
 
     private ReplPrompt() {}
 
     /**
      * Renders the prompt as plain text. A leading {@code ~} indicates that the poll result is stale.
      *
-     * @param pattern the prompt template; see {@link ReplSettings#PROMPT}
+     * @param pattern the prompt template; see {@link ReplSettings#DEFAULT_PROMPT}
      */
-    static String text(ClusterPoll.Seen seen, String pattern) {
-        ClusterView view = seen.view();
-        String name = seen.name();
+    static String renderPlain(ReplClusterPoller.PollResult result, String pattern) {
+        ClusterView view = result.view();
+        String name = result.name();
         if (name == null) {
             return "(not connected)> ";
         }
-        if (view == null || view.up() == 0) {
+        if (view == null || view.upCount() == 0) {
             return name + " (not connected)> ";
         }
-        int down = view.nodes().size() - view.up();
-        int served = view.servedShards();
+        int down = view.nodes().size() - view.upCount();
+        int served = view.servedShardCount();
         int shards = view.map().shardGroups().length;
-        int faults = view.faults().size();
+        int faults = view.faultIds().size();
         String problems = (served < shards ? " NO-QUORUM" : down > 0 ? " !" + down : "")
                 + (faults > 0 ? " faults:" + faults : "");
         String text = pattern.replace("{cluster}", name)
-                .replace("{up}", Integer.toString(view.up()))
+                .replace("{up}", Integer.toString(view.upCount()))
                 .replace("{nodes}", Integer.toString(view.nodes().size()))
                 .replace("{served}", Integer.toString(served))
                 .replace("{shards}", Integer.toString(shards))
                 .replace("{problems}", problems);
-        return (seen.ageMs() > STALE_MS ? "~" : "") + text;
+        return (result.ageMs() > STALE_AFTER_MS ? "~" : "") + text;
     }
 
     /** Renders the prompt with ANSI colours. */
-    static String painted(ClusterPoll.Seen seen, String pattern) {
-        String text = text(seen, pattern);
-        text = text.replace("NO-QUORUM", Color.RED.on("NO-QUORUM"))
-                .replace("(not connected)", Color.YELLOW.on("(not connected)"));
-        int down = seen.view() == null
+    static String renderColored(ReplClusterPoller.PollResult result, String pattern) {
+        String text = renderPlain(result, pattern);
+        text = text.replace("NO-QUORUM", Color.RED.apply("NO-QUORUM"))
+                .replace("(not connected)", Color.YELLOW.apply("(not connected)"));
+        int down = result.view() == null
                 ? 0
-                : seen.view().nodes().size() - seen.view().up();
+                : result.view().nodes().size() - result.view().upCount();
         if (down > 0) {
-            text = text.replace(" !" + down, " " + Color.YELLOW.on("!" + down));
+            text = text.replace(" !" + down, " " + Color.YELLOW.apply("!" + down));
         }
-        String name = seen.name();
-        return name != null && text.startsWith(name) ? Color.BOLD.on(name) + text.substring(name.length()) : text;
+        String name = result.name();
+        return name != null && text.startsWith(name) ? Color.BOLD.apply(name) + text.substring(name.length()) : text;
     }
 }

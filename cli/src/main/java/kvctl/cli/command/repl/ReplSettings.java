@@ -8,7 +8,7 @@ import java.util.Map;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.shell.Consistency;
 import kvctl.cli.core.shell.Settings;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Reads;
 import kvctl.protocol.Ack;
 import kvctl.text.Durations;
@@ -16,25 +16,25 @@ import kvctl.text.UserException;
 
 /** Holds and validates the settings of a REPL session, which {@code \set} shows and changes. */
 final class ReplSettings {
-    static final String PROMPT = "{cluster} {up}/{nodes} s{served}/{shards}{problems}> ";
+    static final String DEFAULT_PROMPT = "{cluster} {up}/{nodes} s{served}/{shards}{problems}> ";
 
     /**
      * The value of the {@code "read"} and {@code "ack"} settings that selects the default from the cluster's topology.
      */
-    static final String AS_TOPOLOGY = "default";
+    static final String TOPOLOGY_DEFAULT = "default";
 
     private static final Map<String, String> DEFAULTS = new LinkedHashMap<>();
 
     static {
-        DEFAULTS.put("prompt", PROMPT);
+        DEFAULTS.put("prompt", DEFAULT_PROMPT);
         DEFAULTS.put("timing", "on");
         DEFAULTS.put("notices", "on");
         DEFAULTS.put("suggest", "on");
         DEFAULTS.put("format", "auto");
         DEFAULTS.put("vertical", "off");
         DEFAULTS.put("timeout", "2s");
-        DEFAULTS.put("read", AS_TOPOLOGY);
-        DEFAULTS.put("ack", AS_TOPOLOGY);
+        DEFAULTS.put("read", TOPOLOGY_DEFAULT);
+        DEFAULTS.put("ack", TOPOLOGY_DEFAULT);
     }
 
     private final Map<String, String> values = new LinkedHashMap<>(DEFAULTS);
@@ -46,8 +46,8 @@ final class ReplSettings {
      *     {@code "ack"} values
      */
     ReplSettings(Settings base) {
-        values.put("read", base.reads() == null ? AS_TOPOLOGY : Consistency.word(base.reads()));
-        values.put("ack", base.ack() == null ? AS_TOPOLOGY : Consistency.word(base.ack()));
+        values.put("read", base.reads() == null ? TOPOLOGY_DEFAULT : Consistency.format(base.reads()));
+        values.put("ack", base.ack() == null ? TOPOLOGY_DEFAULT : Consistency.format(base.ack()));
     }
 
     static List<String> names() {
@@ -69,55 +69,55 @@ final class ReplSettings {
      */
     void set(String name, String value) {
         if (!DEFAULTS.containsKey(name)) {
-            String near = Words.nearest(name, DEFAULTS.keySet());
+            String closest = CliText.findClosest(name, DEFAULTS.keySet());
             throw UserException.usage(
-                    "There is no setting '" + name + "'." + (near == null ? "" : " Did you mean '" + near + "'?"),
+                    "There is no setting '" + name + "'." + (closest == null ? "" : " Did you mean '" + closest + "'?"),
                     "\\set lists them");
         }
         switch (name) {
             case "timing", "notices", "suggest", "vertical" -> {
-                String word = value.toLowerCase(Locale.ROOT);
-                if (!word.equals("on") && !word.equals("off")) {
+                String lowerCase = value.toLowerCase(Locale.ROOT);
+                if (!lowerCase.equals("on") && !lowerCase.equals("off")) {
                     throw UserException.usage("'" + name + "' is on or off, not '" + value + "'.", null);
                 }
-                values.put(name, word);
+                values.put(name, lowerCase);
             }
-            case "format" -> values.put(name, format(value).word());
+            case "format" -> values.put(name, parseFormat(value).optionValue());
             case "timeout" -> {
                 Durations.parseMs(value);
                 values.put(name, value);
             }
             case "read" -> {
-                reads(value);
+                parseReadLevel(value);
                 values.put(name, value);
             }
             case "ack" -> {
-                ack(value);
+                parseAckLevel(value);
                 values.put(name, value);
             }
             default -> values.put(name, value);
         }
     }
 
-    static Reads reads(String word) {
-        return word.equals(AS_TOPOLOGY) ? null : Consistency.reads(word);
+    static Reads parseReadLevel(String text) {
+        return text.equals(TOPOLOGY_DEFAULT) ? null : Consistency.parseReadLevel(text);
     }
 
-    static Ack ack(String word) {
-        return word.equals(AS_TOPOLOGY) ? null : Consistency.ack(word);
+    static Ack parseAckLevel(String text) {
+        return text.equals(TOPOLOGY_DEFAULT) ? null : Consistency.parseAck(text);
     }
 
-    static Format format(String word) {
+    static Format parseFormat(String text) {
         for (Format format : Format.values()) {
-            if (format.word().equals(word.toLowerCase(Locale.ROOT))) {
+            if (format.optionValue().equals(text.toLowerCase(Locale.ROOT))) {
                 return format;
             }
         }
-        throw UserException.usage("'" + word + "' is not a format.", "auto, table, json, ndjson, csv, tsv or raw");
+        throw UserException.usage("'" + text + "' is not a format.", "auto, table, json, ndjson, csv, tsv or raw");
     }
 
     /** Returns one row per setting, with its name, current value and default value. */
-    List<String[]> rows() {
+    List<String[]> toTableRows() {
         List<String[]> rows = new ArrayList<>();
         values.forEach((name, value) -> rows.add(new String[] {name, value, DEFAULTS.get(name)}));
         return rows;

@@ -21,7 +21,7 @@ import kvctl.text.UserException;
  * until those shards have migrated.
  */
 final class QuorumPrecheck {
-    private static final long STEP_MS = 100;
+    private static final long POLL_INTERVAL_MS = 100;
 
     private QuorumPrecheck() {}
 
@@ -33,8 +33,8 @@ final class QuorumPrecheck {
      * @param expected the expected number of the newest configuration, or 0 for any
      * @throws UserException if an affected group is still unavailable after the wait
      */
-    static void require(Shell shell, Change change, long expected) {
-        Response.Reconfigured plan = plan(shell, change, expected);
+    static void requireQuorums(Shell shell, Change change, long expected) {
+        Response.Reconfigured plan = tryPlan(shell, change, expected);
         if (plan == null) {
             return;
         }
@@ -47,12 +47,13 @@ final class QuorumPrecheck {
         if (groupIds.isEmpty()) {
             return;
         }
-        long limitMs = Math.max(ClusterView.ELECTION_MS, shell.settings().requestMs());
-        List<FaultTolerance> waiting = shell.poll(limitMs, STEP_MS, () -> waiting(shell, groupIds), List::isEmpty);
-        if (!waiting.isEmpty()) {
+        long timeoutMs = Math.max(ClusterView.ELECTION_WAIT_MS, shell.settings().requestTimeoutMs());
+        List<FaultTolerance> unavailable =
+                shell.poll(timeoutMs, POLL_INTERVAL_MS, () -> findUnavailableGroups(shell, groupIds), List::isEmpty);
+        if (!unavailable.isEmpty()) {
             throw new UserException(
                     ExitCode.UNSAFE,
-                    String.join(" ", FaultTolerance.sentences(waiting))
+                    String.join(" ", FaultTolerance.describe(unavailable))
                             + " Until that is fixed, these shards could not move, and every other change would be refused.",
                     "kvctl status shows the details, kvctl start all starts the nodes; --yes makes the change anyway");
         }
@@ -62,9 +63,9 @@ final class QuorumPrecheck {
      * Returns the controller's plan for the change, or null if the controller rejects it. Submitting the change then
      * reports the reason, or an authorization error, which takes precedence.
      */
-    private static Response.Reconfigured plan(Shell shell, Change change, long expected) {
+    private static Response.Reconfigured tryPlan(Shell shell, Change change, long expected) {
         try {
-            return shell.connection().plan(change, expected);
+            return shell.connection().planReconfiguration(change, expected);
         } catch (UserException e) {
             return null;
         } catch (KvException e) {
@@ -79,11 +80,11 @@ final class QuorumPrecheck {
      * Returns those of the given groups that cannot serve writes now. Groups that have not joined yet are not in the
      * shard map and are therefore skipped.
      */
-    private static List<FaultTolerance> waiting(Shell shell, Set<Integer> groupIds) {
-        ClusterView view = shell.connection().view(shell.connection().map());
+    private static List<FaultTolerance> findUnavailableGroups(Shell shell, Set<Integer> groupIds) {
+        ClusterView view = shell.connection().fetchView(shell.connection().map());
         return view.map().dataGroups().stream()
                 .filter(group -> groupIds.contains(group.groupId()))
-                .filter(group -> view.leader(group.groupId()) == null || !isCopying(view, group))
+                .filter(group -> view.leader(group.groupId()) == null || !hasReplicaCatchingUp(view, group))
                 .map(group -> FaultTolerance.of(view, group))
                 .filter(group -> !group.quorum().isServing())
                 .toList();
@@ -93,7 +94,7 @@ final class QuorumPrecheck {
      * Returns whether one of the group's assigned nodes is still copying its data. The shard map lists the target
      * membership, and until the new replicas have caught up, the old ones vote in their place.
      */
-    private static boolean isCopying(ClusterView view, ShardMap.Group group) {
+    private static boolean hasReplicaCatchingUp(ClusterView view, ShardMap.Group group) {
         return group.nodeIds().stream()
                 .map(view::node)
                 .filter(node -> node != null && node.isUp())

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.LostQuorums;
 import kvctl.cluster.view.WipedNode;
@@ -27,16 +27,16 @@ import kvctl.text.Durations;
  */
 final class DoctorChecks {
     private static final long DAY_MS = 86_400_000;
-    private static final long CLOCK_MS = 2_000;
+    private static final long MAX_CLOCK_SKEW_MS = 2_000;
 
     /**
      * The lowest open file limit that causes no warning. A node serves up to 1024 native protocol clients and as many
      * HTTP or RESP clients, and also needs descriptors for its files.
      */
-    private static final long FILES_LEAST = 4096;
+    private static final long MIN_OPEN_FILE_LIMIT = 4096;
 
-    private static final long CERTIFICATE_URGENT_MS = 7 * DAY_MS;
-    private static final long BACKUP_MS = 2 * DAY_MS;
+    private static final long URGENT_EXPIRY_THRESHOLD_MS = 7 * DAY_MS;
+    private static final long MAX_BACKUP_AGE_MS = 2 * DAY_MS;
 
     /**
      * A node's host health report, with the local times of the request and the response for estimating clock skew.
@@ -44,14 +44,14 @@ final class DoctorChecks {
      * @param sentMs when the request was sent, by this machine's clock
      * @param receivedMs when the response arrived, by this machine's clock
      */
-    record Answer(Vitals vitals, long askedMs, long answeredMs) {
+    record HealthSample(Vitals vitals, long sentMs, long receivedMs) {
         /**
          * Returns the smallest clock skew consistent with this sample, which is positive if the node's clock is ahead.
          * The slower the response, the less skew can be proven.
          */
-        long aheadMs() {
+        long clockSkewMs() {
             long nodeMs = vitals.nowMs();
-            return nodeMs > answeredMs ? nodeMs - answeredMs : Math.min(0, nodeMs - askedMs);
+            return nodeMs > receivedMs ? nodeMs - receivedMs : Math.min(0, nodeMs - sentMs);
         }
     }
 
@@ -65,25 +65,25 @@ final class DoctorChecks {
      * @param exposedSecrets the token and key files that all users can read
      * @param certificateExpiry the expiry times of the client's certificate, or null if it has none
      */
-    record Here(
+    record LocalInfo(
             String cluster,
-            String kvctl,
+            String commandPrefix,
             String build,
             long nowMs,
             boolean isLocal,
-            Map<String, List<FileFlaw>> data,
+            Map<String, List<FileFlaw>> dataDirProblems,
             List<String> wiped,
-            List<FileFlaw> secrets,
-            Tls.Ends ends) {}
+            List<FileFlaw> exposedSecrets,
+            Tls.Ends certificateExpiry) {}
 
-    private final Here here;
-    private final Map<String, Answer> answers;
+    private final LocalInfo local;
+    private final Map<String, HealthSample> samples;
     private final List<Finding> findings = new ArrayList<>();
-    private String check;
+    private String currentCheck;
 
-    private DoctorChecks(Here here, Map<String, Answer> answers) {
-        this.here = here;
-        this.answers = answers;
+    private DoctorChecks(LocalInfo local, Map<String, HealthSample> samples) {
+        this.local = local;
+        this.samples = samples;
     }
 
     /**
@@ -92,44 +92,45 @@ final class DoctorChecks {
      * @param builds the build that each node runs, by node id
      * @param samples the health reports by node name; nodes of older releases provide none
      */
-    static List<Finding> of(Here here, ClusterView view, Map<Integer, String> builds, Map<String, Answer> answers) {
-        DoctorChecks exam = new DoctorChecks(here, answers);
-        exam.nodes(view);
-        exam.groups(view);
-        exam.links(view);
-        exam.folders();
-        exam.disks(view);
-        exam.files();
-        exam.clocks();
-        exam.certificates();
-        exam.versions(view, builds);
-        exam.faults(view);
-        exam.backup();
-        return exam.findings;
+    static List<Finding> runAll(
+            LocalInfo local, ClusterView view, Map<Integer, String> builds, Map<String, HealthSample> samples) {
+        DoctorChecks checks = new DoctorChecks(local, samples);
+        checks.checkNodes(view);
+        checks.checkGroups(view);
+        checks.checkLinks(view);
+        checks.checkPermissions();
+        checks.checkDiskSpace(view);
+        checks.checkOpenFiles();
+        checks.checkClocks();
+        checks.checkCertificates();
+        checks.checkVersions(view, builds);
+        checks.checkInjectedFaults(view);
+        checks.checkBackupAge();
+        return checks.findings;
     }
 
     /**
      * Reports that the cluster is unreachable and runs the checks that need no node, since they may reveal the cause.
      */
-    static List<Finding> without(Here here, String why, String advice) {
-        DoctorChecks exam = new DoctorChecks(here, Map.of());
-        exam.check = "nodes";
-        exam.add(PROBLEM, null, why, advice);
-        exam.folders();
-        exam.certificates();
-        return exam.findings;
+    static List<Finding> runOfflineChecks(LocalInfo local, String reason, String advice) {
+        DoctorChecks checks = new DoctorChecks(local, Map.of());
+        checks.currentCheck = "nodes";
+        checks.addFinding(PROBLEM, null, reason, advice);
+        checks.checkPermissions();
+        checks.checkCertificates();
+        return checks.findings;
     }
 
-    private void add(Finding.Level level, String node, String text, String advice) {
-        findings.add(new Finding(level, check, node, text, advice));
+    private void addFinding(Finding.Level level, String node, String text, String advice) {
+        findings.add(new Finding(level, currentCheck, node, text, advice));
     }
 
     /**
      * Completes the current check by adding an OK finding with the given text, unless the check already has a finding.
      */
-    private void otherwise(String text) {
-        if (findings.stream().noneMatch(finding -> finding.check().equals(check))) {
-            add(OK, null, text, null);
+    private void passIfNoFindings(String text) {
+        if (findings.stream().noneMatch(finding -> finding.check().equals(currentCheck))) {
+            addFinding(OK, null, text, null);
         }
     }
 
@@ -137,265 +138,278 @@ final class DoctorChecks {
      * Acts like {@link #passIfNoFindings}, but only if at least one node sent a health report, because the check had
      * nothing to examine otherwise.
      */
-    private void otherwiseIfTold(String text) {
-        if (!answers.isEmpty()) {
-            otherwise(text);
+    private void passIfSampledAndNoFindings(String text) {
+        if (!samples.isEmpty()) {
+            passIfNoFindings(text);
         }
     }
 
-    private void eachNode(BiConsumer<String, Vitals> look) {
-        answers.forEach((node, answer) -> look.accept(node, answer.vitals()));
+    private void forEachHealthReport(BiConsumer<String, Vitals> action) {
+        samples.forEach((node, sample) -> action.accept(node, sample.vitals()));
     }
 
-    private String command(String words) {
-        return "'" + here.kvctl() + " " + words + "'";
+    private String quotedCommand(String args) {
+        return "'" + local.commandPrefix() + " " + args + "'";
     }
 
-    private void nodes(ClusterView view) {
-        check = "nodes";
+    private void checkNodes(ClusterView view) {
+        currentCheck = "nodes";
         for (ClusterView.Node node : view.nodes()) {
-            String name = node.place().name();
-            if (here.wiped().contains(name)) {
-                add(PROBLEM, name, WipedNode.text(name), sentence(WipedNode.hint(name)));
+            String name = node.info().name();
+            if (local.wiped().contains(name)) {
+                addFinding(PROBLEM, name, WipedNode.message(name), hintToSentence(WipedNode.recoveryHint(name)));
             } else if (!node.isUp()) {
-                String cure = switch (node.problem().code()) {
-                    case UNREACHABLE -> command("start " + name) + " starts it.";
+                String remedy = switch (node.problem().code()) {
+                    case UNREACHABLE -> quotedCommand("start " + name) + " starts it.";
                     case FORBIDDEN ->
-                        "If its certificate or its tokens were changed, " + command("restart " + name + " --at-once")
-                                + " has it read them.";
-                    default -> "If it is paused, " + command("resume " + name) + " ends that.";
+                        "If its certificate or its tokens were changed, "
+                                + quotedCommand("restart " + name + " --at-once") + " has it read them.";
+                    default -> "If it is paused, " + quotedCommand("resume " + name) + " ends that.";
                 };
-                String advice = here.isLocal()
-                        ? cure + " " + command("cluster logs " + name) + " shows what happened."
-                        : "Look at its process and its log on " + node.place().host() + ".";
-                add(PROBLEM, name, node.problem().getMessage(), advice);
-            } else if (WipedNode.is(node.status()) || WipedNode.isNew(node.status())) {
-                add(
+                String advice = local.isLocal()
+                        ? remedy + " " + quotedCommand("cluster logs " + name) + " shows what happened."
+                        : "Look at its process and its log on " + node.info().host() + ".";
+                addFinding(PROBLEM, name, node.problem().getMessage(), advice);
+            } else if (WipedNode.isWiped(node.status()) || WipedNode.isNew(node.status())) {
+                addFinding(
                         PROBLEM,
                         name,
                         name + " has an empty disk, and the others have not accepted it yet.",
-                        view.lost().isNothing()
+                        view.lostQuorums().isEmpty()
                                 ? "They do that by themselves once enough of them run: start those that do not."
                                 : null);
-            } else if (!answers.containsKey(name)) {
-                add(
+            } else if (!samples.containsKey(name)) {
+                addFinding(
                         WARNING,
                         name,
                         name + " tells nothing of its machine, so most checks leave it out.",
                         "Upgrade it if it runs an older release. Otherwise look at its disk and its name server.");
             }
         }
-        otherwise(view.up() == 1 ? "The node responds." : "All " + view.up() + " nodes respond.");
+        passIfNoFindings(view.upCount() == 1 ? "The node responds." : "All " + view.upCount() + " nodes respond.");
     }
 
-    private void groups(ClusterView view) {
-        check = "groups";
-        LostQuorums lost = view.lost();
-        if (!lost.isNothing()) {
-            add(PROBLEM, null, lost.text(), sentence(lost.wayOut(here.cluster())));
+    private void checkGroups(ClusterView view) {
+        currentCheck = "groups";
+        LostQuorums lost = view.lostQuorums();
+        if (!lost.isEmpty()) {
+            addFinding(PROBLEM, null, lost.describe(), hintToSentence(lost.recoveryHint(local.cluster())));
         }
         List<FaultTolerance> all = view.groups().stream()
                 .filter(group -> !lost.groups().contains(group.name()))
                 .map(group -> FaultTolerance.of(view, group))
                 .toList();
-        List<FaultTolerance> waiting =
+        List<FaultTolerance> unavailable =
                 all.stream().filter(group -> !group.quorum().isServing()).toList();
-        if (!waiting.isEmpty()) {
-            add(
+        if (!unavailable.isEmpty()) {
+            addFinding(
                     PROBLEM,
                     null,
-                    String.join(" ", FaultTolerance.sentences(waiting, all.size())),
-                    "Bring back the nodes that are missing or cut off. " + command("timeline")
+                    String.join(" ", FaultTolerance.describe(unavailable, all.size())),
+                    "Bring back the nodes that are missing or cut off. " + quotedCommand("timeline")
                             + " shows the elections.");
         }
         // Groups of one or two nodes can never tolerate a failure, so they cause no warning.
-        List<FaultTolerance> last = all.stream()
+        List<FaultTolerance> atRisk = all.stream()
                 .filter(group -> group.quorum().isServing()
                         && group.quorum().tolerableFailures() == 0
                         && group.quorum().memberCount() > 2)
                 .toList();
-        if (!last.isEmpty()) {
-            add(
+        if (!atRisk.isEmpty()) {
+            addFinding(
                     WARNING,
                     null,
                     String.join(
-                            " ", FaultTolerance.sentences(last, view.groups().size())),
-                    "Stop no other node until " + command("wait healthy") + " succeeds.");
+                            " ", FaultTolerance.describe(atRisk, view.groups().size())),
+                    "Stop no other node until " + quotedCommand("wait healthy") + " succeeds.");
         }
-        if (lost.isNothing() && waiting.isEmpty() && view.up() == view.nodes().size() && !view.isHealthy()) {
-            add(WARNING, null, view.unhealthy() + ".", "If that lasts, " + command("status") + " tells more.");
+        if (lost.isEmpty()
+                && unavailable.isEmpty()
+                && view.upCount() == view.nodes().size()
+                && !view.isHealthy()) {
+            addFinding(
+                    WARNING,
+                    null,
+                    view.unhealthyReason() + ".",
+                    "If that lasts, " + quotedCommand("status") + " tells more.");
         }
-        otherwise(String.join(" ", FaultTolerance.sentences(all)));
+        passIfNoFindings(String.join(" ", FaultTolerance.describe(all)));
     }
 
-    private void links(ClusterView view) {
-        check = "links";
+    private void checkLinks(ClusterView view) {
+        currentCheck = "links";
         List<String> up = view.nodes().stream()
                 .filter(ClusterView.Node::isUp)
-                .map(node -> node.place().name())
+                .map(node -> node.info().name())
                 .toList();
         List<String> wiped = view.nodes().stream()
-                .filter(node -> node.isUp() && WipedNode.is(node.status()))
-                .map(node -> node.place().name())
+                .filter(node -> node.isUp() && WipedNode.isWiped(node.status()))
+                .map(node -> node.info().name())
                 .toList();
-        eachNode((node, vitals) -> {
-            List<String> apart = new ArrayList<>();
+        forEachHealthReport((node, vitals) -> {
+            List<String> disconnected = new ArrayList<>();
             for (Vitals.Link link : vitals.links()) {
                 if (wiped.contains(node) || wiped.contains(link.peer())) {
                     continue; // The cause is the empty disk, which has already been reported.
                 }
                 if (!link.refusal().isEmpty()) {
-                    add(
+                    addFinding(
                             PROBLEM,
                             node,
                             node + " can't connect to " + link.peer() + ": "
-                                    + sentenceEnd(link.refusal().replaceFirst("^refused: ", "")),
+                                    + withFinalPeriod(link.refusal().replaceFirst("^refused: ", "")),
                             "Compare the certificates, tokens and topologies of both nodes.");
                 } else if (!link.isUp() && up.contains(link.peer())) {
-                    apart.add(link.peer());
+                    disconnected.add(link.peer());
                 }
             }
-            if (!apart.isEmpty()) {
-                add(
+            if (!disconnected.isEmpty()) {
+                addFinding(
                         WARNING,
                         node,
-                        node + " has no connection to " + String.join(", ", apart) + ".",
-                        view.faults().isEmpty()
+                        node + " has no connection to " + String.join(", ", disconnected) + ".",
+                        view.faultIds().isEmpty()
                                 ? "Check the network between them, and the addresses in the topology."
-                                : "A fault may be the cause: " + command("faults") + " lists them.");
+                                : "A fault may be the cause: " + quotedCommand("faults") + " lists them.");
             }
         });
         if (wiped.isEmpty()) {
-            otherwiseIfTold("The nodes that respond reach each other.");
+            passIfSampledAndNoFindings("The nodes that respond reach each other.");
         }
     }
 
-    private void folders() {
-        check = "folders";
-        Map<String, List<FileFlaw>> data = new TreeMap<>(here.data());
+    private void checkPermissions() {
+        currentCheck = "folders";
+        Map<String, List<FileFlaw>> dataDirProblems = new TreeMap<>(local.dataDirProblems());
         // Prefer the node's own report, because the node may run as a different user than this command.
-        eachNode((node, vitals) -> data.put(node, vitals.flaws()));
-        data.forEach((node, flaws) -> flaws.forEach(flaw -> flaw(node, flaw)));
-        here.secrets().forEach(flaw -> flaw(null, flaw));
-        if (!data.isEmpty()) {
-            otherwise("The data directories have the right owner and rights.");
+        forEachHealthReport((node, vitals) -> dataDirProblems.put(node, vitals.flaws()));
+        dataDirProblems.forEach(
+                (node, problems) -> problems.forEach(problem -> reportPermissionProblem(node, problem)));
+        local.exposedSecrets().forEach(problem -> reportPermissionProblem(null, problem));
+        if (!dataDirProblems.isEmpty()) {
+            passIfNoFindings("The data directories have the right owner and rights.");
         }
     }
 
-    private void flaw(String node, FileFlaw flaw) {
-        String path = Words.quoted(flaw.path());
-        String run = node == null || here.isLocal() ? "Run:\n" : "Run on the machine of " + node + ":\n";
-        if (flaw.isOpen()) {
-            add(WARNING, node, "Every user of the machine can read " + flaw.path() + ".", run + "chmod o-rwx " + path);
-        } else if (flaw.owner().equals(flaw.user())) {
-            add(
+    private void reportPermissionProblem(String node, FileFlaw problem) {
+        String path = CliText.quote(problem.path());
+        String runPrompt = node == null || local.isLocal() ? "Run:\n" : "Run on the machine of " + node + ":\n";
+        if (problem.isOpen()) {
+            addFinding(
+                    WARNING,
+                    node,
+                    "Every user of the machine can read " + problem.path() + ".",
+                    runPrompt + "chmod o-rwx " + path);
+        } else if (problem.owner().equals(problem.user())) {
+            addFinding(
                     PROBLEM,
                     node,
-                    flaw.path() + " can't be read and written by its owner, " + flaw.user() + ".",
-                    "Check that its file system is not read-only. " + run + "chmod -R u+rwX " + path);
+                    problem.path() + " can't be read and written by its owner, " + problem.user() + ".",
+                    "Check that its file system is not read-only. " + runPrompt + "chmod -R u+rwX " + path);
         } else {
-            String owner = flaw.owner().isEmpty() ? "another user" : flaw.owner();
-            add(
+            String owner = problem.owner().isEmpty() ? "another user" : problem.owner();
+            addFinding(
                     PROBLEM,
                     node,
-                    flaw.path() + " belongs to " + owner + ", and " + flaw.user() + " can't read and write it.",
-                    run + "sudo chown -R " + Words.quoted(flaw.user()) + " " + path);
+                    problem.path() + " belongs to " + owner + ", and " + problem.user() + " can't read and write it.",
+                    runPrompt + "sudo chown -R " + CliText.quote(problem.user()) + " " + path);
         }
     }
 
-    private void disks(ClusterView view) {
-        check = "disk";
-        long leastBytes = Long.MAX_VALUE;
+    private void checkDiskSpace(ClusterView view) {
+        currentCheck = "disk";
+        long minFreeBytes = Long.MAX_VALUE;
         for (ClusterView.Node node :
                 view.nodes().stream().filter(ClusterView.Node::isUp).toList()) {
-            String name = node.place().name();
+            String name = node.info().name();
             NodeStatus.Store store = node.status().store();
-            leastBytes = Math.min(leastBytes, store.freeBytes());
+            minFreeBytes = Math.min(minFreeBytes, store.freeBytes());
             String free = SizeText.format(store.freeBytes());
             String advice = (store.lasts() ? "Free or enlarge its disk" : "Give it more memory in the topology")
                     + ", or delete keys.";
             if (store.isFull()) {
-                add(
+                addFinding(
                         PROBLEM,
                         name,
                         name + " is full: it has " + free + " free, and accepts no writes below "
                                 + SizeText.format(store.littleBytes()) + ".",
                         node.status().faults().isEmpty()
                                 ? advice
-                                : advice + " A fault may be the cause: " + command("faults") + " lists them.");
+                                : advice + " A fault may be the cause: " + quotedCommand("faults") + " lists them.");
             } else if (store.freeBytes() < Math.max(store.bytes() / 4, 2 * store.littleBytes())) {
-                add(
+                addFinding(
                         WARNING,
                         name,
                         name + " has only " + free + " free, and holds " + SizeText.format(store.bytes()) + ".",
                         advice);
             }
         }
-        if (view.up() > 0) {
-            otherwise("Each node has at least " + SizeText.format(leastBytes) + " free.");
+        if (view.upCount() > 0) {
+            passIfNoFindings("Each node has at least " + SizeText.format(minFreeBytes) + " free.");
         }
     }
 
-    private void files() {
-        check = "files";
+    private void checkOpenFiles() {
+        currentCheck = "files";
         String advice =
                 "Raise the limit and restart the node: 'ulimit -n 65536' in its shell, or LimitNOFILE for systemd.";
-        eachNode((node, vitals) -> {
+        forEachHealthReport((node, vitals) -> {
             if (vitals.mostFiles() > 0 && vitals.openFiles() > vitals.mostFiles() * 0.8) {
-                add(
+                addFinding(
                         PROBLEM,
                         node,
                         node + " has " + vitals.openFiles() + " files and sockets open, and may have "
                                 + vitals.mostFiles() + ".",
                         advice);
-            } else if (vitals.mostFiles() > 0 && vitals.mostFiles() < FILES_LEAST) {
-                add(
+            } else if (vitals.mostFiles() > 0 && vitals.mostFiles() < MIN_OPEN_FILE_LIMIT) {
+                addFinding(
                         WARNING,
                         node,
                         node + " may open only " + vitals.mostFiles()
-                                + " files and sockets; with many clients it needs " + FILES_LEAST + ".",
+                                + " files and sockets; with many clients it needs " + MIN_OPEN_FILE_LIMIT + ".",
                         advice);
             }
         });
-        if (answers.values().stream().anyMatch(answer -> answer.vitals().mostFiles() > 0)) {
-            otherwise("No node is near its limit of open files.");
+        if (samples.values().stream().anyMatch(sample -> sample.vitals().mostFiles() > 0)) {
+            passIfNoFindings("No node is near its limit of open files.");
         }
     }
 
-    private void clocks() {
-        check = "clocks";
-        answers.forEach((node, answer) -> {
-            long aheadMs = answer.aheadMs();
-            if (Math.abs(aheadMs) > CLOCK_MS) {
-                add(
+    private void checkClocks() {
+        currentCheck = "clocks";
+        samples.forEach((node, sample) -> {
+            long clockSkewMs = sample.clockSkewMs();
+            if (Math.abs(clockSkewMs) > MAX_CLOCK_SKEW_MS) {
+                addFinding(
                         WARNING,
                         node,
-                        "The clock of " + node + " is " + Durations.format(Math.abs(aheadMs))
-                                + (aheadMs > 0 ? " ahead of" : " behind") + " this machine's.",
+                        "The clock of " + node + " is " + Durations.format(Math.abs(clockSkewMs))
+                                + (clockSkewMs > 0 ? " ahead of" : " behind") + " this machine's.",
                         "Run NTP on both. The data is safe, but times in logs mislead, and certificates may be refused.");
             }
         });
-        otherwiseIfTold("No clock is more than " + CLOCK_MS / 1000 + " s away from this machine's.");
+        passIfSampledAndNoFindings(
+                "No clock is more than " + MAX_CLOCK_SKEW_MS / 1000 + " s away from this machine's.");
     }
 
-    private void certificates() {
-        check = "certificates";
+    private void checkCertificates() {
+        currentCheck = "certificates";
         List<Tls.Ends> all = new ArrayList<>();
-        eachNode((node, vitals) -> {
+        forEachHealthReport((node, vitals) -> {
             if (vitals.ends() != null) {
                 all.add(vitals.ends());
-                certificate(node, vitals.ends());
+                checkCertificateExpiry(node, vitals.ends());
             }
         });
-        if (here.ends() != null) {
-            all.add(here.ends());
-            certificate(null, here.ends());
+        if (local.certificateExpiry() != null) {
+            all.add(local.certificateExpiry());
+            checkCertificateExpiry(null, local.certificateExpiry());
         }
         if (all.isEmpty()) {
-            otherwiseIfTold("There are none: connections are not encrypted.");
+            passIfSampledAndNoFindings("There are none: connections are not encrypted.");
         } else {
-            long firstMs = all.stream().mapToLong(Tls.Ends::firstMs).min().orElseThrow();
-            otherwise("The first one ends " + when(firstMs) + ".");
+            long earliestMs = all.stream().mapToLong(Tls.Ends::firstMs).min().orElseThrow();
+            passIfNoFindings("The first one ends " + formatExpiry(earliestMs) + ".");
         }
     }
 
@@ -404,95 +418,97 @@ final class DoctorChecks {
      *
      * @param node the node that uses the certificate, or null for the client
      */
-    private void certificate(String node, Tls.Ends ends) {
-        if (!ends.isSoon(here.nowMs())) {
+    private void checkCertificateExpiry(String node, Tls.Ends certificateExpiry) {
+        if (!certificateExpiry.isSoon(local.nowMs())) {
             return;
         }
-        long leftMs = ends.firstMs() - here.nowMs();
-        String what = (ends.authorityMs() <= ends.certificateMs() ? "The authority of " : "The certificate of ")
+        long remainingMs = certificateExpiry.firstMs() - local.nowMs();
+        String subject = (certificateExpiry.authorityMs() <= certificateExpiry.certificateMs()
+                        ? "The authority of "
+                        : "The certificate of ")
                 + (node == null ? "this client" : node);
-        add(
-                leftMs < CERTIFICATE_URGENT_MS ? PROBLEM : WARNING,
+        addFinding(
+                remainingMs < URGENT_EXPIRY_THRESHOLD_MS ? PROBLEM : WARNING,
                 node,
-                what + (leftMs < 0 ? " ended " : " ends ") + when(ends.firstMs()) + ".",
+                subject + (remainingMs < 0 ? " ended " : " ends ") + formatExpiry(certificateExpiry.firstMs()) + ".",
                 "Renew it: 'kvctl help cluster certs' tells how.");
     }
 
-    private String when(long endMs) {
-        long leftMs = endMs - here.nowMs();
-        String left = leftMs < 2 * DAY_MS ? Durations.format(leftMs) : leftMs / DAY_MS + " days";
-        return "on " + Tls.Ends.day(endMs) + (leftMs < 0 ? "" : ", in " + left);
+    private String formatExpiry(long expiryMs) {
+        long remainingMs = expiryMs - local.nowMs();
+        String remaining = remainingMs < 2 * DAY_MS ? Durations.format(remainingMs) : remainingMs / DAY_MS + " days";
+        return "on " + Tls.Ends.day(expiryMs) + (remainingMs < 0 ? "" : ", in " + remaining);
     }
 
-    private void versions(ClusterView view, Map<Integer, String> builds) {
-        check = "versions";
+    private void checkVersions(ClusterView view, Map<Integer, String> builds) {
+        currentCheck = "versions";
         Map<String, String> nodes = view.nodes().stream()
                 .filter(ClusterView.Node::isUp)
                 .collect(Collectors.groupingBy(
-                        node -> builds.getOrDefault(node.place().nodeId(), "an older release"),
+                        node -> builds.getOrDefault(node.info().nodeId(), "an older release"),
                         TreeMap::new,
-                        Collectors.mapping(node -> node.place().name(), Collectors.joining(", "))));
-        String restart = here.isLocal()
-                ? command("cluster restart") + " moves the nodes to this command's build."
+                        Collectors.mapping(node -> node.info().name(), Collectors.joining(", "))));
+        String restart = local.isLocal()
+                ? quotedCommand("cluster restart") + " moves the nodes to this command's build."
                 : "Install the same build everywhere, and restart one node at a time.";
         if (nodes.size() > 1) {
-            String each = nodes.entrySet().stream()
+            String buildList = nodes.entrySet().stream()
                     .map(build -> build.getKey() + " on " + build.getValue())
                     .collect(Collectors.joining("; "));
-            add(WARNING, null, "The nodes run different builds: " + each + ".", restart);
-        } else if (nodes.containsKey(here.build())) {
-            otherwise("The nodes and this command run " + here.build() + ".");
+            addFinding(WARNING, null, "The nodes run different builds: " + buildList + ".", restart);
+        } else if (nodes.containsKey(local.build())) {
+            passIfNoFindings("The nodes and this command run " + local.build() + ".");
         } else {
             nodes.keySet()
-                    .forEach(build -> add(
+                    .forEach(build -> addFinding(
                             WARNING,
                             null,
-                            "The nodes run " + build + ", and this command is " + here.build() + ".",
+                            "The nodes run " + build + ", and this command is " + local.build() + ".",
                             restart));
         }
     }
 
-    private void faults(ClusterView view) {
-        check = "faults";
-        if (!view.faults().isEmpty()) {
-            add(
+    private void checkInjectedFaults(ClusterView view) {
+        currentCheck = "faults";
+        if (!view.faultIds().isEmpty()) {
+            addFinding(
                     WARNING,
                     null,
-                    "Faults that were made on purpose are active: " + String.join(", ", view.faults()) + ".",
-                    command("faults") + " lists them, and " + command("heal") + " ends them.");
+                    "Faults that were made on purpose are active: " + String.join(", ", view.faultIds()) + ".",
+                    quotedCommand("faults") + " lists them, and " + quotedCommand("heal") + " ends them.");
         }
-        otherwise("None is active.");
+        passIfNoFindings("None is active.");
     }
 
-    private void backup() {
-        check = "backup";
+    private void checkBackupAge() {
+        currentCheck = "backup";
         // Each age is computed from the node's own clock, which may differ from this machine's.
-        long ageMs = answers.values().stream()
-                .map(Answer::vitals)
+        long ageMs = samples.values().stream()
+                .map(HealthSample::vitals)
                 .filter(vitals -> vitals.backupMs() > 0)
                 .mapToLong(vitals -> Math.max(0, vitals.nowMs() - vitals.backupMs()))
                 .min()
                 .orElse(-1);
         String text =
                 ageMs < 0 ? "The nodes know of no backup." : "The last backup is " + Durations.format(ageMs) + " old.";
-        if (!answers.isEmpty() && (ageMs < 0 || ageMs > BACKUP_MS)) {
-            add(WARNING, null, text, "If the data matters, run " + command("backup FILE") + " every day.");
+        if (!samples.isEmpty() && (ageMs < 0 || ageMs > MAX_BACKUP_AGE_MS)) {
+            addFinding(WARNING, null, text, "If the data matters, run " + quotedCommand("backup FILE") + " every day.");
         }
-        otherwiseIfTold(text);
+        passIfSampledAndNoFindings(text);
     }
 
     /**
      * Converts a hint to a capitalized sentence. A hint that is a command is left unchanged so that it can be copied.
      */
-    static String sentence(String hint) {
+    static String hintToSentence(String hint) {
         if (hint.startsWith("kvctl ")) {
             return hint;
         }
-        String capital = Character.toUpperCase(hint.charAt(0)) + hint.substring(1);
-        return hint.contains("\n") ? capital : sentenceEnd(capital);
+        String capitalized = Character.toUpperCase(hint.charAt(0)) + hint.substring(1);
+        return hint.contains("\n") ? capitalized : withFinalPeriod(capitalized);
     }
 
-    private static String sentenceEnd(String text) {
+    private static String withFinalPeriod(String text) {
         return text.endsWith(".") ? text : text + ".";
     }
 }

@@ -18,20 +18,23 @@ import kvctl.protocol.ShardMap;
  * @param partitionFaults a description of the injected faults that separate the group's nodes, or an empty string if
  *     there are none
  */
-public record FaultTolerance(String group, QuorumHealth quorum, String walls) {
-    private static final int NAMES_MOST = 6;
+public record FaultTolerance(String group, QuorumHealth quorum, String partitionFaults) {
+    private static final int MAX_LISTED_GROUPS = 6;
 
     public static FaultTolerance of(ClusterView view, ShardMap.Group group) {
-        List<FaultStatus> walls = view.walls(group, false);
-        return new FaultTolerance(group.name(), view.quorum(group), walls.isEmpty() ? "" : Partitions.inForce(walls));
+        List<FaultStatus> partitionFaults = view.partitioningFaults(group, false);
+        return new FaultTolerance(
+                group.name(),
+                view.quorumHealth(group),
+                partitionFaults.isEmpty() ? "" : Partitions.describeActiveFaults(partitionFaults));
     }
 
     /**
      * Returns one sentence for each set of available groups that tolerate the same number of failures, most tolerant
      * first, followed by one sentence for each unavailable group.
      */
-    public static List<String> sentences(List<FaultTolerance> groups) {
-        return sentences(groups, groups.size());
+    public static List<String> describe(List<FaultTolerance> groups) {
+        return describe(groups, groups.size());
     }
 
     /**
@@ -39,25 +42,25 @@ public record FaultTolerance(String group, QuorumHealth quorum, String walls) {
      *
      * @param totalGroups the number of groups in the cluster
      */
-    static List<String> sentences(List<FaultTolerance> groups, int all) {
+    static List<String> describe(List<FaultTolerance> groups, int totalGroups) {
         Map<Integer, List<FaultTolerance>> serving = groups.stream()
                 .filter(group -> group.quorum.isServing())
                 .collect(Collectors.groupingBy(
                         group -> -group.quorum.tolerableFailures(), TreeMap::new, Collectors.toList()));
         List<String> sentences = new ArrayList<>();
-        serving.forEach((less, alike) -> {
-            boolean areAll = alike.size() == all && all > 1;
-            int nodes = -less;
+        serving.forEach((negatedTolerance, sameTolerance) -> {
+            boolean coversAllGroups = sameTolerance.size() == totalGroups && totalGroups > 1;
+            int nodes = -negatedTolerance;
             sentences.add(
                     nodes == 0
-                            ? (areAll ? "No group can" : names(alike) + " can't")
+                            ? (coversAllGroups ? "No group can" : formatGroupNames(sameTolerance) + " can't")
                                     + " lose another node: writes would wait."
-                            : (areAll ? "Each group" : names(alike)) + " can lose " + nodes + " more node"
-                                    + (nodes == 1 ? "." : "s."));
+                            : (coversAllGroups ? "Each group" : formatGroupNames(sameTolerance)) + " can lose " + nodes
+                                    + " more node" + (nodes == 1 ? "." : "s."));
         });
         groups.stream()
                 .filter(group -> !group.quorum.isServing())
-                .map(FaultTolerance::waits)
+                .map(FaultTolerance::describeUnavailability)
                 .forEach(sentences::add);
         return sentences;
     }
@@ -66,32 +69,33 @@ public record FaultTolerance(String group, QuorumHealth quorum, String walls) {
      * Describes a group whose external program does not report Raft roles, so that only the connectivity of its nodes
      * is known.
      */
-    public static String untold(QuorumHealth quorum) {
+    public static String describeWithoutRoles(QuorumHealth quorum) {
         return quorum.connectedVoters() + " of " + quorum.memberCount()
                 + " nodes run and reach each other; the program tells no roles";
     }
 
-    private String waits() {
+    private String describeUnavailability() {
         if (quorum.rolesUnknown()) {
-            return untold(quorum) + ".";
+            return describeWithoutRoles(quorum) + ".";
         } else if (quorum.tolerableFailures() >= 0) {
             return group + " has no leader: writes wait until one is elected.";
         }
-        if (!walls.isEmpty()) {
-            return group + " has no majority, so writes wait; " + walls + ".";
+        if (!partitionFaults.isEmpty()) {
+            return group + " has no majority, so writes wait; " + partitionFaults + ".";
         }
-        String there = quorum.connectedVoters() == 0 ? "none" : "only " + quorum.connectedVoters();
-        return group + " has lost its majority: " + there + " of " + quorum.memberCount()
+        String available = quorum.connectedVoters() == 0 ? "none" : "only " + quorum.connectedVoters();
+        return group + " has lost its majority: " + available + " of " + quorum.memberCount()
                 + (quorum.memberCount() == 1 ? " node" : " nodes") + (quorum.connectedVoters() > 1 ? " are" : " is")
                 + " available. Writes wait for "
                 + -quorum.tolerableFailures() + " more.";
     }
 
-    private static String names(List<FaultTolerance> groups) {
+    private static String formatGroupNames(List<FaultTolerance> groups) {
         Function<List<FaultTolerance>, String> joined =
-                some -> some.stream().map(FaultTolerance::group).collect(Collectors.joining(", "));
-        return groups.size() <= NAMES_MOST
+                subset -> subset.stream().map(FaultTolerance::group).collect(Collectors.joining(", "));
+        return groups.size() <= MAX_LISTED_GROUPS
                 ? joined.apply(groups)
-                : joined.apply(groups.subList(0, NAMES_MOST)) + " and " + (groups.size() - NAMES_MOST) + " others";
+                : joined.apply(groups.subList(0, MAX_LISTED_GROUPS)) + " and " + (groups.size() - MAX_LISTED_GROUPS)
+                        + " others";
     }
 }

@@ -17,7 +17,7 @@ record Finding(Level level, String check, String node, String text, String advic
         /** Something has failed, or is about to. */
         PROBLEM;
 
-        String word() {
+        String displayName() {
             return name().toLowerCase(Locale.ROOT);
         }
     }

@@ -8,7 +8,7 @@ public final class ShardRanges {
     private ShardRanges() {}
 
     /** Formats the shards owned by a group as ranges, for example {@code 0-3, 7}. */
-    public static List<String> of(int[] shardGroups, int groupId) {
+    public static List<String> formatRanges(int[] shardGroups, int groupId) {
         List<String> ranges = new ArrayList<>();
         for (int first = 0; first < shardGroups.length; first++) {
             if (shardGroups[first] != groupId) {
@@ -24,7 +24,7 @@ public final class ShardRanges {
         return ranges;
     }
 
-    public static long count(int[] shardGroups, int groupId) {
+    public static long countOwnedBy(int[] shardGroups, int groupId) {
         long count = 0;
         for (int each : shardGroups) {
             count += each == groupId ? 1 : 0;

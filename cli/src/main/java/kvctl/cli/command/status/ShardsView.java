@@ -17,37 +17,38 @@ import kvctl.protocol.ShardStatus;
  * @param statusByGroup the shard statuses by group id and then by shard id; a group has no entry if it has no leader or
  *     its leader did not respond
  */
-public record ShardsView(ClusterView cluster, Map<Integer, Map<Integer, ShardStatus>> known) {
+public record ShardsView(ClusterView cluster, Map<Integer, Map<Integer, ShardStatus>> statusByGroup) {
     /** Finds the leader of each data group and then fetches the shard statuses from those leaders. */
-    public static CompletableFuture<ShardsView> ask(KvClient client) {
-        return ClusterView.ask(client, null).thenCompose(cluster -> askLeaders(client, cluster));
+    public static CompletableFuture<ShardsView> fetch(KvClient client) {
+        return ClusterView.fetch(client, null).thenCompose(cluster -> fetchFromLeaders(client, cluster));
     }
 
-    private static CompletableFuture<ShardsView> askLeaders(KvClient client, ClusterView cluster) {
+    private static CompletableFuture<ShardsView> fetchFromLeaders(KvClient client, ClusterView cluster) {
         Map<Integer, Integer> leaders = new HashMap<>();
         for (ShardMap.Group group : cluster.map().dataGroups()) {
             ClusterView.Node leader = cluster.leader(group.groupId());
             if (leader != null) {
-                leaders.put(group.groupId(), leader.place().nodeId());
+                leaders.put(group.groupId(), leader.info().nodeId());
             }
         }
-        List<CompletableFuture<List<ShardStatus>>> asked = new ArrayList<>();
+        List<CompletableFuture<List<ShardStatus>>> requests = new ArrayList<>();
         for (int nodeId : new TreeSet<>(leaders.values())) {
-            asked.add(client.shardsAsync(nodeId, ClusterView.NODE_MS)
-                    .exceptionally(silent -> List.of())
+            requests.add(client.shardsAsync(nodeId, ClusterView.NODE_TIMEOUT_MS)
+                    .exceptionally(error -> List.of())
                     .thenApply(shards -> shards.stream()
                             .filter(shard -> Integer.valueOf(nodeId).equals(leaders.get(shard.groupId())))
                             .toList()));
         }
-        return CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new))
+        return CompletableFuture.allOf(requests.toArray(CompletableFuture<?>[]::new))
                 .thenApply(done -> {
-                    Map<Integer, Map<Integer, ShardStatus>> known = new HashMap<>();
-                    for (CompletableFuture<List<ShardStatus>> answer : asked) {
-                        answer.join()
-                                .forEach(shard -> known.computeIfAbsent(shard.groupId(), id -> new HashMap<>())
+                    Map<Integer, Map<Integer, ShardStatus>> statusByGroup = new HashMap<>();
+                    for (CompletableFuture<List<ShardStatus>> request : requests) {
+                        request.join()
+                                .forEach(shard -> statusByGroup
+                                        .computeIfAbsent(shard.groupId(), id -> new HashMap<>())
                                         .put(shard.shardId(), shard));
                     }
-                    return new ShardsView(cluster, known);
+                    return new ShardsView(cluster, statusByGroup);
                 });
     }
 
@@ -59,13 +60,13 @@ public record ShardsView(ClusterView cluster, Map<Integer, Map<Integer, ShardSta
      * Returns the shard's status as reported by the leader of the given group, or null if that leader reported none.
      */
     public ShardStatus status(int shardId, int groupId) {
-        return known.getOrDefault(groupId, Map.of()).get(shardId);
+        return statusByGroup.getOrDefault(groupId, Map.of()).get(shardId);
     }
 
     /**
      * Returns the shard's status as reported by the leader of the group that owns it, or null if there is no report.
      */
-    public ShardStatus atOwner(int shardId) {
+    public ShardStatus statusAtOwner(int shardId) {
         return status(shardId, map().shardGroups()[shardId]);
     }
 
@@ -73,7 +74,7 @@ public record ShardsView(ClusterView cluster, Map<Integer, Map<Integer, ShardSta
      * Returns the shard's status as reported by the leader of the migration's target group, or null if there is no
      * report.
      */
-    public ShardStatus atTarget(int shardId) {
+    public ShardStatus statusAtTarget(int shardId) {
         return status(shardId, map().movingTo()[shardId]);
     }
 
@@ -87,8 +88,8 @@ public record ShardsView(ClusterView cluster, Map<Integer, Map<Integer, ShardSta
     }
 
     /** Returns the fraction of the shard, from 0 to 1, that has been copied to the target group. */
-    public double arrived(int shardId) {
-        ShardStatus target = atTarget(shardId);
+    public double migrationProgress(int shardId) {
+        ShardStatus target = statusAtTarget(shardId);
         if (target == null) {
             return 0;
         }
@@ -99,24 +100,24 @@ public record ShardsView(ClusterView cluster, Map<Integer, Map<Integer, ShardSta
     }
 
     /** Returns the number of bytes copied so far for each migrating shard, by shard id. */
-    public Map<Integer, Long> copied() {
-        Map<Integer, Long> copied = new HashMap<>();
+    public Map<Integer, Long> copiedBytesByShard() {
+        Map<Integer, Long> copiedBytesByShard = new HashMap<>();
         for (int shard = 0; shard < map().movingTo().length; shard++) {
-            if (map().movingTo()[shard] != ShardMap.NO_GROUP && atTarget(shard) != null) {
-                copied.put(shard, atTarget(shard).copiedBytes());
+            if (map().movingTo()[shard] != ShardMap.NO_GROUP && statusAtTarget(shard) != null) {
+                copiedBytesByShard.put(shard, statusAtTarget(shard).copiedBytes());
             }
         }
-        return copied;
+        return copiedBytesByShard;
     }
 
     /** Returns a short description of what the shard's migration is waiting for, or null if it is making progress. */
-    public String waitsFor(int shardId) {
-        String held = heldBy(shardId);
-        if (held != null) {
-            return held;
+    public String waitReason(int shardId) {
+        String blockedBy = blockingReason(shardId);
+        if (blockedBy != null) {
+            return blockedBy;
         }
-        ShardStatus target = atTarget(shardId);
-        ShardStatus owner = atOwner(shardId);
+        ShardStatus target = statusAtTarget(shardId);
+        ShardStatus owner = statusAtOwner(shardId);
         if (target != null && !target.waitsFor().isEmpty()) {
             return target.waitsFor();
         }
@@ -130,12 +131,12 @@ public record ShardsView(ClusterView cluster, Map<Integer, Map<Integer, ShardSta
      * Returns what blocks the shard's migration and may need an operator's action, namely a pause or a missing leader,
      * or null if it is not blocked.
      */
-    public String heldBy(int shardId) {
+    public String blockingReason(int shardId) {
         if (map().steering().paused()) {
             return "moves are paused";
         }
-        ShardStatus target = atTarget(shardId);
-        ShardStatus owner = atOwner(shardId);
+        ShardStatus target = statusAtTarget(shardId);
+        ShardStatus owner = statusAtOwner(shardId);
         int owningGroup = map().shardGroups()[shardId];
         if (target == null && cluster.leader(map().movingTo()[shardId]) == null) {
             return "the leader of " + groupName(map().movingTo()[shardId]);

@@ -6,7 +6,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import kvctl.cli.core.monitor.LiveCluster.Happened;
+import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.cluster.view.Partitions;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.Fault;
@@ -26,8 +26,12 @@ import kvctl.protocol.Voice;
  *     open
  */
 public record ClusterSnapshot(
-        String cluster, ShardMap map, Map<Integer, Seen> nodes, List<Happened> past, Traffic traffic) {
-    private static final Seen UNSEEN = new Seen("up", null, List.of());
+        String cluster,
+        ShardMap map,
+        Map<Integer, ObservedNode> nodes,
+        List<NodeEvent> recentEvents,
+        TrafficSummary traffic) {
+    private static final ObservedNode NOT_YET_POLLED = new ObservedNode("up", null, List.of());
 
     /**
      * The last observed state of one node.
@@ -37,76 +41,77 @@ public record ClusterSnapshot(
      * @param shards the shard statuses that the node last reported during a migration
      * @param entries the last entries of the node's logs, which are fetched only while a web UI is open
      */
-    public record Seen(
+    public record ObservedNode(
             String state,
-            NodeSight sight,
+            NodeSight diagnostics,
             List<FaultStatus> faults,
             List<ShardStatus> shards,
             List<EntryText> entries) {
-        public Seen(String state, NodeSight sight, List<FaultStatus> faults) {
-            this(state, sight, faults, List.of(), List.of());
+        public ObservedNode(String state, NodeSight diagnostics, List<FaultStatus> faults) {
+            this(state, diagnostics, faults, List.of(), List.of());
         }
 
-        public boolean answers() {
+        public boolean isResponsive() {
             return state.equals("up") || state.equals("older");
         }
 
         /** Returns the node's replica of the group, or null if the node has none or does not respond. */
         public NodeSight.Replica replica(int groupId) {
-            return sight == null || !answers() ? null : sight.replica(groupId);
+            return diagnostics == null || !isResponsive() ? null : diagnostics.replica(groupId);
         }
     }
 
-    public ClusterSnapshot(String cluster, ShardMap map, Map<Integer, Seen> nodes, List<Happened> past) {
-        this(cluster, map, nodes, past, null);
+    public ClusterSnapshot(
+            String cluster, ShardMap map, Map<Integer, ObservedNode> nodes, List<NodeEvent> recentEvents) {
+        this(cluster, map, nodes, recentEvents, null);
     }
 
-    public Seen node(int nodeId) {
-        return nodes.getOrDefault(nodeId, UNSEEN);
+    public ObservedNode node(int nodeId) {
+        return nodes.getOrDefault(nodeId, NOT_YET_POLLED);
     }
 
-    public int up() {
+    public int countResponsiveNodes() {
         return (int) map.nodes().stream()
-                .filter(place -> node(place.nodeId()).answers())
+                .filter(member -> node(member.nodeId()).isResponsive())
                 .count();
     }
 
     /** Returns the id of the node that leads the group, or 0 if the group has no leader. */
-    public int leader(int groupId) {
+    public int leaderId(int groupId) {
         Integer leaderId = Voice.leader(replicas(groupId));
         return leaderId == null ? 0 : leaderId;
     }
 
     /** Returns the health of the group's quorum, given the responding replicas and the active faults. */
-    public QuorumHealth quorum(ShardMap.Group group) {
-        return QuorumHealth.of(group, replicas(group.groupId()), Partitions.rules(inForce(), false));
+    public QuorumHealth quorumHealth(ShardMap.Group group) {
+        return QuorumHealth.of(group, replicas(group.groupId()), Partitions.blockingRules(activeFaults(), false));
     }
 
     /** Returns the group's replicas on all responding nodes, by node id. */
     public Map<Integer, NodeSight.Replica> replicas(int groupId) {
         Map<Integer, NodeSight.Replica> replicas = new LinkedHashMap<>();
-        for (ShardMap.Node place : map.nodes()) {
-            NodeSight.Replica replica = node(place.nodeId()).replica(groupId);
+        for (ShardMap.Node member : map.nodes()) {
+            NodeSight.Replica replica = node(member.nodeId()).replica(groupId);
             if (replica != null) {
-                replicas.put(place.nodeId(), replica);
+                replicas.put(member.nodeId(), replica);
             }
         }
         return replicas;
     }
 
-    List<FaultStatus> inForce() {
+    List<FaultStatus> activeFaults() {
         return nodes.values().stream().flatMap(node -> node.faults().stream()).toList();
     }
 
     /** Returns the distinct rules of all active faults. */
-    public Set<Fault> faults() {
-        return new LinkedHashSet<>(Partitions.rules(inForce(), true));
+    public Set<Fault> faultRules() {
+        return new LinkedHashSet<>(Partitions.blockingRules(activeFaults(), true));
     }
 
     /** Returns the ids of the peers whose link to the given node is cut in one or both directions. */
-    public Set<Integer> cutFrom(int nodeId) {
+    public Set<Integer> disconnectedPeers(int nodeId) {
         Set<Integer> peers = new HashSet<>();
-        for (Fault fault : faults()) {
+        for (Fault fault : faultRules()) {
             if (fault instanceof Fault.Cut cut && cut.concerns(nodeId)) {
                 peers.add(cut.from() == nodeId ? cut.to() : cut.from());
             }
@@ -115,11 +120,11 @@ public record ClusterSnapshot(
     }
 
     /** Returns whether the node's links to all other responding nodes are cut. */
-    public boolean isCutOff(int nodeId) {
-        Set<Integer> cut = cutFrom(nodeId);
+    public boolean isIsolated(int nodeId) {
+        Set<Integer> cut = disconnectedPeers(nodeId);
         return !cut.isEmpty()
                 && map.nodes().stream()
                         .map(ShardMap.Node::nodeId)
-                        .allMatch(id -> id == nodeId || cut.contains(id) || !node(id).answers());
+                        .allMatch(id -> id == nodeId || cut.contains(id) || !node(id).isResponsive());
     }
 }

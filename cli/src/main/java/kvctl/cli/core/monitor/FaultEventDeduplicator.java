@@ -4,28 +4,28 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
-import kvctl.cli.core.monitor.LiveCluster.Happened;
+import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 
 /**
  * Deduplicates fault events. Every node reports the start and the removal of a fault, but each should be shown only
  * once.
  */
 public final class FaultEventDeduplicator {
-    private final Map<String, Set<Integer>> told = new HashMap<>();
+    private final Map<String, Set<Integer>> reportersByEvent = new HashMap<>();
 
     /**
      * Returns whether this is the first report of a fault's start or removal. Must be called for every fault event, in
      * the order in which the events are shown.
      */
-    public boolean isFirst(Happened each) {
-        String what = each.event().kind() + " " + EventText.faultId(each.event());
-        Set<Integer> tellers = told.computeIfAbsent(what, fault -> new HashSet<>());
+    public boolean isFirstReport(NodeEvent report) {
+        String eventKey = report.event().kind() + " " + EventFormatter.faultId(report.event());
+        Set<Integer> reporters = reportersByEvent.computeIfAbsent(eventKey, fault -> new HashSet<>());
         // A second report from the same node means that the fault id was reused.
-        boolean again = !tellers.add(each.nodeId());
-        if (again) {
-            tellers.clear();
-            tellers.add(each.nodeId());
+        boolean isIdReused = !reporters.add(report.nodeId());
+        if (isIdReused) {
+            reporters.clear();
+            reporters.add(report.nodeId());
         }
-        return again || tellers.size() == 1;
+        return isIdReused || reporters.size() == 1;
     }
 }

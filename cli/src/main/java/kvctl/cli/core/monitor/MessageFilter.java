@@ -21,7 +21,7 @@ public record MessageFilter(List<String> nodes, Set<String> lanes, Set<String> t
      * Returns the lane (the column in a sequence diagram) of a sender or receiver. Each node has its own lane, clients
      * share {@link #CLIENTS}, and all other names share {@link #SERVICES}.
      */
-    public static String lane(List<String> nodes, String name) {
+    public static String laneOf(List<String> nodes, String name) {
         return nodes.contains(name) ? name : LoggedMessage.isClient(name) ? CLIENTS : SERVICES;
     }
 
@@ -29,7 +29,7 @@ public record MessageFilter(List<String> nodes, Set<String> lanes, Set<String> t
     public boolean test(LoggedMessage message) {
         return (types.isEmpty() || types.contains(message.type()))
                 && (lanes.isEmpty()
-                        || lanes.contains(lane(nodes, message.from()))
-                        || lanes.contains(lane(nodes, message.to())));
+                        || lanes.contains(laneOf(nodes, message.from()))
+                        || lanes.contains(laneOf(nodes, message.to())));
     }
 }

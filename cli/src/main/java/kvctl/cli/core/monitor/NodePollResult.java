@@ -21,25 +21,23 @@ import kvctl.protocol.ShardMap;
  *     its status and contain no log entries.
  * @param failure the reason why the node did not respond, or null if it did
  */
-public record NodePollResult(NodeSight sight, boolean older, KvException problem) {
+public record NodePollResult(NodeSight diagnostics, boolean isOlderRelease, KvException failure) {
     /** A short request timeout for polls, since a healthy node responds immediately. */
-    public static final long QUICK_MS = 500;
+    public static final long SHORT_TIMEOUT_MS = 500;
 
     /**
      * Sends a query to several nodes concurrently and returns the results in the order of the node ids.
      *
      * @param query returns a future that must never complete exceptionally
      */
-    public static <T> List<T> ofEach(
-            Connection connection,
-            List<Integer> nodeIds,
-            BiFunction<KvClient, Integer, CompletableFuture<T>> question) {
-        return connection.ask(client -> {
-            List<CompletableFuture<T>> asked =
-                    nodeIds.stream().map(id -> question.apply(client, id)).toList();
-            return CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new))
-                    .thenApply(
-                            done -> asked.stream().map(CompletableFuture::join).toList());
+    public static <T> List<T> queryNodes(
+            Connection connection, List<Integer> nodeIds, BiFunction<KvClient, Integer, CompletableFuture<T>> query) {
+        return connection.call(client -> {
+            List<CompletableFuture<T>> futures =
+                    nodeIds.stream().map(id -> query.apply(client, id)).toList();
+            return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
+                    .thenApply(done ->
+                            futures.stream().map(CompletableFuture::join).toList());
         });
     }
 
@@ -49,16 +47,16 @@ public record NodePollResult(NodeSight sight, boolean older, KvException problem
      * @param lastEventNumber maps a node id to the number of the last event already received; see
      *     {@link KvClient#sightAsync}
      */
-    public static Map<ShardMap.Node, NodePollResult> all(
-            Connection connection, ShardMap map, IntToLongFunction after, long limitMs) {
+    public static Map<ShardMap.Node, NodePollResult> pollAll(
+            Connection connection, ShardMap map, IntToLongFunction lastEventNumber, long timeoutMs) {
         List<Integer> ids = map.nodes().stream().map(ShardMap.Node::nodeId).toList();
-        List<NodePollResult> answers =
-                ofEach(connection, ids, (client, id) -> ask(client, id, after.applyAsLong(id), limitMs));
-        Map<ShardMap.Node, NodePollResult> looks = new LinkedHashMap<>();
-        for (int i = 0; i < answers.size(); i++) {
-            looks.put(map.nodes().get(i), answers.get(i));
+        List<NodePollResult> results = queryNodes(
+                connection, ids, (client, id) -> poll(client, id, lastEventNumber.applyAsLong(id), timeoutMs));
+        Map<ShardMap.Node, NodePollResult> resultsByNode = new LinkedHashMap<>();
+        for (int i = 0; i < results.size(); i++) {
+            resultsByNode.put(map.nodes().get(i), results.get(i));
         }
-        return looks;
+        return resultsByNode;
     }
 
     /**
@@ -67,17 +65,18 @@ public record NodePollResult(NodeSight sight, boolean older, KvException problem
      *
      * @param lastEventNumber the number of the last event already received; see {@link KvClient#sightAsync}
      */
-    public static CompletableFuture<NodePollResult> ask(KvClient client, int nodeId, long after, long limitMs) {
-        return client.sightAsync(nodeId, after, limitMs)
-                .handle((sight, error) -> new NodePollResult(sight, false, problem(error)))
-                .thenCompose(look -> look.sight != null || look.isSilent()
-                        ? CompletableFuture.completedFuture(look)
-                        : askOlder(client, nodeId, limitMs));
+    public static CompletableFuture<NodePollResult> poll(
+            KvClient client, int nodeId, long lastEventNumber, long timeoutMs) {
+        return client.sightAsync(nodeId, lastEventNumber, timeoutMs)
+                .handle((diagnostics, error) -> new NodePollResult(diagnostics, false, toFailure(error)))
+                .thenCompose(result -> result.diagnostics != null || result.isTimedOut()
+                        ? CompletableFuture.completedFuture(result)
+                        : pollOlderNode(client, nodeId, timeoutMs));
     }
 
     /** Polls a node whose release does not support the diagnostics request, by requesting its status instead. */
-    public static CompletableFuture<NodePollResult> askOlder(KvClient client, int nodeId, long limitMs) {
-        return client.statusAsync(nodeId, limitMs).handle((status, error) -> of(status, problem(error)));
+    public static CompletableFuture<NodePollResult> pollOlderNode(KvClient client, int nodeId, long timeoutMs) {
+        return client.statusAsync(nodeId, timeoutMs).handle((status, error) -> fromStatus(status, toFailure(error)));
     }
 
     /**
@@ -85,24 +84,24 @@ public record NodePollResult(NodeSight sight, boolean older, KvException problem
      *
      * @param status the node's status, or null if it did not respond
      */
-    public static NodePollResult of(NodeStatus status, KvException problem) {
-        return new NodePollResult(status == null ? null : sight(status), status != null, problem);
+    public static NodePollResult fromStatus(NodeStatus status, KvException failure) {
+        return new NodePollResult(status == null ? null : toDiagnostics(status), status != null, failure);
     }
 
     /** Returns whether the poll timed out, in which case the node may be running but unresponsive. */
-    public boolean isSilent() {
-        return problem != null && problem.code() == KvException.Code.TIMED_OUT;
+    public boolean isTimedOut() {
+        return failure != null && failure.code() == KvException.Code.TIMED_OUT;
     }
 
     public NodeSight.Replica replica(int groupId) {
-        return sight == null ? null : sight.replica(groupId);
+        return diagnostics == null ? null : diagnostics.replica(groupId);
     }
 
-    private static KvException problem(Throwable error) {
+    private static KvException toFailure(Throwable error) {
         return error == null ? null : KvClient.failure(error);
     }
 
-    private static NodeSight sight(NodeStatus status) {
+    private static NodeSight toDiagnostics(NodeStatus status) {
         List<NodeSight.Replica> replicas =
                 status.replicas().stream().map(NodePollResult::replica).toList();
         return new NodeSight(status.nodeId(), System.currentTimeMillis(), replicas, List.of());

@@ -19,24 +19,24 @@ import kvctl.text.Bytes;
 
 /** Serializes cluster state as single-line JSON for the web UI. Nodes and groups are referenced by id. */
 public final class SnapshotJson {
-    private static final int SAMPLES_MOST = 10_000;
+    private static final int MAX_SAMPLE_KEY_ATTEMPTS = 10_000;
 
     private SnapshotJson() {}
 
-    static String line(String text) {
+    static String encodeString(String text) {
         return new Json().text(text).toString();
     }
 
     /** Serializes the shard map: the groups, the nodes and the owner of each shard. */
-    public static String map(String cluster, ShardMap map) {
+    public static String encodeShardMap(String cluster, ShardMap map) {
         Json json = new Json().open('{');
         json.name("rev").number(map.revision()).name("number").number(map.number());
         json.name("programs").bool(map.isOfPrograms());
         json.name("cluster").text(cluster).name("groups").open('[');
         for (ShardMap.Group group : map.groups()) {
             json.open('{').name("id").number(group.groupId()).name("name").text(group.name());
-            json.name("key").text(sample(map, group.groupId()));
-            numbers(json.name("nodes"), group.nodeIds()).close('}');
+            json.name("key").text(findSampleKey(map, group.groupId()));
+            writeNumbers(json.name("nodes"), group.nodeIds()).close('}');
         }
         json.close(']').name("nodes").open('[');
         for (ShardMap.Node node : map.nodes()) {
@@ -52,15 +52,15 @@ public final class SnapshotJson {
             json.number(owner);
         }
         json.close(']').name("moving").open('[');
-        for (int taker : map.movingTo()) {
-            json.number(taker);
+        for (int targetGroup : map.movingTo()) {
+            json.number(targetGroup);
         }
         return json.close(']').close('}').toString();
     }
 
     /** Returns an example key that the group owns, for trying out the group, or null if none is found. */
-    private static String sample(ShardMap map, int groupId) {
-        for (int i = 1; i < SAMPLES_MOST && groupId != ShardMap.CONTROLLER; i++) {
+    private static String findSampleKey(ShardMap map, int groupId) {
+        for (int i = 1; i < MAX_SAMPLE_KEY_ATTEMPTS && groupId != ShardMap.CONTROLLER; i++) {
             String key = "key" + i;
             if (map.shardGroups()[Shards.forKey(Bytes.of(key), map.shardGroups().length)] == groupId) {
                 return key;
@@ -69,8 +69,8 @@ public final class SnapshotJson {
         return null;
     }
 
-    public static String news(Collection<LiveCluster.Happened> all) {
-        return news(all, text -> true);
+    public static String encodeEvents(Collection<ClusterPoller.NodeEvent> events) {
+        return encodeEvents(events, text -> true);
     }
 
     /**
@@ -79,15 +79,15 @@ public final class SnapshotJson {
      * @param mayRead decides whether the text of a program warning is included, since such warnings quote log entries
      *     and program output
      */
-    static String news(Collection<LiveCluster.Happened> all, Predicate<String> mayRead) {
+    static String encodeEvents(Collection<ClusterPoller.NodeEvent> events, Predicate<String> mayRead) {
         Json json = new Json().open('[');
-        for (LiveCluster.Happened each : all) {
+        for (ClusterPoller.NodeEvent each : events) {
             NodeSight.Event event = each.event();
             json.open('{').name("node").number(each.nodeId()).name("at").number(event.atMs());
             json.name("kind").text(event.kind()).name("group").number(event.groupId());
             json.name("term").number(event.term()).name("peer").number(event.peerId());
             json.name("value").number(event.value()).name("text");
-            json.text(EventText.isRemark(event) && !mayRead.test(event.text()) ? "" : event.text());
+            json.text(EventFormatter.isProgramWarning(event) && !mayRead.test(event.text()) ? "" : event.text());
             json.close('}');
         }
         return json.close(']').toString();
@@ -98,68 +98,70 @@ public final class SnapshotJson {
      *
      * @param mayRead decides which log entry texts and program warning texts are included
      */
-    public static String moment(ClusterSnapshot now, long atMs, Predicate<String> mayRead) {
-        ShardMap map = now.map();
+    public static String encodeSnapshot(ClusterSnapshot snapshot, long atMs, Predicate<String> mayRead) {
+        ShardMap map = snapshot.map();
         Json json = new Json().open('{').name("at").number(atMs);
-        json.name("rev").number(map.revision()).name("slow").number(SlowMotion.factor(now.inForce()));
+        json.name("rev").number(map.revision()).name("slow").number(SlowMotion.factor(snapshot.activeFaults()));
         json.name("nodes").open('[');
-        Map<Integer, GroupLogs> logs = logs(now);
-        for (ShardMap.Node place : map.nodes()) {
-            ClusterSnapshot.Seen node = now.node(place.nodeId());
-            NodeSight sight = node.sight();
-            json.open('{').name("id").number(place.nodeId()).name("state").text(node.state());
-            json.name("seen").number(sight == null ? 0 : sight.nowMs());
+        Map<Integer, GroupLogs> logs = compareGroupLogs(snapshot);
+        for (ShardMap.Node member : map.nodes()) {
+            ClusterSnapshot.ObservedNode node = snapshot.node(member.nodeId());
+            NodeSight diagnostics = node.diagnostics();
+            json.open('{').name("id").number(member.nodeId()).name("state").text(node.state());
+            json.name("seen").number(diagnostics == null ? 0 : diagnostics.nowMs());
             json.name("replicas").open('[');
-            if (sight != null) {
-                sight.replicas().forEach(replica -> replica(json, replica, logs.get(replica.groupId())));
+            if (diagnostics != null) {
+                diagnostics.replicas().forEach(replica -> writeReplica(json, replica, logs.get(replica.groupId())));
             }
             json.close(']').close('}');
         }
-        groups(json.close(']').name("groups"), now);
-        entries(json.name("entries"), now, mayRead);
-        faults(json.name("faults"), now);
-        moves(json.name("moves"), now);
-        if (now.traffic() != null) {
-            traffic(json.name("traffic"), now.traffic(), mayRead);
+        writeGroups(json.close(']').name("groups"), snapshot);
+        writeEntries(json.name("entries"), snapshot, mayRead);
+        writeFaults(json.name("faults"), snapshot);
+        writeMigrations(json.name("moves"), snapshot);
+        if (snapshot.traffic() != null) {
+            writeTraffic(json.name("traffic"), snapshot.traffic(), mayRead);
         }
         return json.close('}').toString();
     }
 
-    private static void traffic(Json json, Traffic traffic, Predicate<String> mayRead) {
+    private static void writeTraffic(Json json, TrafficSummary traffic, Predicate<String> mayRead) {
         json.open('{').name("sent").open('[');
-        for (Traffic.Sent sent : traffic.sent()) {
+        for (TrafficSummary.SentMessage sent : traffic.sent()) {
             json.open('[').text(sent.from()).text(sent.to()).text(sent.type());
             json.bool(sent.isLost()).close(']');
         }
         json.close(']').name("rates").open('[');
-        traffic.perSecond()
+        traffic.ratesByType()
                 .forEach((type, count) ->
                         json.open('[').text(type).number(count.longValue()).close(']'));
         json.close(']').name("remarks").open('[');
-        for (Traffic.Wrong wrong : traffic.wrongs()) {
-            json.open('{').name("at").number(wrong.atMs()).name("time").text(wrong.time());
-            json.name("kind").text(wrong.kind());
+        for (TrafficSummary.ProgramWarning warning : traffic.warnings()) {
+            json.open('{').name("at").number(warning.atMs()).name("time").text(warning.time());
+            json.name("kind").text(warning.kind());
             json.name("text")
-                    .text(mayRead.test(wrong.text()) ? wrong.text() : "")
+                    .text(mayRead.test(warning.text()) ? warning.text() : "")
                     .close('}');
         }
         json.close(']').close('}');
     }
 
     /** Writes how many more node failures each group can tolerate. */
-    private static void groups(Json json, ClusterSnapshot now) {
+    private static void writeGroups(Json json, ClusterSnapshot snapshot) {
         json.open('[');
-        for (ShardMap.Group group : now.map().groups()) {
+        for (ShardMap.Group group : snapshot.map().groups()) {
             json.open('{').name("id").number(group.groupId());
-            json.name("spare").number(now.quorum(group).tolerableFailures()).close('}');
+            json.name("spare")
+                    .number(snapshot.quorumHealth(group).tolerableFailures())
+                    .close('}');
         }
         json.close(']');
     }
 
     /** Writes the texts of the log entries as an object whose keys have the form {@code GROUP/INDEX/TERM}. */
-    private static void entries(Json json, ClusterSnapshot now, Predicate<String> mayRead) {
+    private static void writeEntries(Json json, ClusterSnapshot snapshot, Predicate<String> mayRead) {
         json.open('{');
-        now.nodes().values().stream()
+        snapshot.nodes().values().stream()
                 .flatMap(node -> node.entries().stream())
                 .distinct()
                 .filter(entry -> mayRead.test(entry.text()))
@@ -168,19 +170,19 @@ public final class SnapshotJson {
         json.close('}');
     }
 
-    private static Map<Integer, GroupLogs> logs(ClusterSnapshot now) {
+    private static Map<Integer, GroupLogs> compareGroupLogs(ClusterSnapshot snapshot) {
         Map<Integer, GroupLogs> logs = new LinkedHashMap<>();
-        for (ShardMap.Group group : now.map().groups()) {
-            List<NodeSight.Replica> answering = new ArrayList<>();
-            List<NodeSight.Replica> past = new ArrayList<>();
-            for (ClusterSnapshot.Seen node : now.nodes().values()) {
+        for (ShardMap.Group group : snapshot.map().groups()) {
+            List<NodeSight.Replica> responsive = new ArrayList<>();
+            List<NodeSight.Replica> unresponsive = new ArrayList<>();
+            for (ClusterSnapshot.ObservedNode node : snapshot.nodes().values()) {
                 NodeSight.Replica replica =
-                        node.sight() == null ? null : node.sight().replica(group.groupId());
+                        node.diagnostics() == null ? null : node.diagnostics().replica(group.groupId());
                 if (replica != null) {
-                    (node.answers() ? answering : past).add(replica);
+                    (node.isResponsive() ? responsive : unresponsive).add(replica);
                 }
             }
-            logs.put(group.groupId(), GroupLogs.of(answering, past));
+            logs.put(group.groupId(), GroupLogs.of(responsive, unresponsive));
         }
         return logs;
     }
@@ -191,19 +193,22 @@ public final class SnapshotJson {
      * @param logs the logs of the replica's group; null if the group is no longer in the shard map, in which case
      *     nothing is written
      */
-    private static void replica(Json json, NodeSight.Replica replica, GroupLogs logs) {
-        if (logs == null || logs.surest() == null) {
+    private static void writeReplica(Json json, NodeSight.Replica replica, GroupLogs logs) {
+        if (logs == null || logs.mostCommitted() == null) {
             return;
         }
         json.open('{').name("group").number(replica.groupId()).name("role").text(replica.role());
         json.name("term").number(replica.term()).name("vote").number(replica.votedFor());
         json.name("leader").number(replica.leaderId());
         json.name("left").number(replica.electionLeftMs()).name("wait").number(replica.electionMs());
-        json.name("committed").number(logs.committed(replica)).name("lost").number(logs.lostFrom(replica));
+        json.name("committed")
+                .number(logs.lastCommittedIndex(replica))
+                .name("lost")
+                .number(logs.firstOverwrittenIndex(replica));
         json.name("first").number(replica.firstIndex()).name("last").number(replica.lastIndex());
         json.name("reads").number(replica.reads()).name("writes").number(replica.writes());
         json.name("terms").open('[');
-        replica.stretches().forEach(each -> numbers(json, List.of(each.firstIndex(), each.term())));
+        replica.stretches().forEach(each -> writeNumbers(json, List.of(each.firstIndex(), each.term())));
         json.close(']').name("peers").open('[');
         for (NodeSight.Peer peer : replica.peers()) {
             json.open('{').name("id").number(peer.nodeId()).name("match").number(peer.matchIndex());
@@ -216,17 +221,17 @@ public final class SnapshotJson {
         json.close(']').close('}');
     }
 
-    private static Json numbers(Json json, List<? extends Number> numbers) {
+    private static Json writeNumbers(Json json, List<? extends Number> numbers) {
         json.open('[');
         numbers.forEach(number -> json.number(number.longValue()));
         return json.close(']');
     }
 
     /** Writes each active fault once, with the union of its rules on all nodes, such as {@code cut 1>2}. */
-    private static void faults(Json json, ClusterSnapshot now) {
+    private static void writeFaults(Json json, ClusterSnapshot snapshot) {
         Map<String, Set<String>> rules = new LinkedHashMap<>();
         Map<String, String> texts = new LinkedHashMap<>();
-        for (FaultStatus fault : now.inForce()) {
+        for (FaultStatus fault : snapshot.activeFaults()) {
             if (!fault.id().equals(SlowMotion.ID)) { // Slow motion breaks nothing and is reported in a separate field.
                 texts.put(fault.id(), fault.description());
                 Set<String> known = rules.computeIfAbsent(fault.id(), id -> new TreeSet<>());
@@ -234,31 +239,31 @@ public final class SnapshotJson {
             }
         }
         json.open('[');
-        rules.forEach((id, texted) -> {
+        rules.forEach((id, ruleTexts) -> {
             json.open('{').name("id").text(id).name("text").text(texts.get(id));
             json.name("rules").open('[');
-            texted.forEach(json::text);
+            ruleTexts.forEach(json::text);
             json.close(']').close('}');
         });
         json.close(']');
     }
 
     /** Writes the progress of shard migrations as reported by the target groups. */
-    private static void moves(Json json, ClusterSnapshot now) {
-        ShardMap map = now.map();
-        Map<Integer, ShardStatus> moves = new LinkedHashMap<>();
-        for (ClusterSnapshot.Seen node : now.nodes().values()) {
+    private static void writeMigrations(Json json, ClusterSnapshot snapshot) {
+        ShardMap map = snapshot.map();
+        Map<Integer, ShardStatus> migrations = new LinkedHashMap<>();
+        for (ClusterSnapshot.ObservedNode node : snapshot.nodes().values()) {
             for (ShardStatus shard : node.shards()) {
-                boolean comes = map.movingTo()[shard.shardId()] == shard.groupId()
+                boolean isIncoming = map.movingTo()[shard.shardId()] == shard.groupId()
                         && shard.state().equals("receiving");
-                ShardStatus known = comes ? moves.get(shard.shardId()) : null;
-                if (comes && (known == null || known.copiedBytes() < shard.copiedBytes())) {
-                    moves.put(shard.shardId(), shard);
+                ShardStatus known = isIncoming ? migrations.get(shard.shardId()) : null;
+                if (isIncoming && (known == null || known.copiedBytes() < shard.copiedBytes())) {
+                    migrations.put(shard.shardId(), shard);
                 }
             }
         }
         json.open('[');
-        for (ShardStatus shard : moves.values()) {
+        for (ShardStatus shard : migrations.values()) {
             json.open('{').name("shard").number(shard.shardId()).name("copied").number(shard.copiedBytes());
             json.name("total")
                     .number(shard.totalBytes())

@@ -2,7 +2,7 @@ package kvctl.cli.core.options;
 
 import kvctl.cli.core.shell.Consistency;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.protocol.Ack;
 import kvctl.text.UserException;
 import picocli.CommandLine.Option;
@@ -15,23 +15,23 @@ public final class AckOption {
             description =
                     "When the write is acknowledged. quorum: a majority has it on disk. leader: the leader has it, "
                             + "and it may still be lost (KVCTL_ACK).")
-    private String who;
+    private String mode;
 
-    public Ack quorum(String what) {
-        return quorum(who, what);
+    public Ack requireQuorum(String operation) {
+        return requireQuorum(mode, operation);
     }
 
     /**
      * Returns the acknowledgement mode from the option or the shell's settings, or null for the default of the
      * cluster's topology.
      */
-    public Ack of(Shell shell) {
-        return who == null ? shell.settings().ack() : Consistency.ack(who);
+    public Ack resolve(Shell shell) {
+        return mode == null ? shell.settings().ack() : Consistency.parseAck(mode);
     }
 
     /** Returns the option as command-line text with a leading space, or an empty string if it was not given. */
-    public String words() {
-        return who == null ? "" : " --ack " + Words.quoted(who);
+    public String toCommandLine() {
+        return mode == null ? "" : " --ack " + CliText.quote(mode);
     }
 
     /**
@@ -39,10 +39,10 @@ public final class AckOption {
      *
      * @throws UserException with the usage exit code, if the user requested acknowledgement by the leader alone
      */
-    public static Ack quorum(String who, String what) {
-        if (who != null && Consistency.ack(who) == Ack.LEADER) {
+    public static Ack requireQuorum(String mode, String operation) {
+        if (mode != null && Consistency.parseAck(mode) == Ack.LEADER) {
             throw UserException.usage(
-                    what + " needs --ack quorum: the leader alone can't know yet whether it applies.",
+                    operation + " needs --ack quorum: the leader alone can't know yet whether it applies.",
                     "leave out --ack leader");
         }
         return Ack.QUORUM;

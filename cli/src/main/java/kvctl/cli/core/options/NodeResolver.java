@@ -13,9 +13,9 @@ import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.ShardMap;
 
 /** Queries the nodes of the connected cluster for their leaders and active faults. */
-public final class NodeResolver implements NodeSelector.Nodes {
+public final class NodeResolver implements NodeSelector.ClusterInfo {
     /** The request timeout for a paused node, which is unlikely to respond. */
-    private static final long PAUSED_MS = 1_000;
+    private static final long PAUSED_NODE_TIMEOUT_MS = 1_000;
 
     private final Shell shell;
     private final Connection connection;
@@ -25,11 +25,11 @@ public final class NodeResolver implements NodeSelector.Nodes {
     public NodeResolver(Shell shell) {
         this.shell = shell;
         connection = shell.connection();
-        map = connection.newestMap();
+        map = connection.fetchMapOrCached();
     }
 
     @Override
-    public List<String> nodes() {
+    public List<String> nodeNames() {
         return map.nodes().stream().map(ShardMap.Node::name).toList();
     }
 
@@ -38,7 +38,7 @@ public final class NodeResolver implements NodeSelector.Nodes {
      *
      * @param node one of the names returned by {@link #nodeNames}
      */
-    public int id(String node) {
+    public int nodeId(String node) {
         return map.nodeId(node);
     }
 
@@ -56,26 +56,26 @@ public final class NodeResolver implements NodeSelector.Nodes {
         ClusterView.Node leader = view().leader(group.groupId());
         if (leader == null) {
             leader = connection.awaitLeader(
-                    map, group.groupId(), any -> true, shell.settings().requestMs());
-            refresh();
+                    map, group.groupId(), any -> true, shell.settings().requestTimeoutMs());
+            invalidateView();
         }
-        return leader == null ? null : leader.place().name();
+        return leader == null ? null : leader.info().name();
     }
 
     @Override
-    public boolean answers(String node) {
-        return view().node(id(node)).isUp();
+    public boolean isResponsive(String node) {
+        return view().node(nodeId(node)).isUp();
     }
 
     private ClusterView view() {
         if (view == null) {
-            view = connection.view(map);
+            view = connection.fetchView(map);
         }
         return view;
     }
 
     /** Discards the cached cluster view, so that the next call queries the nodes again. */
-    public void refresh() {
+    public void invalidateView() {
         view = null;
     }
 
@@ -83,26 +83,28 @@ public final class NodeResolver implements NodeSelector.Nodes {
      * Returns the timeout for a fault request. Disk and link faults do not delay the response, but the node may be
      * busy, so it gets the normal request timeout unless it is paused.
      */
-    private long limitMs(String node) {
+    private long requestTimeoutMs(String node) {
         ClusterDir dir = connection.target().dir();
         boolean isPaused = dir != null && dir.state(node) == NodeRun.State.PAUSED;
-        return isPaused ? PAUSED_MS : shell.settings().requestMs();
+        return isPaused ? PAUSED_NODE_TIMEOUT_MS : shell.settings().requestTimeoutMs();
     }
 
     /** Returns a handle for listing, injecting and removing faults on the cluster's nodes. */
     public RunningFaults faults() {
-        return new RunningFaults(map, this::ask, shell::pause);
+        return new RunningFaults(map, this::sendFaultRequests, shell::sleep);
     }
 
     /** Sends fault requests to nodes concurrently and returns the responses in the order of the requests. */
-    public List<Answer> ask(List<Question> questions) {
-        List<Answer> answers = connection.await(RunningFaults.answers(
-                questions, each -> connection.faults(id(each.node()), each.request(), limitMs(each.node()))));
-        for (Answer answer : answers) {
-            if (answer.problem() != null && answer.problem().code() == KvException.Code.FORBIDDEN) {
-                throw answer.problem(); // If one node denies access, all others will too.
+    public List<Answer> sendFaultRequests(List<Question> requests) {
+        List<Answer> responses = connection.await(RunningFaults.answers(
+                requests,
+                each -> connection.sendFaultRequest(
+                        nodeId(each.node()), each.request(), requestTimeoutMs(each.node()))));
+        for (Answer response : responses) {
+            if (response.problem() != null && response.problem().code() == KvException.Code.FORBIDDEN) {
+                throw response.problem(); // If one node denies access, all others will too.
             }
         }
-        return answers;
+        return responses;
     }
 }

@@ -8,7 +8,7 @@ import java.util.random.RandomGenerator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cli.core.output.Keys;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.ShardMap;
@@ -28,45 +28,45 @@ import kvctl.text.UserException;
  * <p>{@code leader(GROUP)} is equivalent to {@code leader:GROUP}, but needs quotes in a system shell.
  */
 public final class NodeSelector {
-    private static final Pattern ROLE =
+    private static final Pattern ROLE_SELECTOR =
             Pattern.compile("(leader|follower)(?:\\((?<old>[^()]*)\\)|:(?<group>.*)|-of:(?<key>.*))", Pattern.DOTALL);
 
     /**
      * Matches one selector in a comma-separated list. A key extends to the next comma, unless it is enclosed in its own
      * quotes.
      */
-    private static final Pattern ITEM =
+    private static final Pattern LIST_ITEM =
             Pattern.compile("(?:leader|follower)-of:(?:(?:'[^']*'|\"[^\"]*\")(?=\\s*(?:,|$))|[^,]*)|[^,\\s]+");
 
     /**
      * The cluster information that is needed to resolve selectors. All methods except {@link #nodeNames} may have to
      * query the nodes.
      */
-    public interface Nodes {
+    public interface ClusterInfo {
         /** Returns the names of all nodes in the order in which the cluster lists them. */
-        List<String> nodes();
+        List<String> nodeNames();
 
         ShardMap map();
 
         /** Returns the name of the node that leads the group, or null if the group has no leader. */
         String leader(ShardMap.Group group);
 
-        boolean answers(String node);
+        boolean isResponsive(String node);
     }
 
-    private final Nodes nodes;
+    private final ClusterInfo cluster;
     private final RandomGenerator random;
 
-    public NodeSelector(Nodes nodes, RandomGenerator random) {
-        this.nodes = nodes;
+    public NodeSelector(ClusterInfo cluster, RandomGenerator random) {
+        this.cluster = cluster;
         this.random = random;
     }
 
     /** Returns the cluster information for a topology, based on the nodes that responded to a survey. */
-    public static Nodes of(Survey survey, Topology topology) {
-        return new Nodes() {
+    public static ClusterInfo clusterInfoOf(Survey survey, Topology topology) {
+        return new ClusterInfo() {
             @Override
-            public List<String> nodes() {
+            public List<String> nodeNames() {
                 return topology.present().stream().map(Topology.Node::name).toList();
             }
 
@@ -81,7 +81,7 @@ public final class NodeSelector {
             }
 
             @Override
-            public boolean answers(String node) {
+            public boolean isResponsive(String node) {
                 return survey.answers().containsKey(node);
             }
         };
@@ -93,21 +93,22 @@ public final class NodeSelector {
      * @param args the arguments, each of which may contain several comma-separated selectors
      * @throws UserException if a selector matches no node, or refers to a group that currently has no leader
      */
-    public List<String> select(List<String> words) {
-        Set<String> chosen = new LinkedHashSet<>();
-        for (String word : words) {
-            List<String> items = items(word);
+    public List<String> select(List<String> args) {
+        Set<String> selected = new LinkedHashSet<>();
+        for (String arg : args) {
+            List<String> items = splitSelectors(arg);
             if (items.isEmpty()) {
-                throw unknown(word, word);
+                throw unknownNodeError(arg, arg);
             }
-            items.forEach(item -> chosen.addAll(names(item, word)));
+            items.forEach(item -> selected.addAll(resolveSelector(item, arg)));
         }
-        return nodes.nodes().stream().filter(chosen::contains).toList();
+        return cluster.nodeNames().stream().filter(selected::contains).toList();
     }
 
     /** Splits an argument into selectors at commas and spaces. */
-    public static List<String> items(String word) {
-        return ITEM.matcher(word)
+    public static List<String> splitSelectors(String arg) {
+        return LIST_ITEM
+                .matcher(arg)
                 .results()
                 .map(found -> found.group().stripTrailing())
                 .toList();
@@ -117,8 +118,8 @@ public final class NodeSelector {
      * Returns whether the selector names a leader or follower, so that its result depends on which node currently
      * leads.
      */
-    public static boolean isRole(String word) {
-        return ROLE.matcher(word).matches();
+    public static boolean isRoleSelector(String selector) {
+        return ROLE_SELECTOR.matcher(selector).matches();
     }
 
     /**
@@ -126,27 +127,29 @@ public final class NodeSelector {
      *
      * @param argument the complete argument that contains the selector, for the error hint
      */
-    private List<String> names(String word, String whole) {
-        List<String> all = nodes.nodes();
-        if (all.contains(word)) {
-            return List.of(word);
+    private List<String> resolveSelector(String selector, String argument) {
+        List<String> all = cluster.nodeNames();
+        if (all.contains(selector)) {
+            return List.of(selector);
         }
-        if (isRole(word)) {
-            ShardMap.Group group = group(nodes.map(), word);
-            return List.of(word.startsWith("leader") ? leader(group) : follower(group));
+        if (isRoleSelector(selector)) {
+            ShardMap.Group group = resolveGroup(cluster.map(), selector);
+            return List.of(selector.startsWith("leader") ? requireLeader(group) : pickFollower(group));
         }
-        return switch (word) {
+        return switch (selector) {
             case "all" -> all;
             case "random" -> List.of(all.get(random.nextInt(all.size())));
-            default -> throw unknown(word, whole);
+            default -> throw unknownNodeError(selector, argument);
         };
     }
 
-    private UserException unknown(String word, String whole) {
-        String ofKeys = whole.contains("-of:") ? "; quote a key that contains a comma: 'leader-of:\"a,b\"'" : "";
+    private UserException unknownNodeError(String selector, String argument) {
+        String quotingHint =
+                argument.contains("-of:") ? "; quote a key that contains a comma: 'leader-of:\"a,b\"'" : "";
         return UserException.usage(
-                Words.noNode(word, nodes.nodes()),
-                Words.nodes(nodes.nodes()) + "; or all, random, leader:GROUP or leader-of:KEY" + ofKeys);
+                CliText.unknownNodeMessage(selector, cluster.nodeNames()),
+                CliText.formatNodeList(cluster.nodeNames()) + "; or all, random, leader:GROUP or leader-of:KEY"
+                        + quotingHint);
     }
 
     /**
@@ -154,8 +157,8 @@ public final class NodeSelector {
      *
      * @throws UserException if there is no such group
      */
-    public static List<ShardMap.Group> groups(ShardMap map, String name) {
-        return name == null ? map.dataGroups() : List.of(group(map, "leader:" + name));
+    public static List<ShardMap.Group> resolveGroups(ShardMap map, String name) {
+        return name == null ? map.dataGroups() : List.of(resolveGroup(map, "leader:" + name));
     }
 
     /**
@@ -163,10 +166,10 @@ public final class NodeSelector {
      *
      * @throws UserException with the usage exit code and a list of the known nodes, if there is no such node
      */
-    public static ShardMap.Node named(ShardMap map, String name) {
+    public static ShardMap.Node requireNode(ShardMap map, String name) {
         List<String> known = map.nodes().stream().map(ShardMap.Node::name).toList();
         if (!known.contains(name)) {
-            throw UserException.usage(Words.noNode(name, known), Words.nodes(known));
+            throw UserException.usage(CliText.unknownNodeMessage(name, known), CliText.formatNodeList(known));
         }
         return map.nodes().get(known.indexOf(name));
     }
@@ -177,50 +180,50 @@ public final class NodeSelector {
      * @param role a selector for which {@link #isRoleSelector} returns true
      * @throws UserException if there is no such group
      */
-    public static ShardMap.Group group(ShardMap map, String role) {
-        Matcher matcher = ROLE.matcher(role);
+    public static ShardMap.Group resolveGroup(ShardMap map, String role) {
+        Matcher matcher = ROLE_SELECTOR.matcher(role);
         if (!matcher.matches()) {
             throw new IllegalArgumentException(role);
         }
         String key = matcher.group("key");
         if (key != null) {
-            return owner(map, key);
+            return findOwningGroup(map, key);
         }
-        String word = matcher.group("old") != null ? matcher.group("old") : matcher.group("group");
-        if (map.group(word) != null) {
-            return map.group(word);
+        String groupName = matcher.group("old") != null ? matcher.group("old") : matcher.group("group");
+        if (map.group(groupName) != null) {
+            return map.group(groupName);
         }
         int shards = map.shardGroups().length;
-        if (word.matches("\\d{1,4}") && Integer.parseInt(word) < shards) {
-            int groupId = map.shardGroups()[Integer.parseInt(word)];
+        if (groupName.matches("\\d{1,4}") && Integer.parseInt(groupName) < shards) {
+            int groupId = map.shardGroups()[Integer.parseInt(groupName)];
             if (groupId != ShardMap.NO_GROUP) {
                 return map.group(groupId);
             }
         }
         List<String> names = map.groups().stream().map(ShardMap.Group::name).toList();
         throw UserException.usage(
-                "There is no group '" + word + "'.",
+                "There is no group '" + groupName + "'.",
                 "groups: " + String.join(", ", names) + "; or a shard, 0 to " + (shards - 1)
                         + "; for a key use leader-of:KEY");
     }
 
     /** Returns the group that owns the key's shard. The key does not have to exist. */
-    private static ShardMap.Group owner(ShardMap map, String word) {
-        boolean quoted = word.matches("(?s)'[^']*'|\"[^\"]*\"");
-        byte[] key = Keys.of(quoted ? word.substring(1, word.length() - 1) : word);
+    private static ShardMap.Group findOwningGroup(ShardMap map, String keyText) {
+        boolean quoted = keyText.matches("(?s)'[^']*'|\"[^\"]*\"");
+        byte[] key = Keys.parse(quoted ? keyText.substring(1, keyText.length() - 1) : keyText);
         int shard = Shards.forKey(key, map.shardGroups().length);
         int groupId = map.shardGroups()[shard];
         if (groupId == ShardMap.NO_GROUP) {
             throw new UserException(
                     ExitCode.NO_QUORUM,
-                    "No group owns shard " + shard + ", where " + Keys.name(key) + " is stored.",
+                    "No group owns shard " + shard + ", where " + Keys.formatForMessage(key) + " is stored.",
                     "kvctl shards");
         }
         return map.group(groupId);
     }
 
-    private String leader(ShardMap.Group group) {
-        String leader = nodes.leader(group);
+    private String requireLeader(ShardMap.Group group) {
+        String leader = cluster.leader(group);
         if (leader == null) {
             throw new UserException(
                     ExitCode.NO_QUORUM,
@@ -231,13 +234,13 @@ public final class NodeSelector {
     }
 
     /** Picks a random follower that responds, so that "kill a follower" always affects a working node. */
-    private String follower(ShardMap.Group group) {
-        String leader = leader(group);
+    private String pickFollower(ShardMap.Group group) {
+        String leader = requireLeader(group);
         List<String> followers = new ArrayList<>();
-        for (ShardMap.Node node : nodes.map().nodes()) {
+        for (ShardMap.Node node : cluster.map().nodes()) {
             boolean isOther =
                     group.nodeIds().contains(node.nodeId()) && !node.name().equals(leader);
-            if (isOther && nodes.answers(node.name())) {
+            if (isOther && cluster.isResponsive(node.name())) {
                 followers.add(node.name());
             }
         }

@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import kvctl.cli.core.shell.Consistency;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Reads;
 import kvctl.text.UserException;
 import picocli.CommandLine.Option;
@@ -14,60 +14,61 @@ import picocli.CommandLine.Option;
  * it. They default to the shell's settings.
  */
 public final class ReadOptions {
-    public static final String LEVEL =
+    public static final String LEVEL_DESCRIPTION =
             "What the read has to see. linearizable: every write that was acknowledged before it. lease: the same, as long "
                     + "as the clocks of nodes run at rates that differ by 10 %% at most. stale: what any replica has. "
                     + "stale:500ms: every write that was acknowledged more than 500 ms before it (KVCTL_READ).";
-    public static final String NODE =
+    public static final String NODE_DESCRIPTION =
             "Read from this node, whether it leads or not: a name, leader:GROUP, follower:GROUP, "
                     + "leader-of:KEY or follower-of:KEY. each: from the replicas in turn.";
 
-    @Option(names = "--read", paramLabel = "LEVEL", description = LEVEL)
+    @Option(names = "--read", paramLabel = "LEVEL", description = LEVEL_DESCRIPTION)
     private String level;
 
     @Option(
             names = {"--from", "--from-node"},
             paramLabel = "NODE",
-            description = NODE)
+            description = NODE_DESCRIPTION)
     private String from;
 
     /**
      * Returns the read mode from the options or the shell's settings, or null for the default of the cluster's
      * topology.
      */
-    public Reads of(Shell shell) {
-        return of(shell, level, from);
+    public Reads resolve(Shell shell) {
+        return resolve(shell, level, from);
     }
 
     /** Returns the options as command-line text with a leading space, or an empty string if none was given. */
-    public String words() {
-        return (level == null ? "" : " --read " + Words.quoted(level))
-                + (from == null ? "" : " --from " + Words.quoted(from));
+    public String toCommandLine() {
+        return (level == null ? "" : " --read " + CliText.quote(level))
+                + (from == null ? "" : " --from " + CliText.quote(from));
     }
 
-    public static Reads of(Shell shell, String level, String from) {
-        Reads reads = level == null ? shell.settings().reads() : Consistency.reads(level);
+    public static Reads resolve(Shell shell, String level, String from) {
+        Reads reads = level == null ? shell.settings().reads() : Consistency.parseReadLevel(level);
         if (from == null) {
             return reads;
         }
-        Reads asked = reads == null ? Reads.LINEARIZABLE : reads;
-        return asked.from(from.equals("each") ? Reads.EACH : node(shell, from));
+        Reads requested = reads == null ? Reads.LINEARIZABLE : reads;
+        return requested.from(from.equals("each") ? Reads.EACH : resolveNodeId(shell, from));
     }
 
     /** Returns the id of the node that the selector names, and fails if it names several. */
-    public static int node(Shell shell, String word) {
-        List<Integer> nodes = nodes(shell, word);
+    public static int resolveNodeId(Shell shell, String selector) {
+        List<Integer> nodes = resolveNodeIds(shell, selector);
         if (nodes.size() != 1) {
             throw UserException.usage(
-                    "'" + word + "' is more than one node.", "name one node; --from each asks the replicas in turn");
+                    "'" + selector + "' is more than one node.",
+                    "name one node; --from each asks the replicas in turn");
         }
         return nodes.get(0);
     }
 
     /** Returns the ids of the nodes that a selector list such as {@code n1,n5} names. */
-    public static List<Integer> nodes(Shell shell, String word) {
-        NodeResolver places = new NodeResolver(shell);
-        return new NodeSelector(places, new SplittableRandom())
-                .select(List.of(word)).stream().map(places::id).toList();
+    public static List<Integer> resolveNodeIds(Shell shell, String selector) {
+        NodeResolver resolver = new NodeResolver(shell);
+        return new NodeSelector(resolver, new SplittableRandom())
+                .select(List.of(selector)).stream().map(resolver::nodeId).toList();
     }
 }

@@ -6,7 +6,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.protocol.SymbolicLinks;
 import kvctl.text.FileError;
 import kvctl.text.UserException;
@@ -17,7 +17,7 @@ import kvctl.text.UserException;
  */
 public final class ResultFile {
     /** A callback that writes the contents of a result file. */
-    public interface Content {
+    public interface ContentWriter {
         void write(Path file) throws IOException;
     }
 
@@ -28,21 +28,22 @@ public final class ResultFile {
      *
      * @param file the file, or null if none was requested
      */
-    public static void tryOut(Path file) {
+    public static void checkWritable(Path file) {
         if (file == null) {
             return;
         }
-        boolean isThere = Files.exists(file);
+        boolean existed = Files.exists(file);
         try {
             Files.newByteChannel(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)
                     .close();
-            if (!isThere) {
+            if (!existed) {
                 Files.delete(SymbolicLinks.resolve(file));
             }
         } catch (IOException e) {
-            Path folder = file.toAbsolutePath().getParent();
-            boolean missing = folder != null && !Files.exists(folder);
-            throw UserException.usage(problem(file, e), missing ? "mkdir -p " + Words.quoted(folder.toString()) : null);
+            Path directory = file.toAbsolutePath().getParent();
+            boolean missing = directory != null && !Files.exists(directory);
+            throw UserException.usage(
+                    formatWriteError(file, e), missing ? "mkdir -p " + CliText.quote(directory.toString()) : null);
         }
     }
 
@@ -53,24 +54,24 @@ public final class ResultFile {
      * @param file the file, or null if none was requested
      * @return false if the file could not be written
      */
-    public static boolean write(Shell shell, String what, Path file, Content content) {
+    public static boolean write(Shell shell, String description, Path file, ContentWriter content) {
         if (file == null) {
             return true;
         }
         try {
             content.write(file);
-            shell.note(what + " is in " + file + ".");
+            shell.printInfo(description + " is in " + file + ".");
             return true;
         } catch (IOException e) {
-            shell.console().note(problem(file, e));
+            shell.console().printErr(formatWriteError(file, e));
             return false;
         }
     }
 
-    private static String problem(Path file, IOException e) {
-        String why = e instanceof NoSuchFileException
+    private static String formatWriteError(Path file, IOException e) {
+        String reason = e instanceof NoSuchFileException
                 ? "there is no folder " + (file.getParent() == null ? "." : file.getParent())
                 : FileError.reason(e);
-        return "Cannot write " + file + ": " + why + ".";
+        return "Cannot write " + file + ": " + reason + ".";
     }
 }

@@ -16,11 +16,11 @@ public final class TtlOption {
     private String text;
 
     /** Returns the TTL in milliseconds, or 0 if the key should not expire. */
-    public long ms(Shell shell) {
+    public long ttlMs(Shell shell) {
         if (text == null) {
             return 0;
         }
-        shell.requireStore("--ttl");
+        shell.requireBuiltInStore("--ttl");
         return parseMs(text);
     }
 

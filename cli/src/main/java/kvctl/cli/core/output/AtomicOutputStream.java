@@ -17,33 +17,33 @@ import kvctl.protocol.SymbolicLinks;
 public final class AtomicOutputStream extends OutputStream {
     private final OutputStream out;
     private final Path file;
-    private final Path beside;
+    private final Path tempFile;
     private final FileChannel channel;
 
-    private AtomicOutputStream(OutputStream out, Path file, Path beside, FileChannel channel) {
+    private AtomicOutputStream(OutputStream out, Path file, Path tempFile, FileChannel channel) {
         this.out = out;
         this.file = file;
-        this.beside = beside;
+        this.tempFile = tempFile;
         this.channel = channel;
     }
 
     /** Starts a replacement for the file. A symbolic link is kept, and its target is replaced. */
-    public static AtomicOutputStream to(Path path) throws IOException {
-        if (isStream(path)) {
+    public static AtomicOutputStream open(Path path) throws IOException {
+        if (isWrittenInPlace(path)) {
             return new AtomicOutputStream(Files.newOutputStream(path, StandardOpenOption.APPEND), null, null, null);
         }
         Path file = SymbolicLinks.resolve(path);
-        Path folder = file.toAbsolutePath().getParent();
-        Path beside = Files.createTempFile(folder, file.getFileName() + ".", ".part");
-        FileChannel channel = FileChannel.open(beside, StandardOpenOption.WRITE);
-        return new AtomicOutputStream(Channels.newOutputStream(channel), file, beside, channel);
+        Path directory = file.toAbsolutePath().getParent();
+        Path tempFile = Files.createTempFile(directory, file.getFileName() + ".", ".part");
+        FileChannel channel = FileChannel.open(tempFile, StandardOpenOption.WRITE);
+        return new AtomicOutputStream(Channels.newOutputStream(channel), file, tempFile, channel);
     }
 
     /**
      * Returns whether the path is written in place instead of being replaced: a device, a pipe, or an open file descriptor, which is a link
      * to a regular file if the shell redirected it to one.
      */
-    public static boolean isStream(Path path) {
+    public static boolean isWrittenInPlace(Path path) {
         return Files.exists(path)
                 && (!Files.isRegularFile(path)
                         || path.toString().matches("/dev/std(out|err)|/(dev|proc/[^/]+)/fd/[0-9]+"));
@@ -65,11 +65,11 @@ public final class AtomicOutputStream extends OutputStream {
     }
 
     /** Completes the file: syncs the data to disk and renames the temporary file to its final name. */
-    public void end() throws IOException {
+    public void commit() throws IOException {
         flush();
         if (channel != null) {
             channel.force(true);
-            Files.move(beside, file, StandardCopyOption.REPLACE_EXISTING, StandardCopyOption.ATOMIC_MOVE);
+            Files.move(tempFile, file, StandardCopyOption.REPLACE_EXISTING, StandardCopyOption.ATOMIC_MOVE);
         }
     }
 
@@ -77,8 +77,8 @@ public final class AtomicOutputStream extends OutputStream {
     @Override
     public void close() throws IOException {
         out.close();
-        if (beside != null) {
-            Files.deleteIfExists(beside);
+        if (tempFile != null) {
+            Files.deleteIfExists(tempFile);
         }
     }
 }

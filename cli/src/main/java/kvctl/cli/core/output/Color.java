@@ -29,7 +29,7 @@ public enum Color {
         this.code = code;
     }
 
-    public String on(String text) {
+    public String apply(String text) {
         return code.isEmpty() ? text : "\u001b[" + code + "m" + text + "\u001b[0m";
     }
 }

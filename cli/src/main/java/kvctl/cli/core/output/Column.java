@@ -13,12 +13,12 @@ import kvctl.text.Durations;
  * @param kind the type of the column's values
  * @param isOptional whether tables omit the column when the terminal is too narrow for all columns
  */
-public record Column(String name, String heading, Kind kind, boolean ifRoom) {
+public record Column(String name, String heading, Kind kind, boolean isOptional) {
     /**
      * The column for the time until a key expires. JSON includes the field only for keys that have a TTL, so the
      * released format of all other keys is unchanged.
      */
-    public static final Column TTL = ms("ttl_ms", "TTL");
+    public static final Column TTL = durationMs("ttl_ms", "TTL");
 
     /** The type of a column's values, which determines how they are displayed. */
     public enum Kind {
@@ -41,19 +41,19 @@ public record Column(String name, String heading, Kind kind, boolean ifRoom) {
     }
 
     public static Column text(String name) {
-        return new Column(name, heading(name), Kind.TEXT);
+        return new Column(name, defaultHeading(name), Kind.TEXT);
     }
 
     public static Column number(String name) {
-        return new Column(name, heading(name), Kind.NUMBER);
+        return new Column(name, defaultHeading(name), Kind.NUMBER);
     }
 
     public static Column bytes(String name) {
-        return new Column(name, heading(name), Kind.BYTES);
+        return new Column(name, defaultHeading(name), Kind.BYTES);
     }
 
     public static Column flag(String name) {
-        return new Column(name, heading(name), Kind.FLAG);
+        return new Column(name, defaultHeading(name), Kind.FLAG);
     }
 
     /** Creates a column of sizes in bytes. Its name must end with {@code _bytes}. */
@@ -62,17 +62,17 @@ public record Column(String name, String heading, Kind kind, boolean ifRoom) {
     }
 
     /** Creates a column of durations in milliseconds. Its name must end with {@code _ms}. */
-    public static Column ms(String name, String heading) {
+    public static Column durationMs(String name, String heading) {
         return new Column(name, heading, Kind.MS);
     }
 
     /** Returns a copy of this column with a different table heading. */
-    public Column as(String newHeading) {
-        return new Column(name, newHeading, kind, ifRoom);
+    public Column withHeading(String newHeading) {
+        return new Column(name, newHeading, kind, isOptional);
     }
 
     /** Returns a copy of this column that tables omit when the terminal is too narrow. */
-    public Column onlyIfRoom() {
+    public Column asOptional() {
         return new Column(name, heading, kind, true);
     }
 
@@ -80,20 +80,20 @@ public record Column(String name, String heading, Kind kind, boolean ifRoom) {
      * Returns the cell value for the {@link #TTL} column: null if {@code ms} is 0, which means that the key does not
      * expire.
      */
-    public static Long ttl(long ms) {
+    public static Long ttlCell(long ms) {
         return ms == 0 ? null : ms;
     }
 
-    boolean alignsRight() {
+    boolean isRightAligned() {
         return kind == Kind.NUMBER || kind == Kind.SIZE || kind == Kind.MS;
     }
 
-    private static String heading(String name) {
+    private static String defaultHeading(String name) {
         return name.toUpperCase(Locale.ROOT).replace('_', ' ');
     }
 
     /** Formats a value of this column for display in a table. */
-    String shown(Object cell) {
+    String formatCell(Object cell) {
         if (cell == null) {
             return "";
         }

@@ -13,17 +13,17 @@ public final class ConfirmPrompt {
      * Asks the question and returns whether the user typed {@code yes}. Returns false immediately if the console is not
      * interactive.
      */
-    public static boolean yes(Console console, String question) {
-        if (!console.interactive()) {
+    public static boolean confirm(Console console, String question) {
+        if (!console.isInteractive()) {
             return false;
         }
-        console.note(question + " Type yes to continue:");
+        console.printErr(question + " Type yes to continue:");
         try {
-            String typed = line(console);
+            String typed = readLine(console);
             boolean isYes =
                     typed != null && typed.strip().toLowerCase(Locale.ROOT).equals("yes");
             if (isYes) {
-                console.implies("--yes");
+                console.setImpliedOption("--yes");
             }
             return isYes;
         } catch (IOException e) {
@@ -32,7 +32,7 @@ public final class ConfirmPrompt {
     }
 
     /** Reads one line from standard input, or returns null at the end of the input. */
-    public static String line(Console console) throws IOException {
+    public static String readLine(Console console) throws IOException {
         ByteArrayOutputStream line = new ByteArrayOutputStream();
         int c = console.in().read();
         if (c < 0) {

@@ -22,14 +22,14 @@ import org.jline.terminal.Terminal;
  * to standard error. Text is always encoded as UTF-8, regardless of the locale. Not thread-safe.
  */
 public final class Console {
-    private static final int USUAL_WIDTH = 80;
+    private static final int DEFAULT_WIDTH = 80;
 
     /**
      * Thrown when the reader of standard output has exited, as in {@code scan | head}. The command then stops without
      * an error.
      */
-    public static final class Closed extends RuntimeException {
-        Closed(IOException cause) {
+    public static final class BrokenPipeException extends RuntimeException {
+        BrokenPipeException(IOException cause) {
             super(cause);
         }
     }
@@ -38,8 +38,8 @@ public final class Console {
      * An output stream to a pipe whose reader may exit at any time. It reports a broken pipe as
      * {@link BrokenPipeException}.
      */
-    public static final class Pipe extends FilterOutputStream {
-        public Pipe(OutputStream to) {
+    public static final class PipeOutputStream extends FilterOutputStream {
+        public PipeOutputStream(OutputStream to) {
             super(to);
         }
 
@@ -57,7 +57,7 @@ public final class Console {
                     // EAGAIN is not a broken pipe: the pipe is full, and another process has made it non-blocking.
                     throw e;
                 }
-                throw new Closed(e);
+                throw new BrokenPipeException(e);
             }
         }
 
@@ -66,7 +66,7 @@ public final class Console {
             try {
                 out.flush();
             } catch (IOException e) {
-                throw new Closed(e);
+                throw new BrokenPipeException(e);
             }
         }
     }
@@ -74,29 +74,29 @@ public final class Console {
     private final InputStream in;
     private final OutputStream err;
     private final Map<String, String> env;
-    private final Terminals terminals;
+    private final TtyFlags ttyFlags;
     private OutputStream out;
     private boolean outIsTty;
     private boolean midLine;
-    private boolean needsBreak;
-    private String color = "auto";
-    private boolean isProcess;
+    private boolean needsLineBreak;
+    private String colorMode = "auto";
+    private boolean ownsProcess;
     private int width;
     private int height;
     private Terminal terminal;
-    private String implied = "";
+    private String impliedOption = "";
 
     /** Indicates which of standard input, output and error are terminals. */
-    public record Terminals(boolean in, boolean out, boolean err) {
-        public static final Terminals NONE = new Terminals(false, false, false);
+    public record TtyFlags(boolean in, boolean out, boolean err) {
+        public static final TtyFlags NONE = new TtyFlags(false, false, false);
     }
 
-    public Console(InputStream in, OutputStream out, OutputStream err, Terminals terminals, Map<String, String> env) {
+    public Console(InputStream in, OutputStream out, OutputStream err, TtyFlags ttyFlags, Map<String, String> env) {
         this.in = in;
         this.out = out;
         this.err = err;
-        this.terminals = terminals;
-        this.outIsTty = terminals.out();
+        this.ttyFlags = ttyFlags;
+        this.outIsTty = ttyFlags.out();
         this.env = env;
     }
 
@@ -105,23 +105,23 @@ public final class Console {
      * streams.
      */
     public static Console caught(OutputStream out, OutputStream err, Map<String, String> env) {
-        return new Console(InputStream.nullInputStream(), out, err, Terminals.NONE, env);
+        return new Console(InputStream.nullInputStream(), out, err, TtyFlags.NONE, env);
     }
 
     /** Creates a console on the standard streams of this process. */
     public static Console system() {
-        Terminals terminals = Tty.detect();
+        TtyFlags ttyFlags = Tty.detect();
         OutputStream raw = new FileOutputStream(FileDescriptor.out);
-        OutputStream out = new BufferedOutputStream(Tty.outIsPipe() ? new Pipe(raw) : raw, 1 << 16);
+        OutputStream out = new BufferedOutputStream(Tty.outIsPipe() ? new PipeOutputStream(raw) : raw, 1 << 16);
         OutputStream err = new FileOutputStream(FileDescriptor.err);
-        if (Tty.IS_WINDOWS && (terminals.out() || terminals.err())) {
-            out = terminals.out() ? WindowsAnsi.out(out) : out;
-            err = terminals.err() ? WindowsAnsi.err(err) : err;
+        if (Tty.IS_WINDOWS && (ttyFlags.out() || ttyFlags.err())) {
+            out = ttyFlags.out() ? WindowsAnsi.out(out) : out;
+            err = ttyFlags.err() ? WindowsAnsi.err(err) : err;
         }
         // The stream is buffered because FileInputStream.readNBytes queries the file position, which fails on a pipe.
         InputStream in = new BufferedInputStream(new FileInputStream(FileDescriptor.in));
-        Console console = new Console(in, out, err, terminals, System.getenv());
-        console.isProcess = true;
+        Console console = new Console(in, out, err, ttyFlags, System.getenv());
+        console.ownsProcess = true;
         return console;
     }
 
@@ -134,7 +134,7 @@ public final class Console {
     }
 
     public boolean inIsTty() {
-        return terminals.in();
+        return ttyFlags.in();
     }
 
     public boolean outIsTty() {
@@ -142,28 +142,28 @@ public final class Console {
     }
 
     public boolean errIsTty() {
-        return terminals.err();
+        return ttyFlags.err();
     }
 
     /** Returns whether the user can be prompted, which requires standard input and standard error to be terminals. */
-    public boolean interactive() {
-        return terminals.in() && terminals.err();
+    public boolean isInteractive() {
+        return ttyFlags.in() && ttyFlags.err();
     }
 
     /**
      * Records that the running command behaves as if the option had been given, because the user confirmed a prompt or
      * the command runs in the REPL. A recorded script must pass the option explicitly.
      */
-    public void implies(String option) {
-        implied = option;
+    public void setImpliedOption(String option) {
+        impliedOption = option;
     }
 
     /**
      * Returns and clears the option recorded by {@link #setImpliedOption}, or returns an empty string if there is none.
      */
-    public String takeImplied() {
-        String taken = implied;
-        implied = "";
+    public String takeImpliedOption() {
+        String taken = impliedOption;
+        impliedOption = "";
         return taken;
     }
 
@@ -181,20 +181,20 @@ public final class Console {
     /**
      * Writes a stored value to standard output unchanged. Even an empty value occupies a line if more output follows.
      */
-    public void value(byte[] bytes) {
+    public void writeValue(byte[] bytes) {
         append(bytes, 0, bytes.length);
     }
 
     private void append(byte[] bytes, int offset, int length) {
         try {
-            if (needsBreak) {
+            if (needsLineBreak) {
                 out.write('\n');
-                needsBreak = false;
+                needsLineBreak = false;
             }
             out.write(bytes, offset, length);
             midLine = length == 0 || bytes[offset + length - 1] != '\n';
-        } catch (Closed | IOException e) {
-            throw lost(e);
+        } catch (BrokenPipeException | IOException e) {
+            throw handleWriteFailure(e);
         }
     }
 
@@ -202,9 +202,9 @@ public final class Console {
      * Discards all further output after a failed write and returns the exception to throw. A broken pipe is passed on;
      * any other failure becomes an error, because the user must notice that the result is incomplete.
      */
-    private RuntimeException lost(Exception cause) {
+    private RuntimeException handleWriteFailure(Exception cause) {
         out = OutputStream.nullOutputStream(); // Report the failure only once, since later writes would fail too.
-        return cause instanceof Closed closed
+        return cause instanceof BrokenPipeException closed
                 ? closed
                 : new UserException(
                         ExitCode.OUTPUT, "Cannot write the output: " + cause.getMessage() + ".", null, cause);
@@ -221,7 +221,7 @@ public final class Console {
     }
 
     /** Writes a line to standard output, and flushes it immediately on a terminal. */
-    public void line(String text) {
+    public void println(String text) {
         print(text + "\n");
         if (outIsTty) {
             flush();
@@ -229,7 +229,7 @@ public final class Console {
     }
 
     /** Writes a line to standard error. Standard output is flushed first to preserve the order. */
-    public void note(String text) {
+    public void printErr(String text) {
         if (midLine && outIsTty) {
             print("\n");
         }
@@ -245,8 +245,8 @@ public final class Console {
     public void flush() {
         try {
             out.flush();
-        } catch (Closed | IOException e) {
-            throw lost(e);
+        } catch (BrokenPipeException | IOException e) {
+            throw handleWriteFailure(e);
         }
     }
 
@@ -260,14 +260,14 @@ public final class Console {
     }
 
     /** The destination of results: the stream, whether it is a terminal, and whether its last line is unterminated. */
-    public record Target(OutputStream stream, boolean isTty, boolean midLine, boolean needsBreak) {
-        public Target(OutputStream stream, boolean isTty) {
+    public record Destination(OutputStream stream, boolean isTty, boolean midLine, boolean needsLineBreak) {
+        public Destination(OutputStream stream, boolean isTty) {
             this(stream, isTty, false, false);
         }
     }
 
-    public Target target() {
-        return new Target(out, outIsTty, midLine, needsBreak);
+    public Destination destination() {
+        return new Destination(out, outIsTty, midLine, needsLineBreak);
     }
 
     /**
@@ -275,9 +275,9 @@ public final class Console {
      *
      * @return the previous destination
      */
-    public Target redirect(Target to) {
+    public Destination redirect(Destination to) {
         flush();
-        Target before = target();
+        Destination before = destination();
         restore(to);
         return before;
     }
@@ -286,39 +286,39 @@ public final class Console {
      * Switches the destination of results like {@link #redirect}, but without flushing. Buffered output is abandoned
      * with the current stream.
      */
-    public void restore(Target to) {
+    public void restore(Destination to) {
         out = to.stream();
         outIsTty = to.isTty();
         midLine = to.midLine();
-        needsBreak = to.needsBreak();
+        needsLineBreak = to.needsLineBreak();
     }
 
     /**
      * Marks the boundary between two commands of a script. If a raw value was written without a trailing line feed, one
      * is inserted before any further output so that two values do not run together.
      */
-    public void separate() {
-        needsBreak = midLine && !outIsTty;
+    public void markCommandBoundary() {
+        needsLineBreak = midLine && !outIsTty;
     }
 
     /** Returns the terminal width in columns, or a default if the width is unknown. */
-    public int columns() {
+    public int widthOrDefault() {
         int known = width();
-        return known == 0 ? USUAL_WIDTH : known;
+        return known == 0 ? DEFAULT_WIDTH : known;
     }
 
     /** Returns the terminal width in columns, or 0 if it is unknown. */
     public int width() {
-        return width > 0 ? width : number("COLUMNS");
+        return width > 0 ? width : intFromEnv("COLUMNS");
     }
 
     /** Returns the terminal height in lines, or 0 if it is unknown. */
     public int height() {
-        return height > 0 ? height : number("LINES");
+        return height > 0 ? height : intFromEnv("LINES");
     }
 
     /** Sets the terminal size. Called by the REPL, which gets the size from its terminal. */
-    public void size(int columns, int lines) {
+    public void setSize(int columns, int lines) {
         width = columns;
         height = lines;
     }
@@ -331,11 +331,11 @@ public final class Console {
         return terminal;
     }
 
-    public void terminal(Terminal ofPrompt) {
-        terminal = ofPrompt;
+    public void setTerminal(Terminal replTerminal) {
+        terminal = replTerminal;
     }
 
-    private int number(String name) {
+    private int intFromEnv(String name) {
         String value = env.getOrDefault(name, "");
         return value.length() < 5 && !value.isEmpty() && value.chars().allMatch(c -> c >= '0' && c <= '9')
                 ? Integer.parseInt(value)
@@ -343,57 +343,57 @@ public final class Console {
     }
 
     /** Returns whether this console uses the process's standard streams, so that a child process can inherit them. */
-    public boolean mayFork() {
-        return isProcess;
+    public boolean hasInheritableStreams() {
+        return ownsProcess;
     }
 
     /** Returns whether the process exists only to run this console's commands, so that they may handle its signals. */
-    public boolean isProcess() {
-        return isProcess;
+    public boolean ownsProcess() {
+        return ownsProcess;
     }
 
     /** Sets the {@code --color} mode: {@code auto}, {@code always} or {@code never}. */
-    public void color(String choice) {
-        color = choice;
+    public void setColorMode(String mode) {
+        colorMode = mode;
     }
 
-    public boolean colorsOut() {
-        return colors(outIsTty);
+    public boolean usesColorOnOut() {
+        return usesColor(outIsTty);
     }
 
-    public boolean colorsErr() {
-        return colors(terminals.err());
+    public boolean usesColorOnErr() {
+        return usesColor(ttyFlags.err());
     }
 
     /**
      * Decides whether to use colour on a stream. The order of precedence is {@code --color}, NO_COLOR, CLICOLOR_FORCE
      * and FORCE_COLOR, CLICOLOR=0, TERM=dumb, and finally whether the stream is a terminal.
      */
-    private boolean colors(boolean isTty) {
-        if (color.equals("always") || color.equals("never")) {
-            return color.equals("always");
+    private boolean usesColor(boolean isTty) {
+        if (colorMode.equals("always") || colorMode.equals("never")) {
+            return colorMode.equals("always");
         }
         if (!env.getOrDefault("NO_COLOR", "").isEmpty()) {
             return false;
         }
-        if (forced("CLICOLOR_FORCE") || forced("FORCE_COLOR")) {
+        if (isEnvFlagSet("CLICOLOR_FORCE") || isEnvFlagSet("FORCE_COLOR")) {
             return true;
         }
         return isTty && !"0".equals(env.get("CLICOLOR")) && !"dumb".equals(env.get("TERM"));
     }
 
-    private boolean forced(String name) {
+    private boolean isEnvFlagSet(String name) {
         String value = env.getOrDefault(name, "");
         return !value.isEmpty() && !value.equals("0");
     }
 
     /** Returns the text coloured for standard output, or unchanged if colour is disabled. */
-    public String paint(Color ink, String text) {
-        return colorsOut() ? ink.on(text) : text;
+    public String colorize(Color color, String text) {
+        return usesColorOnOut() ? color.apply(text) : text;
     }
 
     /** Returns the text coloured for standard error, or unchanged if colour is disabled. */
-    public String paintErr(Color ink, String text) {
-        return colorsErr() ? ink.on(text) : text;
+    public String colorizeErr(Color color, String text) {
+        return usesColorOnErr() ? color.apply(text) : text;
     }
 }

@@ -18,7 +18,7 @@ public enum Format {
     RAW;
 
     /** Returns the name of this format as it is typed on the command line. */
-    public String word() {
+    public String optionValue() {
         return name().toLowerCase(java.util.Locale.ROOT);
     }
 

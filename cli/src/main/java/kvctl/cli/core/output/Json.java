@@ -11,13 +11,13 @@ public final class Json {
     /**
      * The largest integer that jq, JavaScript and spreadsheets read exactly. They use doubles and round larger values.
      */
-    private static final long EXACT_MOST = 1L << 53;
+    private static final long MAX_EXACT_INTEGER = 1L << 53;
 
-    private final StringBuilder text = new StringBuilder();
-    private boolean comma;
+    private final StringBuilder buffer = new StringBuilder();
+    private boolean needsComma;
 
     /** The name of the field whose value is written next, or null inside an array. */
-    private String field;
+    private String currentField;
 
     /**
      * The console to which the buffered text is flushed when a long string makes it large, or null to keep all text in
@@ -35,36 +35,36 @@ public final class Json {
 
     /** Starts an object or an array. */
     public Json open(char bracket) {
-        separate();
-        text.append(bracket);
-        comma = false;
-        field = null;
+        appendSeparator();
+        buffer.append(bracket);
+        needsComma = false;
+        currentField = null;
         return this;
     }
 
     public Json close(char bracket) {
-        text.append(bracket);
-        comma = true;
+        buffer.append(bracket);
+        needsComma = true;
         return this;
     }
 
     public Json name(String name) {
         text(name);
-        text.append(':');
-        comma = false;
-        field = name;
+        buffer.append(':');
+        needsComma = false;
+        currentField = name;
         return this;
     }
 
     /** Writes a string value, or {@code null}. */
     public Json text(String value) {
-        separate();
+        appendSeparator();
         if (value == null) {
-            text.append("null");
+            buffer.append("null");
         } else {
-            quote(value);
+            appendQuoted(value);
         }
-        comma = true;
+        needsComma = true;
         return this;
     }
 
@@ -73,7 +73,9 @@ public final class Json {
      * {@code NAME_text}.
      */
     public Json number(long value) {
-        return value > EXACT_MOST || value < -EXACT_MOST ? id(value) : literal(Long.toString(value));
+        return value > MAX_EXACT_INTEGER || value < -MAX_EXACT_INTEGER
+                ? id(value)
+                : appendLiteral(Long.toString(value));
     }
 
     /**
@@ -81,17 +83,17 @@ public final class Json {
      * size, so that readers can rely on that field.
      */
     public Json id(long value) {
-        literal(Long.toString(value));
-        return field == null ? this : name(field + "_text").text(Long.toString(value));
+        appendLiteral(Long.toString(value));
+        return currentField == null ? this : name(currentField + "_text").text(Long.toString(value));
     }
 
     /** Writes a number rounded to three decimal places. */
     public Json number(double value) {
-        return literal(Double.isFinite(value) ? Double.toString(Math.round(value * 1000) / 1000.0) : "null");
+        return appendLiteral(Double.isFinite(value) ? Double.toString(Math.round(value * 1000) / 1000.0) : "null");
     }
 
     public Json bool(boolean value) {
-        return literal(value ? "true" : "false");
+        return appendLiteral(value ? "true" : "false");
     }
 
     /**
@@ -106,59 +108,59 @@ public final class Json {
                 .text(new String(java.util.Base64.getEncoder().encode(value), StandardCharsets.US_ASCII));
     }
 
-    private Json literal(String value) {
-        separate();
-        text.append(value);
-        comma = true;
+    private Json appendLiteral(String value) {
+        appendSeparator();
+        buffer.append(value);
+        needsComma = true;
         return this;
     }
 
-    private void separate() {
-        if (comma) {
-            text.append(',');
+    private void appendSeparator() {
+        if (needsComma) {
+            buffer.append(',');
         }
     }
 
-    private void quote(String value) {
-        text.append('"');
+    private void appendQuoted(String value) {
+        buffer.append('"');
         for (int i = 0; i < value.length(); i++) {
             char c = value.charAt(i);
             switch (c) {
-                case '"', '\\' -> text.append('\\').append(c);
-                case '\n' -> text.append("\\n");
-                case '\r' -> text.append("\\r");
-                case '\t' -> text.append("\\t");
+                case '"', '\\' -> buffer.append('\\').append(c);
+                case '\n' -> buffer.append("\\n");
+                case '\r' -> buffer.append("\\r");
+                case '\t' -> buffer.append("\\t");
                 default -> {
                     if (c < 0x20 || c == 0x7f) {
-                        text.append("\\u00")
+                        buffer.append("\\u00")
                                 .append(Bytes.HEX_DIGITS.charAt(c >> 4))
                                 .append(Bytes.HEX_DIGITS.charAt(c & 15));
                     } else {
-                        text.append(c);
+                        buffer.append(c);
                     }
                 }
             }
-            if (overflow != null && text.length() > LargeText.SLICE_BYTES && !Character.isHighSurrogate(c)) {
-                overflow.print(take());
+            if (overflow != null && buffer.length() > LargeText.SLICE_BYTES && !Character.isHighSurrogate(c)) {
+                overflow.print(drain());
             }
         }
-        text.append('"');
+        buffer.append('"');
     }
 
     /** Returns and clears the buffered text. Subsequent calls continue the same JSON value. */
-    String take() {
-        String taken = text.toString();
-        text.setLength(0);
+    String drain() {
+        String taken = buffer.toString();
+        buffer.setLength(0);
         return taken;
     }
 
     /** Starts a new top-level value, which is not preceded by a comma. */
-    void restart() {
-        comma = false;
+    void startNewDocument() {
+        needsComma = false;
     }
 
     @Override
     public String toString() {
-        return text.toString();
+        return buffer.toString();
     }
 }

@@ -1,7 +1,7 @@
 package kvctl.cli.core.output;
 
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.InvisibleCharacters;
-import kvctl.cli.core.syntax.Words;
 import kvctl.protocol.Limits;
 import kvctl.text.Bytes;
 import kvctl.text.UserException;
@@ -15,8 +15,8 @@ public final class Keys {
      *
      * @throws UserException if the argument is not a valid key
      */
-    public static byte[] of(String word) {
-        byte[] key = Bytes.of(word);
+    public static byte[] parse(String arg) {
+        byte[] key = Bytes.of(arg);
         String problem = Limits.validateKey(key);
         if (problem != null) {
             throw UserException.usage(problem, null);
@@ -25,15 +25,15 @@ public final class Keys {
     }
 
     /** Formats a key for a message: quoted, escaped for the terminal, and truncated if it is long. */
-    public static String name(byte[] key) {
-        String shown = Bytes.toPrintable(LargeText.firstSlice(key), false);
-        return "'" + (shown.length() > 60 ? shown.substring(0, 57) + "..." : shown) + "'";
+    public static String formatForMessage(byte[] key) {
+        String escaped = Bytes.toPrintable(LargeText.firstSlice(key), false);
+        return "'" + (escaped.length() > 60 ? escaped.substring(0, 57) + "..." : escaped) + "'";
     }
 
     /** Quotes a key for a suggested command that the user can paste into a system shell or the REPL. */
-    public static String word(byte[] key) {
+    public static String quoteForCommand(byte[] key) {
         String text = Bytes.toText(key);
-        String quoted = Words.quoted(text);
+        String quoted = CliText.quote(text);
         return quoted.equals(text) && !text.matches("[\\w@%+=:,./-]+") ? "'" + text + "'" : quoted;
     }
 
@@ -41,23 +41,25 @@ public final class Keys {
      * Returns a hint about why a key may not have been found: it contains an invisible character, or it looks like a
      * glob pattern. Returns null if the key looks normal.
      */
-    public static String oddity(byte[] key) {
+    public static String notFoundHint(byte[] key) {
         String text = Bytes.toText(key);
-        String unseen = InvisibleCharacters.in(text);
-        if (unseen != null) {
-            return unseen;
+        String invisibleHint = InvisibleCharacters.describe(text);
+        if (invisibleHint != null) {
+            return invisibleHint;
         }
-        String plain = beforePattern(text);
-        if (plain == null) {
+        String literalPrefix = prefixBeforeWildcard(text);
+        if (literalPrefix == null) {
             return null;
         }
-        byte[] prefix = Bytes.of(plain);
+        byte[] prefix = Bytes.of(literalPrefix);
         return "keys are found by prefix, not by pattern: kvctl keys "
-                + (plain.isEmpty() ? "lists all" : word(prefix) + " lists all that begin with " + name(prefix));
+                + (literalPrefix.isEmpty()
+                        ? "lists all"
+                        : quoteForCommand(prefix) + " lists all that begin with " + formatForMessage(prefix));
     }
 
     /** Returns the text before the first {@code *} or {@code ?}, or null if the key contains neither. */
-    public static String beforePattern(String key) {
+    public static String prefixBeforeWildcard(String key) {
         for (int i = 0; i < key.length(); i++) {
             if (key.charAt(i) == '*' || key.charAt(i) == '?') {
                 return key.substring(0, i);

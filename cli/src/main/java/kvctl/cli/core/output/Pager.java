@@ -6,7 +6,7 @@ import kvctl.text.Bytes;
 
 /** Shows long text in the user's pager. */
 final class Pager {
-    private static final int UNKNOWN_HEIGHT = 24;
+    private static final int DEFAULT_HEIGHT = 24;
 
     private Pager() {}
 
@@ -14,15 +14,15 @@ final class Pager {
      * Shows the text in a pager if the session is interactive, a pager is configured ($KVCTL_PAGER or $PAGER) and the
      * text is longer than the screen. Returns whether the pager was used.
      */
-    static boolean show(Console console, String text) {
+    static boolean tryShow(Console console, String text) {
         String command = console.env().getOrDefault("KVCTL_PAGER", console.env().getOrDefault("PAGER", ""));
         long lines = text.chars().filter(c -> c == '\n').count();
-        int height = console.height() > 0 ? console.height() : UNKNOWN_HEIGHT;
+        int height = console.height() > 0 ? console.height() : DEFAULT_HEIGHT;
         if (command.isEmpty()
                 || lines < height
                 || !console.outIsTty()
-                || !console.interactive()
-                || !console.mayFork()) {
+                || !console.isInteractive()
+                || !console.hasInheritableStreams()) {
             return false;
         }
         try {

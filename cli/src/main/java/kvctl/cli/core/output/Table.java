@@ -8,7 +8,7 @@ import kvctl.text.Bytes;
 
 /** Renders a human-readable table whose columns are aligned and separated by two spaces, without borders. */
 final class Table {
-    private static final int GAP = 2;
+    private static final int COLUMN_GAP = 2;
 
     /** A page of rows is printed early once its cells exceed this total size. */
     private static final int MAX_PAGE_BYTES = 5 << 20;
@@ -25,7 +25,7 @@ final class Table {
     private boolean hasPrinted;
     private int[] widths;
     private boolean[] hidden;
-    private long written;
+    private long rowsWritten;
 
     /**
      * A buffered table row.
@@ -34,7 +34,7 @@ final class Table {
      * @param largeValues for each column, a value that is escaped only while it is printed, or null. Its cell is empty,
      *     so it does not widen the column.
      */
-    private record Row(List<Color> inks, String[] cells, byte[][] largeValues) {}
+    private record Row(List<Color> colors, String[] cells, byte[][] largeValues) {}
 
     /**
      * Creates an empty table.
@@ -47,45 +47,45 @@ final class Table {
         this.vertical = vertical;
     }
 
-    void row(List<Color> rowInks, Object... cells) {
+    void addRow(List<Color> rowColors, Object... cells) {
         String[] row = new String[columns.size()];
         byte[][] largeValues = new byte[row.length][];
         for (int i = 0; i < row.length; i++) {
-            boolean isCut = !vertical && i == row.length - 1 && console.width() > 0;
-            Object cell = isCut && cells[i] instanceof byte[] bytes ? LargeText.firstSlice(bytes) : cells[i];
+            boolean isTruncated = !vertical && i == row.length - 1 && console.width() > 0;
+            Object cell = isTruncated && cells[i] instanceof byte[] bytes ? LargeText.firstSlice(bytes) : cells[i];
             if (cell instanceof byte[] bytes && bytes.length > LargeText.SLICE_BYTES) {
                 largeValues[i] = bytes;
                 pageBytes += bytes.length;
             }
-            row[i] = largeValues[i] == null ? columns.get(i).shown(joined(cell)) : "";
-            if (isCut && row[i].length() > 2 * console.width()) {
+            row[i] = largeValues[i] == null ? columns.get(i).formatCell(joinCollection(cell)) : "";
+            if (isTruncated && row[i].length() > 2 * console.width()) {
                 row[i] = row[i].substring(0, 2 * console.width()) + '…';
             }
             pageBytes += row[i].length();
         }
-        rows.add(new Row(rowInks, row, largeValues));
-        if (rows.size() == Rows.TABLE_PAGE || pageBytes > MAX_PAGE_BYTES) {
-            page(false);
-            print();
+        rows.add(new Row(rowColors, row, largeValues));
+        if (rows.size() == RowWriter.TABLE_PAGE_ROWS || pageBytes > MAX_PAGE_BYTES) {
+            renderPage(false);
+            flushBuffer();
         }
     }
 
-    private static Object joined(Object cell) {
+    private static Object joinCollection(Object cell) {
         if (cell instanceof List<?> list) {
             return String.join(" ", list.stream().map(Object::toString).toList());
         }
-        return cell instanceof Map<?, ?> map ? Rows.map(map) : cell;
+        return cell instanceof Map<?, ?> map ? RowWriter.formatMap(map) : cell;
     }
 
-    void finish(boolean mayPage) {
-        boolean whole = written == 0;
-        page(whole);
-        if (hasPrinted || !mayPage || !Pager.show(console, out.toString())) {
-            print();
+    void finish(boolean mayUsePager) {
+        boolean isOnlyPage = rowsWritten == 0;
+        renderPage(isOnlyPage);
+        if (hasPrinted || !mayUsePager || !Pager.tryShow(console, out.toString())) {
+            flushBuffer();
         }
     }
 
-    private void print() {
+    private void flushBuffer() {
         console.print(out.toString());
         console.flush();
         out.setLength(0);
@@ -95,7 +95,7 @@ final class Table {
     private void append(String text) {
         out.append(text);
         if (out.length() > MAX_BUFFERED_CHARS) {
-            print();
+            flushBuffer();
         }
     }
 
@@ -110,35 +110,36 @@ final class Table {
      *
      * @param isOnlyPage whether this page contains the entire table
      */
-    private void page(boolean isWhole) {
+    private void renderPage(boolean isOnlyPage) {
         if (vertical) {
-            verticalPage();
+            renderVerticalPage();
         } else if (!rows.isEmpty()) {
             boolean first = widths == null;
-            measure();
+            updateColumnWidths();
             if (first) {
-                hide(isWhole);
+                hideColumns(isOnlyPage);
                 String[] headings = columns.stream().map(Column::heading).toArray(String[]::new);
-                line(new Row(null, headings, new byte[headings.length][]));
+                renderRow(new Row(null, headings, new byte[headings.length][]));
             }
-            rows.forEach(this::line);
+            rows.forEach(this::renderRow);
         }
-        written += rows.size();
+        rowsWritten += rows.size();
         rows.clear();
         pageBytes = 0;
     }
 
-    private void verticalPage() {
+    private void renderVerticalPage() {
         int width = columns.stream()
                 .mapToInt(c -> TextWidth.of(c.heading().strip()))
                 .max()
                 .orElse(0);
         for (int i = 0; i < rows.size(); i++) {
-            out.append(console.paint(Color.DIM, "-- " + (written + i + 1) + " --"))
+            out.append(console.colorize(Color.DIM, "-- " + (rowsWritten + i + 1) + " --"))
                     .append('\n');
             for (int c = 0; c < columns.size(); c++) {
                 String heading = columns.get(c).heading().strip();
-                out.append(console.paint(Color.BOLD, heading)).append(" ".repeat(width - TextWidth.of(heading) + GAP));
+                out.append(console.colorize(Color.BOLD, heading))
+                        .append(" ".repeat(width - TextWidth.of(heading) + COLUMN_GAP));
                 Row row = rows.get(i);
                 if (row.largeValues[c] != null) {
                     appendLarge(row.largeValues[c]);
@@ -148,7 +149,7 @@ final class Table {
         }
     }
 
-    private void measure() {
+    private void updateColumnWidths() {
         if (widths == null) {
             widths = columns.stream().mapToInt(c -> TextWidth.of(c.heading())).toArray();
         }
@@ -160,55 +161,55 @@ final class Table {
     }
 
     /** Hides the columns that are empty in every row, then hides optional columns until the table fits the terminal. */
-    private void hide(boolean isWhole) {
+    private void hideColumns(boolean isOnlyPage) {
         hidden = new boolean[widths.length];
         for (int i = 1; i < widths.length; i++) {
             int column = i;
-            hidden[i] = isWhole
+            hidden[i] = isOnlyPage
                     && columns.get(i).kind() != Column.Kind.BYTES // An empty value is still a value.
                     && rows.stream().allMatch(row -> row.cells[column].isEmpty());
         }
-        int room = console.outIsTty() ? console.columns() : console.width();
-        for (int i = 0; i < widths.length && room > 0 && width() > room; i++) {
-            hidden[i] |= columns.get(i).ifRoom();
+        int availableWidth = console.outIsTty() ? console.widthOrDefault() : console.width();
+        for (int i = 0; i < widths.length && availableWidth > 0 && totalWidth() > availableWidth; i++) {
+            hidden[i] |= columns.get(i).isOptional();
         }
     }
 
-    private int width() {
+    private int totalWidth() {
         return IntStream.range(0, widths.length)
-                        .filter(this::isShown)
-                        .map(i -> widths[i] + GAP)
+                        .filter(this::isColumnVisible)
+                        .map(i -> widths[i] + COLUMN_GAP)
                         .sum()
-                - GAP;
+                - COLUMN_GAP;
     }
 
-    private boolean isShown(int column) {
+    private boolean isColumnVisible(int column) {
         return !hidden[column];
     }
 
-    private void line(Row row) {
-        List<Color> rowInks = row.inks;
+    private void renderRow(Row row) {
+        List<Color> rowColors = row.colors;
         String[] cells = row.cells;
         StringBuilder line = new StringBuilder();
         int used = 0;
         for (int i = 0; i < cells.length; i++) {
-            if (!isShown(i)) {
+            if (!isColumnVisible(i)) {
                 continue;
             }
-            boolean last = IntStream.range(i + 1, cells.length).noneMatch(this::isShown);
+            boolean last = IntStream.range(i + 1, cells.length).noneMatch(this::isColumnVisible);
             if (row.largeValues[i] != null) {
                 append(line.toString());
                 appendLarge(row.largeValues[i]);
-                line = new StringBuilder(" ".repeat(GAP));
+                line = new StringBuilder(" ".repeat(COLUMN_GAP));
                 continue;
             }
-            String cell = last ? cut(cells[i], console.width() - used) : cells[i];
+            String cell = last ? truncate(cells[i], console.width() - used) : cells[i];
             String pad = " ".repeat(Math.max(0, widths[i] - TextWidth.of(cell)));
-            Color ink = rowInks == null ? Color.BOLD : i < rowInks.size() ? rowInks.get(i) : null;
-            String painted = ink == null || cell.isEmpty() ? cell : console.paint(ink, cell);
-            boolean right = columns.get(i).alignsRight();
-            line.append(right ? pad + painted : painted + (last ? "" : pad)).append(last ? "" : " ".repeat(GAP));
-            used += widths[i] + GAP;
+            Color color = rowColors == null ? Color.BOLD : i < rowColors.size() ? rowColors.get(i) : null;
+            String colored = color == null || cell.isEmpty() ? cell : console.colorize(color, cell);
+            boolean right = columns.get(i).isRightAligned();
+            line.append(right ? pad + colored : colored + (last ? "" : pad)).append(last ? "" : " ".repeat(COLUMN_GAP));
+            used += widths[i] + COLUMN_GAP;
         }
         append(line.toString().stripTrailing() + "\n");
     }
@@ -217,7 +218,7 @@ final class Table {
      * Truncates a cell to the remaining width of the terminal. A width below 10 is either unknown or too small to be
      * useful, so the text is then returned unchanged.
      */
-    private static String cut(String text, int room) {
-        return room < 10 ? text : TextWidth.cut(text, room);
+    private static String truncate(String text, int availableWidth) {
+        return availableWidth < 10 ? text : TextWidth.truncate(text, availableWidth);
     }
 }

@@ -16,22 +16,22 @@ import org.jline.utils.InfoCmp;
  * except the line speed, which it leaves at 0, and ssh sessions from such a terminal to some systems exit immediately.
  */
 public final class TerminalModes implements AutoCloseable {
-    private static final Size USUAL = new Size(80, 24);
+    private static final Size DEFAULT_SIZE = new Size(80, 24);
 
-    private final String saved = stty("-g");
+    private final String savedSettings = runStty("-g");
 
     /**
      * Opens this process's terminal for JLine, falling back to a dumb terminal if necessary.
      *
      * @param home a directory owned by the user, where JLine can extract its native library
      */
-    public static Terminal open(Path home) throws IOException {
+    public static Terminal openTerminal(Path home) throws IOException {
         Terminal terminal = TerminalBuilder.builder()
                 .name("kvctl")
                 .system(true)
-                .type(type(System.getenv("TERM")))
+                .type(resolveTerminalType(System.getenv("TERM")))
                 .encoding(StandardCharsets.UTF_8)
-                .jni(canLoad(home)) // Without JNI, JLine runs stty, which is slower.
+                .jni(configureNativeLibraryDir(home)) // Without JNI, JLine runs stty, which is slower.
                 .ffm(false)
                 .jansi(false)
                 .jna(false)
@@ -39,7 +39,7 @@ public final class TerminalModes implements AutoCloseable {
                 .build();
         Size size = terminal.getSize();
         if (!terminal.getType().startsWith(Terminal.TYPE_DUMB) && (size.getColumns() <= 0 || size.getRows() <= 0)) {
-            terminal.setSize(USUAL); // Serial lines and some containers report no terminal size.
+            terminal.setSize(DEFAULT_SIZE); // Serial lines and some containers report no terminal size.
         }
         return terminal;
     }
@@ -48,7 +48,7 @@ public final class TerminalModes implements AutoCloseable {
      * Finds a directory from which JLine can load its native library, and returns whether there is one. JLine extracts
      * the library to a file, and hardened systems forbid execution in /tmp.
      */
-    private static boolean canLoad(Path home) {
+    private static boolean configureNativeLibraryDir(Path home) {
         for (Path dir : List.of(Path.of(System.getProperty("java.io.tmpdir")), home)) {
             try {
                 Path file = Files.createTempFile(dir, "kvctl", "");
@@ -71,7 +71,7 @@ public final class TerminalModes implements AutoCloseable {
      * Returns the terminal type to use for a {@code TERM} value. A type that is missing from the terminfo database is
      * assumed to be a recent, xterm-compatible terminal.
      */
-    private static String type(String name) {
+    private static String resolveTerminalType(String name) {
         if (name == null || name.isEmpty() || name.equals("unknown")) {
             return Terminal.TYPE_DUMB;
         }
@@ -86,14 +86,14 @@ public final class TerminalModes implements AutoCloseable {
         }
     }
 
-    private static String stty(String words) {
+    private static String runStty(String argument) {
         try {
-            Process process = new ProcessBuilder("stty", words)
+            Process process = new ProcessBuilder("stty", argument)
                     .redirectInput(Redirect.INHERIT)
                     .redirectError(Redirect.DISCARD)
                     .start();
-            String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
-            return process.waitFor() == 0 ? said : "";
+            String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
+            return process.waitFor() == 0 ? output : "";
         } catch (IOException e) {
             return ""; // stty is not available on this system.
         } catch (InterruptedException e) {
@@ -105,8 +105,8 @@ public final class TerminalModes implements AutoCloseable {
     /** Restores the saved terminal settings. Must be called after JLine has closed its terminal. */
     @Override
     public void close() {
-        if (!saved.isEmpty()) {
-            stty(saved);
+        if (!savedSettings.isEmpty()) {
+            runStty(savedSettings);
         }
     }
 }

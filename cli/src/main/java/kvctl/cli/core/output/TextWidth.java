@@ -22,7 +22,7 @@ public final class TextWidth {
     }
 
     /** Truncates the text to at most {@code columns} columns. Truncated text ends with {@code …}. */
-    public static String cut(String text, int columns) {
+    public static String truncate(String text, int columns) {
         if (of(text) <= columns) {
             return text;
         }
@@ -41,13 +41,13 @@ public final class TextWidth {
     }
 
     /** Truncates the text, or pads it with trailing spaces, to exactly {@code columns} columns. */
-    public static String fit(String text, int columns) {
-        String cut = cut(text, columns);
-        return cut + " ".repeat(Math.max(0, columns - of(cut)));
+    public static String padOrTruncate(String text, int columns) {
+        String truncated = truncate(text, columns);
+        return truncated + " ".repeat(Math.max(0, columns - of(truncated)));
     }
 
     /** Wraps the text at whitespace into lines of the given width. A word that is longer than a line is not split. */
-    public static List<String> wrapped(String text, int columns) {
+    public static List<String> wrap(String text, int columns) {
         List<String> lines = new ArrayList<>();
         StringBuilder line = new StringBuilder();
         for (String word : text.split("\\s+")) {

@@ -15,17 +15,20 @@ public final class Tty {
      * the launcher script lists the descriptors that are terminals (such as "012"); {@code /proc/self/fd}; and
      * {@link System#console}, which cannot distinguish between the streams.
      */
-    static Console.Terminals detect() {
-        String told = System.getProperty("kvctl.tty");
-        if (told != null) {
-            return new Console.Terminals(told.contains("0"), told.contains("1"), told.contains("2"));
+    static Console.TtyFlags detect() {
+        String property = System.getProperty("kvctl.tty");
+        if (property != null) {
+            return new Console.TtyFlags(property.contains("0"), property.contains("1"), property.contains("2"));
         }
-        Path self = Path.of("/proc/self/fd");
-        if (Files.isDirectory(self)) {
-            return new Console.Terminals(opensTerminal(self, "0"), opensTerminal(self, "1"), opensTerminal(self, "2"));
+        Path fdDirectory = Path.of("/proc/self/fd");
+        if (Files.isDirectory(fdDirectory)) {
+            return new Console.TtyFlags(
+                    isTerminalDescriptor(fdDirectory, "0"),
+                    isTerminalDescriptor(fdDirectory, "1"),
+                    isTerminalDescriptor(fdDirectory, "2"));
         }
-        boolean all = javaSaysTerminal();
-        return new Console.Terminals(all, all, all);
+        boolean all = isJvmConsoleTerminal();
+        return new Console.TtyFlags(all, all, all);
     }
 
     /**
@@ -41,16 +44,17 @@ public final class Tty {
         }
     }
 
-    private static boolean opensTerminal(Path self, String descriptor) {
+    private static boolean isTerminalDescriptor(Path fdDirectory, String descriptor) {
         try {
-            String target = Files.readSymbolicLink(self.resolve(descriptor)).toString();
+            String target =
+                    Files.readSymbolicLink(fdDirectory.resolve(descriptor)).toString();
             return target.startsWith("/dev/pts/") || target.startsWith("/dev/tty") || target.equals("/dev/console");
         } catch (IOException e) {
             return false;
         }
     }
 
-    private static boolean javaSaysTerminal() {
+    private static boolean isJvmConsoleTerminal() {
         java.io.Console console = System.console();
         if (console == null) {
             return false;

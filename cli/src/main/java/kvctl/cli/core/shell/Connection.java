@@ -19,7 +19,7 @@ import kvctl.client.Result;
 import kvctl.client.Scan;
 import kvctl.client.Watch;
 import kvctl.cluster.local.ClusterDir;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.Partitions;
@@ -42,27 +42,27 @@ import kvctl.text.UserException;
  * resolves ids to names.
  */
 public final class Connection implements AutoCloseable {
-    private static final int NEAR_KEYS = 3;
-    private static final long STEP_MS = 20;
+    private static final int MAX_SIMILAR_KEYS = 3;
+    private static final long POLL_INTERVAL_MS = 20;
 
     /**
      * How long to wait before retrying a leadership transfer. A transfer takes a few milliseconds, so after this time
      * the target node was either not ready or lost the election.
      */
-    private static final long HAND_OVER_MS = 1_000;
+    private static final long TRANSFER_RETRY_MS = 1_000;
 
-    private static final long COPY_STEP_MS = 100;
+    private static final long MIGRATION_POLL_INTERVAL_MS = 100;
 
     /** The maximum age of an external program's warning for it to be shown as a possible cause of a failed request. */
-    private static final long REMARKS_MS = 60_000;
+    private static final long MAX_WARNING_AGE_MS = 60_000;
 
     private static final Function<ShardMap, ShardMap.Group> CONTROLLER = known -> known.group(ShardMap.CONTROLLER);
 
     /** The time at which the last request started. */
-    private long askedNs;
+    private long requestStartNs;
 
     private final Shell shell;
-    private final String asked;
+    private final String requestedCluster;
     private final Target target;
     private final KvClient client;
     private final long restoredMs;
@@ -70,11 +70,11 @@ public final class Connection implements AutoCloseable {
     private boolean stale;
     private boolean isExplaining;
 
-    private Connection(Shell shell, String asked, Target target, int place) {
+    private Connection(Shell shell, String requestedCluster, Target target, int colocatedNodeId) {
         this.shell = shell;
-        this.asked = asked;
+        this.requestedCluster = requestedCluster;
         this.target = target;
-        this.client = shell.connect(target, shell.settings().requestMs(), place);
+        this.client = shell.connect(target, shell.settings().requestTimeoutMs(), colocatedNodeId);
         this.restoredMs = restoredMs();
     }
 
@@ -84,9 +84,10 @@ public final class Connection implements AutoCloseable {
      * @param colocatedNodeId the node whose network faults also apply to this client, or 0 for none
      * @throws UserException if the cluster is not known on this machine
      */
-    static Connection open(Shell shell, int place) {
-        String asked = shell.settings().cluster();
-        return new Connection(shell, asked, Target.find(shell.console().env(), shell.settings()), place);
+    static Connection open(Shell shell, int colocatedNodeId) {
+        String requestedCluster = shell.settings().cluster();
+        return new Connection(
+                shell, requestedCluster, Target.resolve(shell.console().env(), shell.settings()), colocatedNodeId);
     }
 
     /**
@@ -94,8 +95,8 @@ public final class Connection implements AutoCloseable {
      * unreachable, because the cluster may have restarted at different addresses. The same applies after a checkpoint
      * was restored, because the client would wait for the newer state that it had already seen.
      */
-    boolean isFor(String cluster) {
-        return !stale && Objects.equals(asked, cluster) && restoredMs() == restoredMs;
+    boolean isReusableFor(String cluster) {
+        return !stale && Objects.equals(requestedCluster, cluster) && restoredMs() == restoredMs;
     }
 
     private long restoredMs() {
@@ -113,7 +114,7 @@ public final class Connection implements AutoCloseable {
      * @param reads the read mode, or null for the default of the cluster's topology
      */
     public Result get(byte[] key, Reads reads) {
-        return read(key, getAsync(key, reads));
+        return awaitResult(key, getAsync(key, reads));
     }
 
     /** Sends a read without waiting. Use {@link #await} to wait for the response. */
@@ -121,11 +122,11 @@ public final class Connection implements AutoCloseable {
         return client(reads).getAsync(key);
     }
 
-    public Result write(Write write) {
+    public Result write(WriteRequest write) {
         String verb = write.op().word();
         // Register the write before sending it, because a signal can arrive before the wait starts.
-        shell.underWay(verb + " " + Keys.name(write.key()));
-        return answer(verb, write.key(), send(write));
+        shell.setInFlightWrite(verb + " " + Keys.formatForMessage(write.key()));
+        return awaitWrite(verb, write.key(), send(write));
     }
 
     /**
@@ -133,7 +134,7 @@ public final class Connection implements AutoCloseable {
      * result.
      */
     public Result write(String verb, byte[] key, Function<KvClient, CompletableFuture<Result>> send) {
-        return answer(verb, key, send.apply(client()));
+        return awaitWrite(verb, key, send.apply(client()));
     }
 
     /**
@@ -142,8 +143,8 @@ public final class Connection implements AutoCloseable {
      * @param id the request id of an earlier transaction to retry, or null for a new request
      */
     public Result transact(String verb, Txn txn, RequestId id) {
-        shell.underWay(verb + " " + Keys.name(txn.firstKey()));
-        return answer(verb, txn.firstKey(), client().txnAsync(txn, id));
+        shell.setInFlightWrite(verb + " " + Keys.formatForMessage(txn.firstKey()));
+        return awaitWrite(verb, txn.firstKey(), client().txnAsync(txn, id));
     }
 
     /** Starts a watch. Use {@link #await} to wait for its events. */
@@ -152,15 +153,15 @@ public final class Connection implements AutoCloseable {
     }
 
     /** Sends a write without waiting. Use {@link #awaitWrite} to wait for the response. */
-    public CompletableFuture<Result> send(Write write) {
-        if (write.id() != null && ProgramHostDir.isIn(target.dir())) {
+    public CompletableFuture<Result> send(WriteRequest write) {
+        if (write.id() != null && ProgramHostDir.existsIn(target.dir())) {
             throw UserException.usage("A program does not remember writes, so --request-id doesn't apply.", null);
         }
         if (write.ttlMs() != 0) {
-            return client().txnAsync(write.txn(), write.id());
+            return client().txnAsync(write.toTransaction(), write.id());
         }
-        KvClient by = write.ack() == null ? client() : client().with(write.ack());
-        return by.writeAsync(write.op(), write.key(), write.version(), write.value(), write.id());
+        KvClient writer = write.ack() == null ? client() : client().with(write.ack());
+        return writer.writeAsync(write.op(), write.key(), write.version(), write.value(), write.id());
     }
 
     /** Starts a scan that returns rows in key order. Use {@link #await} to wait for its pages. */
@@ -178,25 +179,25 @@ public final class Connection implements AutoCloseable {
      *
      * @param groupOf finds the group that has to serve the request; null if that is unknown
      */
-    private <T> T await(CompletableFuture<T> future, Function<ShardMap, ShardMap.Group> asked) {
+    private <T> T await(CompletableFuture<T> future, Function<ShardMap, ShardMap.Group> groupOf) {
         try {
             return shell.await(future);
         } catch (KvException e) {
-            throw explained(e, asked);
+            throw explainFailure(e, groupOf);
         }
     }
 
     /** Queries the status of all nodes and returns the combined view. */
-    public ClusterView view(ShardMap known) {
-        return await(ClusterView.ask(client(), known));
+    public ClusterView fetchView(ShardMap known) {
+        return await(ClusterView.fetch(client(), known));
     }
 
     /**
      * Queries the status of all nodes for a caller that will act on the result. It waits for the full request timeout,
      * so that a busy node is not mistaken for one that is down.
      */
-    public ClusterView viewForDecision() {
-        return await(ClusterView.ask(client(), null, shell.settings().requestMs()));
+    public ClusterView fetchViewWithFullTimeout() {
+        return await(ClusterView.fetch(client(), null, shell.settings().requestTimeoutMs()));
     }
 
     /**
@@ -205,59 +206,59 @@ public final class Connection implements AutoCloseable {
      *
      * @return false if the node is not the leader when the timeout expires
      */
-    public boolean handOver(ShardMap.Group group, int nodeId, long limitMs) {
-        Poll.Look<Boolean, RuntimeException> ask = () -> {
-            ClusterView view = view(map());
+    public boolean transferLeadership(ShardMap.Group group, int nodeId, long timeoutMs) {
+        Poll.CheckedSupplier<Boolean, RuntimeException> attempt = () -> {
+            ClusterView view = fetchView(map());
             if (view.leaderId(group.groupId()) == nodeId || !view.node(nodeId).isUp()) {
                 return view.leaderId(group.groupId()) == nodeId;
             }
             try {
-                ask(client -> client.transferAsync(group.groupId(), nodeId));
+                call(client -> client.transferAsync(group.groupId(), nodeId));
             } catch (KvException e) {
-                if (!mayPass(e)) {
+                if (!isRetryable(e)) {
                     throw e;
                 }
             }
-            long askAgainMs = Math.min(limitMs, HAND_OVER_MS);
-            return awaitLeader(map(), group.groupId(), id -> id == nodeId, askAgainMs) != null;
+            long retryAfterMs = Math.min(timeoutMs, TRANSFER_RETRY_MS);
+            return awaitLeader(map(), group.groupId(), id -> id == nodeId, retryAfterMs) != null;
         };
-        return shell.poll(limitMs, STEP_MS, ask);
+        return shell.poll(timeoutMs, POLL_INTERVAL_MS, attempt);
     }
 
     /** Waits until a node accepted by {@code isWanted} leads the group, and returns that node, or null on timeout. */
-    public ClusterView.Node awaitLeader(ShardMap known, int groupId, IntPredicate isWanted, long limitMs) {
+    public ClusterView.Node awaitLeader(ShardMap known, int groupId, IntPredicate isWanted, long timeoutMs) {
         return shell.poll(
-                limitMs,
-                STEP_MS,
+                timeoutMs,
+                POLL_INTERVAL_MS,
                 () -> {
-                    ClusterView.Node leader = view(known).leader(groupId);
-                    return leader != null && isWanted.test(leader.place().nodeId()) ? leader : null;
+                    ClusterView.Node leader = fetchView(known).leader(groupId);
+                    return leader != null && isWanted.test(leader.info().nodeId()) ? leader : null;
                 },
                 Objects::nonNull);
     }
 
     /** Sends a fault injection request to one node. */
-    public CompletableFuture<Response> faults(int nodeId, Request.OfFaults request, long limitMs) {
-        return client().faultsAsync(nodeId, request, limitMs);
+    public CompletableFuture<Response> sendFaultRequest(int nodeId, Request.OfFaults request, long timeoutMs) {
+        return client().faultsAsync(nodeId, request, timeoutMs);
     }
 
     /** Sends a request through the underlying client and waits for the response. */
-    public <T> T ask(Function<KvClient, CompletableFuture<T>> question) {
-        return await(question.apply(client()));
+    public <T> T call(Function<KvClient, CompletableFuture<T>> request) {
+        return await(request.apply(client()));
     }
 
     /**
      * Fetches the configuration with the given number from the controller, or the latest configuration if the number is
      * 0.
      */
-    public Response.ConfigurationReply configuration(long number) {
+    public Response.ConfigurationReply fetchConfiguration(long number) {
         return await(client().configurationAsync(number), CONTROLLER);
     }
 
     /**
      * Returns whether the failure is transient, such as during an election, so that the same request may succeed later.
      */
-    public static boolean mayPass(RuntimeException failure) {
+    public static boolean isRetryable(RuntimeException failure) {
         return failure instanceof KvException e && e.code().retryable();
     }
 
@@ -267,11 +268,15 @@ public final class Connection implements AutoCloseable {
      *
      * @return the number of migrations that are still pending
      */
-    public int awaitReplicas(long limitMs, Predicate<Integer> isEnough) {
+    public int awaitReplicas(long timeoutMs, Predicate<Integer> isEnough) {
         try {
-            return shell.poll(limitMs, COPY_STEP_MS, () -> shell.connection().movesLeft(), isEnough);
-        } catch (Shell.Cancelled e) {
-            shell.note("The replicas are still being copied; kvctl wait migrated waits for them.");
+            return shell.poll(
+                    timeoutMs,
+                    MIGRATION_POLL_INTERVAL_MS,
+                    () -> shell.connection().countPendingMigrations(),
+                    isEnough);
+        } catch (Shell.CancelledException e) {
+            shell.printInfo("The replicas are still being copied; kvctl wait migrated waits for them.");
             throw e;
         }
     }
@@ -280,11 +285,11 @@ public final class Connection implements AutoCloseable {
      * Returns the number of shards and groups that are migrating in the latest configuration. Returns 1 while the
      * controller is unavailable, because it may be migrating itself.
      */
-    private int movesLeft() {
+    private int countPendingMigrations() {
         try {
-            return configuration(0).movesLeft();
+            return fetchConfiguration(0).movesLeft();
         } catch (KvException e) {
-            if (mayPass(e)) {
+            if (isRetryable(e)) {
                 return 1;
             }
             throw e;
@@ -292,20 +297,20 @@ public final class Connection implements AutoCloseable {
     }
 
     /** Performs a dry run of a configuration change and returns what it would do. */
-    public Response.Reconfigured plan(Change change, long expectedNumber) {
-        return decided(() -> await(client().reconfigureAsync(change, expectedNumber, true), CONTROLLER));
+    public Response.Reconfigured planReconfiguration(Change change, long expectedNumber) {
+        return translateConflict(() -> await(client().reconfigureAsync(change, expectedNumber, true), CONTROLLER));
     }
 
     /** Applies a configuration change. */
-    public Response.Reconfigured reconfigure(String what, Change change, long expectedNumber) {
+    public Response.Reconfigured reconfigure(String description, Change change, long expectedNumber) {
         map = null; // Invalidate the cached map, because the change may add or remove nodes and groups.
-        return decided(() -> underWay(
-                what,
+        return translateConflict(() -> trackInFlight(
+                description,
                 "kvctl query",
                 () -> await(client().reconfigureAsync(change, expectedNumber, false), CONTROLLER)));
     }
 
-    private static Response.Reconfigured decided(Supplier<Response.Reconfigured> change) {
+    private static Response.Reconfigured translateConflict(Supplier<Response.Reconfigured> change) {
         try {
             return change.get();
         } catch (KvException e) {
@@ -321,12 +326,13 @@ public final class Connection implements AutoCloseable {
      *
      * @param bytesPerS the rate limit; 0 removes the limit, and a negative value leaves it unchanged
      */
-    public void steerMoves(String what, Boolean paused, long bytesPerS) {
-        underWay(what, "kvctl migrations", () -> await(client().steerMovesAsync(paused, bytesPerS), CONTROLLER));
+    public void controlMigrations(String description, Boolean paused, long bytesPerS) {
+        trackInFlight(
+                description, "kvctl migrations", () -> await(client().steerMovesAsync(paused, bytesPerS), CONTROLLER));
     }
 
     /** Fetches the latest shard map and caches it. */
-    public ShardMap freshMap() {
+    public ShardMap fetchMap() {
         map = await(client().mapAsync());
         return map;
     }
@@ -337,19 +343,19 @@ public final class Connection implements AutoCloseable {
      *
      * @param timeoutMs the time after which the latest map that the nodes have is returned instead
      */
-    public ShardMap decidedMap(long limitMs) {
-        long number = configuration(0).configuration().number();
-        return shell.poll(limitMs, STEP_MS, this::freshMap, decided -> decided.number() >= number);
+    public ShardMap awaitCommittedMap(long timeoutMs) {
+        long number = fetchConfiguration(0).configuration().number();
+        return shell.poll(timeoutMs, POLL_INTERVAL_MS, this::fetchMap, fetched -> fetched.number() >= number);
     }
 
     /**
      * Fetches the latest shard map, because another client may have changed the cluster while the REPL was open. Falls
      * back to the cached map if no node responds.
      */
-    public ShardMap newestMap() {
+    public ShardMap fetchMapOrCached() {
         ShardMap known = map;
         try {
-            return freshMap();
+            return fetchMap();
         } catch (KvException e) {
             if (known == null) {
                 throw e;
@@ -360,20 +366,20 @@ public final class Connection implements AutoCloseable {
 
     /** Returns the cached shard map, fetching it on first use. */
     public ShardMap map() {
-        return map == null ? freshMap() : map;
+        return map == null ? fetchMap() : map;
     }
 
     public String groupName(int groupId) {
         ShardMap.Group group = map().group(groupId);
         if (group == null) {
-            group = freshMap().group(groupId); // The group may have joined after the map was cached.
+            group = fetchMap().group(groupId); // The group may have joined after the map was cached.
         }
         return group == null ? "group " + groupId : group.name();
     }
 
     private KvClient client() {
-        askedNs = shell.time().nowNs();
-        client.setRequestTimeoutMs(shell.settings().requestMs());
+        requestStartNs = shell.time().nowNs();
+        client.setRequestTimeoutMs(shell.settings().requestTimeoutMs());
         return client;
     }
 
@@ -381,9 +387,9 @@ public final class Connection implements AutoCloseable {
         return reads == null ? client() : client().with(reads);
     }
 
-    private Result read(byte[] key, CompletableFuture<Result> future) {
+    private Result awaitResult(byte[] key, CompletableFuture<Result> future) {
         Result result = await(future, known -> known.owner(Shards.forKey(key, known.shardGroups().length)));
-        shell.answered(result, (shell.time().nowNs() - askedNs) / 1e6);
+        shell.recordResult(result, (shell.time().nowNs() - requestStartNs) / 1e6);
         return result;
     }
 
@@ -391,34 +397,34 @@ public final class Connection implements AutoCloseable {
      * Waits for the response to a write. If the user cancels the wait, the error explains that the write may still be
      * applied.
      */
-    public Result answer(String verb, byte[] key, CompletableFuture<Result> future) {
-        String what = verb + " " + Keys.name(key);
-        shell.underWay(what);
+    public Result awaitWrite(String verb, byte[] key, CompletableFuture<Result> future) {
+        String description = verb + " " + Keys.formatForMessage(key);
+        shell.setInFlightWrite(description);
         try {
-            return read(key, future);
-        } catch (Shell.Cancelled e) {
-            throw cancelled(what, "kvctl get " + Keys.word(key), e);
+            return awaitResult(key, future);
+        } catch (Shell.CancelledException e) {
+            throw cancelledWriteError(description, "kvctl get " + Keys.quoteForCommand(key), e);
         } finally {
-            shell.underWay(null);
+            shell.setInFlightWrite(null);
         }
     }
 
-    private <T> T underWay(String what, String hint, Supplier<T> answer) {
-        shell.underWay(what);
+    private <T> T trackInFlight(String description, String hint, Supplier<T> operation) {
+        shell.setInFlightWrite(description);
         try {
-            return answer.get();
-        } catch (Shell.Cancelled e) {
-            throw cancelled(what, hint, e);
+            return operation.get();
+        } catch (Shell.CancelledException e) {
+            throw cancelledWriteError(description, hint, e);
         } finally {
-            shell.underWay(null);
+            shell.setInFlightWrite(null);
         }
     }
 
     /** Creates the "outcome unknown" error for a write that the user cancelled while it was in flight. */
-    public static UserException cancelled(String what, String hint, Shell.Cancelled cause) {
+    public static UserException cancelledWriteError(String description, String hint, Shell.CancelledException cause) {
         return new UserException(
                 ExitCode.UNKNOWN_OUTCOME,
-                what + " was cancelled: outcome unknown, it may still be applied.",
+                description + " was cancelled: outcome unknown, it may still be applied.",
                 hint,
                 cause);
     }
@@ -427,33 +433,38 @@ public final class Connection implements AutoCloseable {
      * Adds the likely cause to a request failure: a stopped cluster, active faults, or warnings about external
      * programs. A stopped cluster is reported as such, instead of as a list of nodes that refuse connections.
      */
-    private RuntimeException explained(KvException error, Function<ShardMap, ShardMap.Group> asked) {
+    private RuntimeException explainFailure(KvException error, Function<ShardMap, ShardMap.Group> groupOf) {
         KvException.Code code = error.code();
         stale = code == KvException.Code.WRONG_CLUSTER
                 || code == KvException.Code.FORBIDDEN
                 || code == KvException.Code.UNREACHABLE;
         if (code == KvException.Code.UNREACHABLE && target.isDown()) {
-            UserException none = ClusterDir.noneRuns(Home.of(shell.console().env()), target.name(), error);
-            String remarks = remarks();
-            return remarks.isEmpty()
+            UserException none =
+                    ClusterDir.noneRuns(KvctlHome.resolve(shell.console().env()), target.name(), error);
+            String warnings = recentProgramWarnings();
+            return warnings.isEmpty()
                     ? none
-                    : new UserException(none.code(), none.getMessage() + "\n" + remarks, none.hint(), error);
+                    : new UserException(none.code(), none.getMessage() + "\n" + warnings, none.hint(), error);
         }
-        boolean mayBeCut = code == KvException.Code.NO_LEADER
+        boolean mayBePartitioned = code == KvException.Code.NO_LEADER
                 || code == KvException.Code.NO_QUORUM
                 || code == KvException.Code.TIMED_OUT
                 || code == KvException.Code.UNKNOWN;
-        String walls = mayBeCut && !isExplaining ? walls(asked, code == KvException.Code.TIMED_OUT) : "";
-        KvException told = walls.isEmpty() ? error : error.because(walls);
-        String remarks = code == KvException.Code.BAD_REQUEST ? "" : remarks();
-        return remarks.isEmpty() ? told : told.because(remarks);
+        String blockingFaults = mayBePartitioned && !isExplaining
+                ? describeBlockingFaults(groupOf, code == KvException.Code.TIMED_OUT)
+                : "";
+        KvException explainedError = blockingFaults.isEmpty() ? error : error.because(blockingFaults);
+        String warnings = code == KvException.Code.BAD_REQUEST ? "" : recentProgramWarnings();
+        return warnings.isEmpty() ? explainedError : explainedError.because(warnings);
     }
 
     /** Returns the recent warnings about the cluster's external programs, one per line. */
-    private String remarks() {
-        return !ProgramHostDir.isIn(target.dir())
+    private String recentProgramWarnings() {
+        return !ProgramHostDir.existsIn(target.dir())
                 ? ""
-                : ProgramHostDir.of(target.dir()).remarks(System.currentTimeMillis() - REMARKS_MS).stream()
+                : ProgramHostDir.of(target.dir())
+                        .readDiagnostics(System.currentTimeMillis() - MAX_WARNING_AGE_MS)
+                        .stream()
                         .map(ProgramDiagnostic::formatWithTime)
                         .collect(Collectors.joining("\n"));
     }
@@ -464,17 +475,17 @@ public final class Connection implements AutoCloseable {
      *
      * @param includeDelays whether to include faults that only slow the cluster down
      */
-    private String walls(Function<ShardMap, ShardMap.Group> asked, boolean isLate) {
+    private String describeBlockingFaults(Function<ShardMap, ShardMap.Group> groupOf, boolean includeDelays) {
         isExplaining = true;
         try {
-            ClusterView view = view(map);
-            ShardMap.Group own = asked == null ? null : asked.apply(view.map());
-            List<FaultStatus> walls = view.groups().stream()
-                    .filter(group -> own == null || group.equals(own))
-                    .flatMap(group -> view.walls(group, isLate).stream())
+            ClusterView view = fetchView(map);
+            ShardMap.Group requestGroup = groupOf == null ? null : groupOf.apply(view.map());
+            List<FaultStatus> blockingFaults = view.groups().stream()
+                    .filter(group -> requestGroup == null || group.equals(requestGroup))
+                    .flatMap(group -> view.partitioningFaults(group, includeDelays).stream())
                     .toList();
-            return walls.isEmpty() ? "" : Partitions.inForce(walls);
-        } catch (KvException | UserException | Shell.Cancelled e) {
+            return blockingFaults.isEmpty() ? "" : Partitions.describeActiveFaults(blockingFaults);
+        } catch (KvException | UserException | Shell.CancelledException e) {
             return ""; // A failure to build the hint must not hide the original error.
         } finally {
             isExplaining = false;
@@ -482,11 +493,13 @@ public final class Connection implements AutoCloseable {
     }
 
     /** Creates the error for a key that does not exist. On a terminal, its hint lists similar keys. */
-    public UserException notFound(byte[] key, Result result) {
-        String oddity = Keys.oddity(key);
-        String near = oddity != null ? oddity : shell.console().errIsTty() ? near(key) : null;
+    public UserException keyNotFoundError(byte[] key, Result result) {
+        String keyHint = Keys.notFoundHint(key);
+        String hint = keyHint != null ? keyHint : shell.console().errIsTty() ? suggestSimilarKeys(key) : null;
         return new UserException(
-                ExitCode.NOT_FOUND, "Key " + Keys.name(key) + " not found (shard " + result.shardId() + ").", near);
+                ExitCode.NOT_FOUND,
+                "Key " + Keys.formatForMessage(key) + " not found (shard " + result.shardId() + ").",
+                hint);
     }
 
     /**
@@ -494,32 +507,32 @@ public final class Connection implements AutoCloseable {
      *
      * @param keyCount the number of keys that the scan found
      */
-    public void tellNone(long keys, String prefix) {
-        if (keys > 0) {
+    public void explainEmptyScan(long keyCount, String prefix) {
+        if (keyCount > 0) {
             return;
         }
-        String none = "No key begins with " + Keys.name(Bytes.of(prefix));
-        String unseen = InvisibleCharacters.in(prefix);
-        String plain = Keys.beforePattern(prefix);
-        if (unseen != null) {
-            shell.note(none + ": " + unseen);
-        } else if (plain != null) {
-            String word = plain.isEmpty() ? "" : " " + Keys.word(Bytes.of(plain));
-            shell.note(none + ". This takes a prefix, not a pattern: kvctl keys" + word);
+        String none = "No key begins with " + Keys.formatForMessage(Bytes.of(prefix));
+        String invisibleHint = InvisibleCharacters.describe(prefix);
+        String literalPrefix = Keys.prefixBeforeWildcard(prefix);
+        if (invisibleHint != null) {
+            shell.printInfo(none + ": " + invisibleHint);
+        } else if (literalPrefix != null) {
+            String prefixArg = literalPrefix.isEmpty() ? "" : " " + Keys.quoteForCommand(Bytes.of(literalPrefix));
+            shell.printInfo(none + ". This takes a prefix, not a pattern: kvctl keys" + prefixArg);
         }
     }
 
-    private String near(byte[] key) {
+    private String suggestSimilarKeys(byte[] key) {
         try {
-            List<Response.Row> rows =
-                    await(scan(prefixOf(key), new byte[0], NEAR_KEYS, null).rest());
+            List<Response.Row> rows = await(scan(similarKeyPrefix(key), new byte[0], MAX_SIMILAR_KEYS, null)
+                    .rest());
             return rows.isEmpty()
                     ? null
                     : "similar keys: "
                             + String.join(
                                     ", ",
                                     rows.stream()
-                                            .map(row -> Keys.word(row.key()))
+                                            .map(row -> Keys.quoteForCommand(row.key()))
                                             .toList());
         } catch (KvException | UserException e) {
             return null; // A failure to build the hint must not hide the original error.
@@ -529,7 +542,7 @@ public final class Connection implements AutoCloseable {
     /**
      * Returns the prefix in which to search for similar keys: the key up to its last separator, or else its first half.
      */
-    private static byte[] prefixOf(byte[] key) {
+    private static byte[] similarKeyPrefix(byte[] key) {
         for (int i = key.length - 1; i > 0; i--) {
             if (key[i] == ':' || key[i] == '/' || key[i] == '.') {
                 return Arrays.copyOf(key, i + 1);

@@ -16,8 +16,8 @@ import kvctl.text.UserException;
  * were not linearizable.
  */
 public final class Consistency {
-    public static final List<String> LEVELS = List.of("linearizable", "lease", "stale", "stale:500ms");
-    public static final List<String> ACKS = List.of("quorum", "leader");
+    public static final List<String> READ_LEVELS = List.of("linearizable", "lease", "stale", "stale:500ms");
+    public static final List<String> ACK_MODES = List.of("quorum", "leader");
 
     private Consistency() {}
 
@@ -27,11 +27,11 @@ public final class Consistency {
      *
      * @throws UserException with the usage exit code, if the text is not a consistency level
      */
-    public static Reads reads(String word) {
-        Reads reads = Reads.of(word);
+    public static Reads parseReadLevel(String text) {
+        Reads reads = Reads.of(text);
         if (reads == null) {
             throw UserException.usage(
-                    "'" + word + "' is not a way to read.",
+                    "'" + text + "' is not a way to read.",
                     "linearizable, lease, stale, or with a limit of age stale:500ms");
         }
         return reads;
@@ -42,11 +42,11 @@ public final class Consistency {
      *
      * @throws UserException with the usage exit code, if the text is neither {@code quorum} nor {@code leader}
      */
-    public static Ack ack(String word) {
-        Ack ack = Ack.of(word);
+    public static Ack parseAck(String text) {
+        Ack ack = Ack.of(text);
         if (ack == null) {
             throw UserException.usage(
-                    "A write is acknowledged by the quorum or by the leader, not by '" + word + "'.",
+                    "A write is acknowledged by the quorum or by the leader, not by '" + text + "'.",
                     "--ack quorum or --ack leader");
         }
         return ack;
@@ -55,14 +55,14 @@ public final class Consistency {
     /**
      * Formats a read mode in the syntax that {@link #parseReadLevel(String)} accepts. Returns null if the mode is null.
      */
-    public static String word(Reads reads) {
+    public static String format(Reads reads) {
         return reads == null
                 ? null
-                : word(reads.level()) + (reads.maxAgeMs() == 0 ? "" : ":" + reads.maxAgeMs() + "ms");
+                : format(reads.level()) + (reads.maxAgeMs() == 0 ? "" : ":" + reads.maxAgeMs() + "ms");
     }
 
     /** Returns the name of the level in lower case, or null if the level is null. */
-    public static String word(Enum<?> level) {
+    public static String format(Enum<?> level) {
         return level == null ? null : level.name().toLowerCase(Locale.ROOT);
     }
 
@@ -70,24 +70,24 @@ public final class Consistency {
      * Describes the freshness of a stale or lease read, for example {@code stale: n3 as of index 1042, term 3, last
      * contact with the leader 84 ms ago}.
      */
-    static String text(Result result) {
+    static String describeFreshness(Result result) {
         Response.Relaxed relaxed = result.relaxed();
-        boolean leads = relaxed.level() == Freshness.Level.LEASE;
-        String heard = relaxed.heardMs() < 0
+        boolean isLeaseRead = relaxed.level() == Freshness.Level.LEASE;
+        String lastContact = relaxed.heardMs() < 0
                 ? "no contact since it started"
-                : "last contact with " + (leads ? "a majority " : "the leader ") + Durations.format(relaxed.heardMs())
-                        + " ago";
-        return word(relaxed.level()) + ": " + result.node() + " as of index " + result.index() + ", term "
-                + relaxed.term() + ", " + heard;
+                : "last contact with " + (isLeaseRead ? "a majority " : "the leader ")
+                        + Durations.format(relaxed.heardMs()) + " ago";
+        return format(relaxed.level()) + ": " + result.node() + " as of index " + result.index() + ", term "
+                + relaxed.term() + ", " + lastContact;
     }
 
     /**
      * Prints the freshness of a stale or lease read if standard error is a terminal. Prints nothing for a linearizable
      * read.
      */
-    public static void tell(Shell shell, Result result) {
+    public static void printFreshness(Shell shell, Result result) {
         if (result != null && result.relaxed() != null && shell.console().errIsTty()) {
-            shell.note(text(result));
+            shell.printInfo(describeFreshness(result));
         }
     }
 
@@ -95,7 +95,7 @@ public final class Consistency {
      * Appends the freshness of a stale or lease read to a result row, as additional columns. Appends nothing for a
      * linearizable read.
      */
-    public static void describe(Result result, List<Column> columns, List<Object> cells) {
+    public static void addFreshnessColumns(Result result, List<Column> columns, List<Object> cells) {
         Response.Relaxed relaxed = result.relaxed();
         if (relaxed == null) {
             return;
@@ -104,8 +104,8 @@ public final class Consistency {
                 Column.text("read"),
                 Column.text("node"),
                 Column.number("term"),
-                Column.ms("heard_ms", "LAST CONTACT")));
-        cells.add(word(relaxed.level()));
+                Column.durationMs("heard_ms", "LAST CONTACT")));
+        cells.add(format(relaxed.level()));
         cells.add(result.node());
         cells.add(relaxed.term());
         cells.add(relaxed.heardMs() < 0 ? null : relaxed.heardMs());

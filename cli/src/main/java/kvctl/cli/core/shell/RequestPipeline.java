@@ -19,27 +19,27 @@ import kvctl.text.UserException;
  * @param <T> the type of the label by which the caller identifies a request
  */
 public final class RequestPipeline<T> {
-    private static final int REQUESTS_MOST = 1_000;
-    private static final long BYTES_MOST = 8 << 20;
+    private static final int MAX_IN_FLIGHT_REQUESTS = 1_000;
+    private static final long MAX_IN_FLIGHT_BYTES = 8 << 20;
 
     private final Connection connection;
-    private final BiConsumer<T, Result> taker;
-    private final ArrayDeque<Sent<T>> open = new ArrayDeque<>();
-    private final Set<ByteBuffer> keys = new HashSet<>();
+    private final BiConsumer<T, Result> resultHandler;
+    private final ArrayDeque<PendingRequest<T>> inFlight = new ArrayDeque<>();
+    private final Set<ByteBuffer> inFlightKeys = new HashSet<>();
     private long bytes;
-    private T failed;
+    private T failedLabel;
     private RuntimeException failure;
 
-    private record Sent<T>(T name, ByteBuffer key, long bytes, CompletableFuture<Result> answer) {}
+    private record PendingRequest<T>(T label, ByteBuffer key, long bytes, CompletableFuture<Result> response) {}
 
     /**
      * Creates an empty pipeline.
      *
      * @param resultHandler receives the result of each successful request
      */
-    public RequestPipeline(Connection connection, BiConsumer<T, Result> taker) {
+    public RequestPipeline(Connection connection, BiConsumer<T, Result> resultHandler) {
         this.connection = connection;
-        this.taker = taker;
+        this.resultHandler = resultHandler;
     }
 
     /**
@@ -48,40 +48,43 @@ public final class RequestPipeline<T> {
      * @param size the size in bytes of the request or its response
      * @return false if the request was not sent because an earlier one failed
      */
-    public boolean send(T name, byte[] key, long size, Supplier<CompletableFuture<Result>> request) {
-        ByteBuffer ofKey = ByteBuffer.wrap(key);
-        while (!open.isEmpty() && (open.size() == REQUESTS_MOST || bytes + size > BYTES_MOST || keys.contains(ofKey))) {
-            takeAnswer();
+    public boolean send(T label, byte[] key, long size, Supplier<CompletableFuture<Result>> request) {
+        ByteBuffer keyBuffer = ByteBuffer.wrap(key);
+        while (!inFlight.isEmpty()
+                && (inFlight.size() == MAX_IN_FLIGHT_REQUESTS
+                        || bytes + size > MAX_IN_FLIGHT_BYTES
+                        || inFlightKeys.contains(keyBuffer))) {
+            awaitOldestResponse();
         }
         if (failure != null) {
             return false;
         }
-        keys.add(ofKey);
+        inFlightKeys.add(keyBuffer);
         bytes += size;
-        open.add(new Sent<>(name, ofKey, size, request.get()));
+        inFlight.add(new PendingRequest<>(label, keyBuffer, size, request.get()));
         return true;
     }
 
     /** Waits for the responses to all requests in flight. */
-    public void end() {
-        while (!open.isEmpty()) {
-            takeAnswer();
+    public void awaitAll() {
+        while (!inFlight.isEmpty()) {
+            awaitOldestResponse();
         }
     }
 
-    private void takeAnswer() {
-        Sent<T> first = open.remove();
-        keys.remove(first.key());
+    private void awaitOldestResponse() {
+        PendingRequest<T> first = inFlight.remove();
+        inFlightKeys.remove(first.key());
         bytes -= first.bytes();
         Result result;
         try {
-            result = connection.await(first.answer());
+            result = connection.await(first.response());
         } catch (KvException | UserException e) {
-            failed = failure == null ? first.name() : failed;
+            failedLabel = failure == null ? first.label() : failedLabel;
             failure = failure == null ? e : failure;
             return;
         }
-        taker.accept(first.name(), result);
+        resultHandler.accept(first.label(), result);
     }
 
     /** Returns the exception of the first failed request, or null if no request has failed. */
@@ -90,7 +93,7 @@ public final class RequestPipeline<T> {
     }
 
     /** Returns the label of the first failed request. */
-    public T failed() {
-        return failed;
+    public T failedLabel() {
+        return failedLabel;
     }
 }

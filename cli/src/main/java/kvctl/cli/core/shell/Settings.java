@@ -3,7 +3,7 @@ package kvctl.cli.core.shell;
 import java.util.Locale;
 import java.util.Map;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Output;
+import kvctl.cli.core.output.OutputOptions;
 import kvctl.client.Reads;
 import kvctl.protocol.Ack;
 import kvctl.text.Durations;
@@ -18,7 +18,7 @@ import kvctl.text.UserException;
  * @param reads the read mode; null if not specified
  * @param ack the write acknowledgement mode; null if not specified
  */
-public record Settings(String cluster, Access access, Output output, Long timeoutMs, Reads reads, Ack ack) {
+public record Settings(String cluster, AuthOptions auth, OutputOptions output, Long timeoutMs, Reads reads, Ack ack) {
     /**
      * The options that determine which credentials are presented to the cluster.
      *
@@ -26,36 +26,36 @@ public record Settings(String cluster, Access access, Output output, Long timeou
      * @param tls the certificate directory for nodes that are specified by address; null to look it up automatically
      * @param isDataOnly whether the command only reads and writes keys, in which case the admin token is not used
      */
-    public record Access(String tokenFile, String tls, boolean onlyData) {}
+    public record AuthOptions(String tokenFile, String tls, boolean isDataOnly) {}
 
-    private static final long REQUEST_MS = 2_000;
+    private static final long DEFAULT_REQUEST_TIMEOUT_MS = 2_000;
 
     /**
      * Returns the default settings, overridden by environment variables such as {@code KVCTL_CLUSTER},
      * {@code KVCTL_OUTPUT} and {@code KVCTL_TIMEOUT}.
      */
-    public static Settings of(Map<String, String> env) {
+    public static Settings fromEnvironment(Map<String, String> env) {
         String output = env.getOrDefault("KVCTL_OUTPUT", "");
         String timeout = env.getOrDefault("KVCTL_TIMEOUT", "");
         String cluster = env.getOrDefault("KVCTL_CLUSTER", "");
         String color = env.getOrDefault("KVCTL_COLOR", "auto");
         String read = env.getOrDefault("KVCTL_READ", "");
         String ack = env.getOrDefault("KVCTL_ACK", "");
-        Output shown = new Output(
-                output.isEmpty() ? Format.AUTO : formatOf(output),
-                !flag(env, "KVCTL_NO_HEADER"),
+        OutputOptions outputOptions = new OutputOptions(
+                output.isEmpty() ? Format.AUTO : parseFormat(output),
+                !isEnvFlagSet(env, "KVCTL_NO_HEADER"),
                 false,
                 color,
-                !flag(env, "KVCTL_NO_PAGER"),
-                flag(env, "KVCTL_QUIET"),
-                flag(env, "KVCTL_DEBUG"));
+                !isEnvFlagSet(env, "KVCTL_NO_PAGER"),
+                isEnvFlagSet(env, "KVCTL_QUIET"),
+                isEnvFlagSet(env, "KVCTL_DEBUG"));
         return new Settings(
                 cluster.isEmpty() ? null : cluster,
-                new Access(null, null, false),
-                shown,
+                new AuthOptions(null, null, false),
+                outputOptions,
                 timeout.isEmpty() ? null : Long.valueOf(Durations.parseMs(timeout)),
-                read.isEmpty() ? null : Consistency.reads(read),
-                ack.isEmpty() ? null : Consistency.ack(ack));
+                read.isEmpty() ? null : Consistency.parseReadLevel(read),
+                ack.isEmpty() ? null : Consistency.parseAck(ack));
     }
 
     public Format format() {
@@ -71,46 +71,47 @@ public record Settings(String cluster, Access access, Output output, Long timeou
     }
 
     /** Returns the timeout for one request, in milliseconds. */
-    public long requestMs() {
-        return timeoutOr(REQUEST_MS);
+    public long requestTimeoutMs() {
+        return timeoutOrDefault(DEFAULT_REQUEST_TIMEOUT_MS);
     }
 
     /** Returns the timeout that the user specified, or {@code defaultMs} if there is none. */
-    public long timeoutOr(long ms) {
-        return timeoutMs == null ? ms : timeoutMs;
+    public long timeoutOrDefault(long defaultMs) {
+        return timeoutMs == null ? defaultMs : timeoutMs;
     }
 
-    private static Format formatOf(String word) {
+    private static Format parseFormat(String text) {
         for (Format format : Format.values()) {
-            if (format.word().equals(word.toLowerCase(Locale.ROOT))) {
+            if (format.optionValue().equals(text.toLowerCase(Locale.ROOT))) {
                 return format;
             }
         }
         throw UserException.usage(
-                "KVCTL_OUTPUT is '" + word + "', which is not a format.",
+                "KVCTL_OUTPUT is '" + text + "', which is not a format.",
                 "use auto, table, json, ndjson, csv, tsv or raw");
     }
 
-    private static boolean flag(Map<String, String> env, String name) {
+    private static boolean isEnvFlagSet(Map<String, String> env, String name) {
         String value = env.getOrDefault(name, "");
         return !value.isEmpty() && !value.equals("0") && !value.equalsIgnoreCase("false");
     }
 
     public Settings withFormat(Format format) {
-        return withOutput(output.in(format));
+        return withOutput(output.withFormat(format));
     }
 
-    public Settings withOutput(Output shown) {
-        return new Settings(cluster, access, shown, timeoutMs, reads, ack);
+    public Settings withOutput(OutputOptions outputOptions) {
+        return new Settings(cluster, auth, outputOptions, timeoutMs, reads, ack);
     }
 
     public Settings withTimeout(long ms) {
-        return new Settings(cluster, access, output, ms, reads, ack);
+        return new Settings(cluster, auth, output, ms, reads, ack);
     }
 
     /** Returns a copy of these settings for a command that only reads or writes keys, and so needs no admin token. */
-    public Settings forData() {
-        return new Settings(cluster, new Access(access.tokenFile(), access.tls(), true), output, timeoutMs, reads, ack);
+    public Settings withDataOnlyAccess() {
+        return new Settings(
+                cluster, new AuthOptions(auth.tokenFile(), auth.tls(), true), output, timeoutMs, reads, ack);
     }
 
     /**
@@ -118,15 +119,15 @@ public record Settings(String cluster, Access access, Output output, Long timeou
      * default of the cluster's topology.
      */
     public Settings withReads(Reads newReads) {
-        return new Settings(cluster, access, output, timeoutMs, newReads, ack);
+        return new Settings(cluster, auth, output, timeoutMs, newReads, ack);
     }
 
     public Settings withAck(Ack newAck) {
-        return new Settings(cluster, access, output, timeoutMs, reads, newAck);
+        return new Settings(cluster, auth, output, timeoutMs, reads, newAck);
     }
 
     /** Returns a copy of these settings for a different cluster. */
     public Settings withCluster(String name) {
-        return new Settings(name, access, output, timeoutMs, reads, ack);
+        return new Settings(name, auth, output, timeoutMs, reads, ack);
     }
 }

@@ -11,8 +11,8 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.LargeText;
-import kvctl.cli.core.output.Rows;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 import kvctl.cluster.Cluster;
@@ -28,34 +28,34 @@ import kvctl.text.UserException;
  */
 public final class Shell implements AutoCloseable {
     private final Console console;
-    private final Cluster given;
-    private final Errors errors = new Errors(this);
-    private Settings base;
+    private final Cluster injectedCluster;
+    private final ErrorReporter errors = new ErrorReporter(this);
+    private Settings baseSettings;
     private Settings settings;
-    private Position position;
+    private ScriptPosition position;
     private Connection connection;
-    private Connection placed;
-    private boolean inputIsTaken;
+    private Connection colocatedConnection;
+    private boolean isStdinReserved;
     private boolean isRepl;
     private boolean outputClosed;
-    private Answer lastAnswer;
-    private TypedLines typedLines;
-    private int place;
+    private TimedResult lastResult;
+    private ReplListener replListener;
+    private int colocatedNodeId;
 
-    private volatile CompletableFuture<?> running;
+    private volatile CompletableFuture<?> currentWait;
     private volatile boolean cancelled;
-    private volatile String underWay;
+    private volatile String inFlightWrite;
 
     /** The result and latency of a request, for the timing line that the REPL prints. */
-    public record Answer(Result result, double ms) {}
+    public record TimedResult(Result result, double latencyMs) {}
 
     /**
      * Creates a shell that uses real network clients and the system clock.
      *
      * @param baseSettings the settings that apply unless a command line overrides them
      */
-    public Shell(Console console, Settings base) {
-        this(console, base, null);
+    public Shell(Console console, Settings baseSettings) {
+        this(console, baseSettings, null);
     }
 
     /**
@@ -64,12 +64,12 @@ public final class Shell implements AutoCloseable {
      * @param injectedCluster the cluster that provides the commands' clients and clock; null to use this machine's
      *     network and clock
      */
-    public Shell(Console console, Settings base, Cluster given) {
-        this.given = given;
+    public Shell(Console console, Settings baseSettings, Cluster injectedCluster) {
+        this.injectedCluster = injectedCluster;
         this.console = console;
-        this.base = base;
-        this.settings = base;
-        console.color(base.output().color());
+        this.baseSettings = baseSettings;
+        this.settings = baseSettings;
+        console.setColorMode(baseSettings.output().color());
     }
 
     public Console console() {
@@ -78,7 +78,7 @@ public final class Shell implements AutoCloseable {
 
     /** Returns the clock that commands must use to wait and to measure time. */
     public Time time() {
-        return given == null ? Time.REAL : given;
+        return injectedCluster == null ? Time.REAL : injectedCluster;
     }
 
     /**
@@ -87,9 +87,10 @@ public final class Shell implements AutoCloseable {
      * @param nodeId the node whose network faults also apply to the client, or 0 for none
      */
     public KvClient connect(Target target, long timeoutMs, int nodeId) {
-        return given == null
+        return injectedCluster == null
                 ? target.connect(timeoutMs, nodeId)
-                : given.client(nodeId == 0 ? null : given.map().nodeName(nodeId), timeoutMs);
+                : injectedCluster.client(
+                        nodeId == 0 ? null : injectedCluster.map().nodeName(nodeId), timeoutMs);
     }
 
     /** Returns the settings of the running command. */
@@ -101,30 +102,30 @@ public final class Shell implements AutoCloseable {
      * Returns whether results are printed as a table, either because the user requested one or because the format is
      * automatic and the output is a terminal.
      */
-    public boolean writesTable() {
+    public boolean isTableOutput() {
         Format format = settings.format();
         return format == Format.TABLE || format == Format.AUTO && console.outIsTty();
     }
 
     /** Returns the settings that apply unless a command line overrides them. */
-    public Settings base() {
-        return base;
+    public Settings baseSettings() {
+        return baseSettings;
     }
 
     /** Replaces the base settings for subsequent commands. */
-    public void base(Settings newBase) {
-        base = newBase;
+    public void setBaseSettings(Settings newBase) {
+        baseSettings = newBase;
         settings = newBase;
-        console.color(newBase.output().color());
+        console.setColorMode(newBase.output().color());
     }
 
     /** Returns whether standard input supplies the commands, in which case no command may read data from it. */
-    public boolean inputIsTaken() {
-        return inputIsTaken;
+    public boolean isStdinReserved() {
+        return isStdinReserved;
     }
 
-    public void takeInput() {
-        inputIsTaken = true;
+    public void reserveStdin() {
+        isStdinReserved = true;
     }
 
     /** Returns whether the commands come from the REPL, so that the process keeps running after each one. */
@@ -134,7 +135,7 @@ public final class Shell implements AutoCloseable {
 
     public void enterRepl() {
         isRepl = true;
-        inputIsTaken = true;
+        isStdinReserved = true;
     }
 
     public void leaveRepl() {
@@ -142,20 +143,20 @@ public final class Shell implements AutoCloseable {
     }
 
     /** Returns the listener for the lines entered in the REPL, or null if there is none. */
-    public TypedLines typedLines() {
-        return typedLines;
+    public ReplListener replListener() {
+        return replListener;
     }
 
-    public void typedLines(TypedLines listener) {
-        typedLines = listener;
+    public void setReplListener(ReplListener listener) {
+        replListener = listener;
     }
 
     /** Returns the position of the running command in its script, or null outside a script. */
-    public Position position() {
+    public ScriptPosition position() {
         return position;
     }
 
-    public void at(Position newPosition) {
+    public void setPosition(ScriptPosition newPosition) {
         position = newPosition;
     }
 
@@ -164,24 +165,24 @@ public final class Shell implements AutoCloseable {
         return outputClosed;
     }
 
-    void outputClosed(boolean closed) {
+    void setOutputClosed(boolean closed) {
         outputClosed = closed;
     }
 
-    public Errors errors() {
+    public ErrorReporter errors() {
         return errors;
     }
 
     /** Prints an informational line to standard error, unless {@code --quiet} is set. */
-    public void note(String text) {
+    public void printInfo(String text) {
         if (!settings.quiet()) {
-            console.note(console.paintErr(Color.DIM, text));
+            console.printErr(console.colorizeErr(Color.DIM, text));
         }
     }
 
     /** Echoes a command to standard error before it runs. */
     public void echo(String command) {
-        console.note(console.paintErr(
+        console.printErr(console.colorizeErr(
                 Color.DIM,
                 "> " + Bytes.toPrintable(Bytes.of(LargeText.abbreviate(command).strip()), true)));
     }
@@ -191,22 +192,22 @@ public final class Shell implements AutoCloseable {
      *
      * @param kind the name of the result; see {@link RowWriter#forRows}
      */
-    public Rows rows(String kind, Column... columns) {
-        return Rows.many(console, settings.output(), kind, columns);
+    public RowWriter openRows(String kind, Column... columns) {
+        return RowWriter.forRows(console, settings.output(), kind, columns);
     }
 
     /** Opens a writer for a result with exactly one row; see {@link RowWriter#forSingleRow}. */
-    public Rows row(String kind, Column... columns) {
-        return Rows.one(console, settings.output(), kind, columns);
+    public RowWriter openSingleRow(String kind, Column... columns) {
+        return RowWriter.forSingleRow(console, settings.output(), kind, columns);
     }
 
     /**
      * Opens a writer for a row that only confirms what a command did. {@code --quiet} discards the row unless an output
      * format was requested.
      */
-    public Rows done(String kind, Column... columns) {
-        boolean isTold = !settings.quiet() || settings.format() != Format.AUTO;
-        return isTold ? row(kind, columns) : Rows.nowhere();
+    public RowWriter openConfirmationRow(String kind, Column... columns) {
+        boolean isPrinted = !settings.quiet() || settings.format() != Format.AUTO;
+        return isPrinted ? openSingleRow(kind, columns) : RowWriter.discarding();
     }
 
     /**
@@ -215,22 +216,23 @@ public final class Shell implements AutoCloseable {
      *
      * @param kind the name of the command's result
      */
-    public void refuseRaw(String kind) {
-        rows(kind); // Creating the writer validates the format and writes nothing.
+    public void rejectRawFormat(String kind) {
+        openRows(kind); // Creating the writer validates the format and writes nothing.
     }
 
     /** Applies a command's settings. Called after its arguments are parsed and before it runs. */
-    public void apply(Settings ofCommand) {
-        settings = ofCommand;
-        console.color(ofCommand.output().color());
+    public void applySettings(Settings commandSettings) {
+        settings = commandSettings;
+        console.setColorMode(commandSettings.output().color());
     }
 
     /**
      * Returns whether the selected cluster is a local one that runs an external program instead of kvctl's own nodes.
      */
-    public boolean isOfPrograms() {
+    public boolean targetsExternalProgram() {
         try {
-            return ProgramHostDir.isIn(Target.find(console().env(), settings()).dir());
+            return ProgramHostDir.existsIn(
+                    Target.resolve(console().env(), settings()).dir());
         } catch (UserException e) {
             return false; // A command that needs the cluster reports the missing cluster itself.
         }
@@ -240,8 +242,8 @@ public final class Shell implements AutoCloseable {
      * Rejects the named command or option if the cluster runs an external program, because only kvctl's own store
      * supports it.
      */
-    public void requireStore(String name) {
-        if (isOfPrograms()) {
+    public void requireBuiltInStore(String name) {
+        if (targetsExternalProgram()) {
             throw UserException.usage(
                     "'" + name + "' needs kvctl's own nodes, and this cluster runs a program.",
                     "kvctl cluster list shows the other clusters; -c NAME chooses one");
@@ -254,7 +256,7 @@ public final class Shell implements AutoCloseable {
      * co-located with a partitioned node.
      */
     public Connection connection() {
-        connection = current(connection, 0);
+        connection = reuseOrReconnect(connection, 0);
         return connection;
     }
 
@@ -262,28 +264,28 @@ public final class Shell implements AutoCloseable {
      * Returns the connection for reading and writing keys. It is co-located with a node if {@link #colocateClient}
      * selected one.
      */
-    public Connection client() {
-        if (place == 0) {
+    public Connection dataConnection() {
+        if (colocatedNodeId == 0) {
             return connection();
         }
-        placed = current(placed, place);
-        return placed;
+        colocatedConnection = reuseOrReconnect(colocatedConnection, colocatedNodeId);
+        return colocatedConnection;
     }
 
-    private Connection current(Connection open, int nodeId) {
-        if (open != null && open.isFor(settings.cluster())) {
-            return open;
+    private Connection reuseOrReconnect(Connection existing, int nodeId) {
+        if (existing != null && existing.isReusableFor(settings.cluster())) {
+            return existing;
         }
         Connection next = Connection.open(this, nodeId);
-        if (open != null) {
-            open.close();
+        if (existing != null) {
+            existing.close();
         }
         return next;
     }
 
     /** Closes the connections and clears the co-located node. The next command looks up its cluster again. */
     public void disconnect() {
-        placeAt(0);
+        colocateClient(0);
         if (connection != null) {
             connection.close();
             connection = null;
@@ -293,75 +295,75 @@ public final class Shell implements AutoCloseable {
     /**
      * Returns the start of a command line that addresses this shell's cluster: {@code kvctl} or {@code kvctl -c NAME}.
      */
-    public String kvctl() {
-        return base.cluster() == null ? "kvctl" : "kvctl -c " + Words.quoted(base.cluster());
+    public String commandPrefix() {
+        return baseSettings.cluster() == null ? "kvctl" : "kvctl -c " + CliText.quote(baseSettings.cluster());
     }
 
     /**
      * Co-locates the client that reads and writes keys with a node, so that the node's network faults also apply to it.
      * A node id of 0 ends the co-location.
      */
-    public void placeAt(int nodeId) {
-        place = nodeId;
-        if (placed != null) {
-            placed.close();
-            placed = null;
+    public void colocateClient(int nodeId) {
+        colocatedNodeId = nodeId;
+        if (colocatedConnection != null) {
+            colocatedConnection.close();
+            colocatedConnection = null;
         }
     }
 
     /** Waits until the future completes or {@link #cancel} is called. */
     <T> T await(CompletableFuture<T> future) {
         // Wait on a copy, so that cancelling the wait does not cancel the request.
-        CompletableFuture<T> mine = future.copy();
-        running = mine;
+        CompletableFuture<T> copy = future.copy();
+        currentWait = copy;
         try {
             if (cancelled) {
-                throw new Cancelled();
+                throw new CancelledException();
             }
-            time().await(mine, Time.FOREVER_MS);
-            return mine.get();
+            time().await(copy, Time.FOREVER_MS);
+            return copy.get();
         } catch (CancellationException e) {
-            throw new Cancelled();
+            throw new CancelledException();
         } catch (ExecutionException e) {
             Throwable cause = e.getCause() instanceof CompletionException inner ? inner.getCause() : e.getCause();
-            if (cause instanceof RuntimeException known) {
-                throw known;
+            if (cause instanceof RuntimeException unchecked) {
+                throw unchecked;
             }
             throw new IllegalStateException(cause);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new Cancelled();
+            throw new CancelledException();
         } finally {
-            running = null;
+            currentWait = null;
         }
     }
 
     /** Sleeps for the given time, or until {@link #cancel} is called. */
-    public void pause(long ms) {
+    public void sleep(long ms) {
         CompletableFuture<Void> never = new CompletableFuture<>();
-        running = never;
+        currentWait = never;
         try {
             if (cancelled) {
-                throw new Cancelled();
+                throw new CancelledException();
             }
             if (time().await(never, ms)) {
-                throw new Cancelled();
+                throw new CancelledException();
             }
         } catch (CancellationException e) {
-            throw new Cancelled();
+            throw new CancelledException();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new Cancelled();
+            throw new CancelledException();
         } finally {
-            running = null;
+            currentWait = null;
         }
     }
 
     /** Polls like {@link Poll#until}, but aborts if {@link #cancel} is called. */
     public <T, E extends Exception> T poll(
-            long limitMs, long everyMs, Poll.Look<T, E> look, Predicate<? super T> isEnough) throws E {
-        return Poll.until(time(), limitMs, everyMs, look, isEnough, ms -> {
-            pause(ms);
+            long timeoutMs, long intervalMs, Poll.CheckedSupplier<T, E> probe, Predicate<? super T> isDone) throws E {
+        return Poll.until(time(), timeoutMs, intervalMs, probe, isDone, ms -> {
+            sleep(ms);
             return true;
         });
     }
@@ -371,8 +373,9 @@ public final class Shell implements AutoCloseable {
      *
      * @return false if the timeout expired first
      */
-    public <E extends Exception> boolean poll(long limitMs, long everyMs, Poll.Look<Boolean, E> isSo) throws E {
-        return poll(limitMs, everyMs, isSo, is -> is);
+    public <E extends Exception> boolean poll(
+            long timeoutMs, long intervalMs, Poll.CheckedSupplier<Boolean, E> condition) throws E {
+        return poll(timeoutMs, intervalMs, condition, isMet -> isMet);
     }
 
     /**
@@ -382,40 +385,43 @@ public final class Shell implements AutoCloseable {
      * @param attempt the operation, which receives the previous failure, or null on the first attempt
      */
     public <T> T retry(
-            long limitMs, long everyMs, Predicate<RuntimeException> mayPass, Function<RuntimeException, T> attempt) {
+            long timeoutMs,
+            long intervalMs,
+            Predicate<RuntimeException> isRetryable,
+            Function<RuntimeException, T> attempt) {
         long startNs = time().nowNs();
         RuntimeException last = null;
         while (true) {
             try {
                 return attempt.apply(last);
             } catch (RuntimeException e) {
-                if (!mayPass.test(e) || (time().nowNs() - startNs) / 1_000_000 >= limitMs) {
+                if (!isRetryable.test(e) || (time().nowNs() - startNs) / 1_000_000 >= timeoutMs) {
                     throw e;
                 }
                 last = e;
             }
-            pause(everyMs);
+            sleep(intervalMs);
         }
     }
 
     /** Requests cancellation of the running command. May be called from any thread. */
     public void cancel() {
         cancelled = true;
-        CompletableFuture<?> future = running;
+        CompletableFuture<?> future = currentWait;
         if (future != null) {
             future.cancel(false);
         }
     }
 
     /** Clears the flag set by {@link #cancel}, so that it does not affect the user's next command. */
-    public void uncancel() {
+    public void clearCancellation() {
         cancelled = false;
     }
 
     /** Restores the base settings at the start of a command line, discarding the options of the previous line. */
-    public void begin() {
-        settings = base;
-        console.color(base.output().color());
+    public void resetSettings() {
+        settings = baseSettings;
+        console.setColorMode(baseSettings.output().color());
     }
 
     public boolean isCancelled() {
@@ -423,8 +429,8 @@ public final class Shell implements AutoCloseable {
     }
 
     /** Thrown from a blocking call when the running command is cancelled. */
-    public static final class Cancelled extends RuntimeException {
-        Cancelled() {
+    public static final class CancelledException extends RuntimeException {
+        CancelledException() {
             super("Cancelled.", null, false, false);
         }
     }
@@ -433,23 +439,23 @@ public final class Shell implements AutoCloseable {
      * Returns a description of the write that is in flight, or null if there is none. A terminating process uses it to
      * report that the outcome is unknown.
      */
-    public String underWay() {
-        return underWay;
+    public String inFlightWrite() {
+        return inFlightWrite;
     }
 
-    public void underWay(String what) {
-        underWay = what;
+    public void setInFlightWrite(String description) {
+        inFlightWrite = description;
     }
 
     /** Returns and clears the result of the last request, or returns null if there was none since the previous call. */
-    public Answer takeAnswer() {
-        Answer taken = lastAnswer;
-        lastAnswer = null;
+    public TimedResult takeLastResult() {
+        TimedResult taken = lastResult;
+        lastResult = null;
         return taken;
     }
 
-    public void answered(Result result, double ms) {
-        lastAnswer = new Answer(result, ms);
+    public void recordResult(Result result, double latencyMs) {
+        lastResult = new TimedResult(result, latencyMs);
     }
 
     @Override

@@ -15,19 +15,19 @@ import org.jline.utils.Signals;
  * handles signals by cancelling the running command.
  */
 public final class StopSignal implements AutoCloseable {
-    private static final int HUNG_UP = 129;
-    private static final long STEP_MS = 100;
+    private static final int SIGHUP_EXIT_CODE = 129;
+    private static final long POLL_INTERVAL_MS = 100;
 
     private final Shell shell;
-    private final AtomicInteger code = new AtomicInteger();
-    private final Map<String, Object> before = new TreeMap<>();
+    private final AtomicInteger signalExitCode = new AtomicInteger();
+    private final Map<String, Object> previousHandlers = new TreeMap<>();
 
     public StopSignal(Shell shell) {
         this.shell = shell;
-        if (!shell.isRepl() && shell.console().isProcess()) {
-            take("INT", ExitCode.INTERRUPTED.code());
-            take("TERM", ExitCode.TERMINATED.code());
-            take("HUP", HUNG_UP);
+        if (!shell.isRepl() && shell.console().ownsProcess()) {
+            installHandler("INT", ExitCode.INTERRUPTED.code());
+            installHandler("TERM", ExitCode.TERMINATED.code());
+            installHandler("HUP", SIGHUP_EXIT_CODE);
         }
     }
 
@@ -35,22 +35,22 @@ public final class StopSignal implements AutoCloseable {
      * Installs the handler for a signal. A repeated SIGHUP does not terminate the process, because a closing terminal
      * often sends it twice and no user is left waiting.
      */
-    private void take(String signal, int exitCode) {
-        before.put(signal, Signals.register(signal, () -> {
-            if (!code.compareAndSet(0, exitCode) && exitCode != HUNG_UP) {
+    private void installHandler(String signal, int exitCode) {
+        previousHandlers.put(signal, Signals.register(signal, () -> {
+            if (!signalExitCode.compareAndSet(0, exitCode) && exitCode != SIGHUP_EXIT_CODE) {
                 Runtime.getRuntime().halt(exitCode);
             }
         }));
     }
 
     /** Returns the exit code for the signal or cancellation that requested the stop, or 0 if none did. */
-    public int code() {
-        int signalled = code.get();
+    public int exitCode() {
+        int signalled = signalExitCode.get();
         return signalled == 0 && shell.isCancelled() ? ExitCode.INTERRUPTED.code() : signalled;
     }
 
-    public boolean isAsked() {
-        return code() != 0;
+    public boolean isStopRequested() {
+        return exitCode() != 0;
     }
 
     /**
@@ -58,9 +58,9 @@ public final class StopSignal implements AutoCloseable {
      *
      * @return false if no stop was requested within the timeout
      */
-    public boolean await(long ms) {
+    public boolean awaitStop(long timeoutMs) {
         // Check again, because a second Ctrl-C can interrupt the wait between two polls.
-        return Poll.until(ms, STEP_MS, this::isAsked) || isAsked();
+        return Poll.until(timeoutMs, POLL_INTERVAL_MS, this::isStopRequested) || isStopRequested();
     }
 
     /**
@@ -68,12 +68,14 @@ public final class StopSignal implements AutoCloseable {
      *
      * @return false if the timeout expires or a stop is requested first
      */
-    public boolean await(CompletableFuture<?> future, long ms) {
+    public boolean awaitCompletion(CompletableFuture<?> future, long timeoutMs) {
         Time time = shell.time();
         long startNs = time.nowNs();
-        for (long leftMs = ms; leftMs > 0 && !isAsked(); leftMs = ms - (time.nowNs() - startNs) / 1_000_000) {
+        for (long leftMs = timeoutMs;
+                leftMs > 0 && !isStopRequested();
+                leftMs = timeoutMs - (time.nowNs() - startNs) / 1_000_000) {
             try {
-                if (time.await(future, Math.min(leftMs, STEP_MS))) {
+                if (time.await(future, Math.min(leftMs, POLL_INTERVAL_MS))) {
                     return true;
                 }
             } catch (InterruptedException e) {
@@ -86,7 +88,7 @@ public final class StopSignal implements AutoCloseable {
 
     @Override
     public void close() {
-        before.forEach((signal, previous) -> {
+        previousHandlers.forEach((signal, previous) -> {
             if (previous != null) {
                 Signals.unregister(signal, previous);
             }

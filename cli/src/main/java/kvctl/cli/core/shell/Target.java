@@ -11,7 +11,7 @@ import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
-import kvctl.cluster.local.Home;
+import kvctl.cluster.local.KvctlHome;
 import kvctl.text.ExitCode;
 import kvctl.text.FileError;
 import kvctl.text.TextDecoder;
@@ -34,10 +34,10 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
      *
      * @throws UserException if the cluster does not exist or the token file cannot be read
      */
-    public static Target find(Map<String, String> env, Settings settings) {
-        String asked = settings.cluster();
-        if (asked != null && asked.indexOf(':') >= 0) {
-            String[] addresses = asked.split(",");
+    public static Target resolve(Map<String, String> env, Settings settings) {
+        String requested = settings.cluster();
+        if (requested != null && requested.indexOf(':') >= 0) {
+            String[] addresses = requested.split(",");
             for (int i = 0; i < addresses.length; i++) {
                 addresses[i] = Endpoints.address(addresses[i]);
             }
@@ -46,25 +46,27 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
                     "",
                     List.of(addresses),
                     null,
-                    given(
+                    applyCredentialOverrides(
                             settings,
-                            credentials(env, addresses[0], !settings.access().onlyData())));
+                            findCredentials(env, addresses[0], !settings.auth().isDataOnly())));
         }
         try {
-            ClusterDir dir = asked == null ? current(Home.of(env)) : ClusterDir.of(Home.of(env), asked);
+            ClusterDir dir = requested == null
+                    ? defaultLocalCluster(KvctlHome.resolve(env))
+                    : ClusterDir.of(KvctlHome.resolve(env), requested);
             if (!dir.exists()) {
-                throw ClusterDir.noneRuns(Home.of(env), asked, null);
+                throw ClusterDir.noneRuns(KvctlHome.resolve(env), requested, null);
             }
             Endpoints endpoints = dir.endpoints();
             String[] addresses = new String[endpoints.nodes().size()];
             for (int i = 0; i < addresses.length; i++) {
                 addresses[i] = endpoints.nodes().get(i).address();
             }
-            Credentials credentials = given(
-                    settings, dir.credentials(endpoints, !settings.access().onlyData()));
+            Credentials credentials = applyCredentialOverrides(
+                    settings, dir.credentials(endpoints, !settings.auth().isDataOnly()));
             return new Target(dir.name(), endpoints.clusterId(), List.of(addresses), dir, credentials);
         } catch (UncheckedIOException e) {
-            String hint = Home.hint(Home.of(env), e.getCause());
+            String hint = KvctlHome.hintForError(KvctlHome.resolve(env), e.getCause());
             throw new UserException(ExitCode.CONFIG, FileError.describe(e.getCause()), hint, e);
         } catch (InvalidPathException e) {
             throw e; // ErrorReporter has a specific message for this exception.
@@ -74,14 +76,14 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
     }
 
     /** Overrides the discovered credentials with the token file and certificate directory that the user specified. */
-    private static Credentials given(Settings settings, Credentials found) {
-        String file = settings.access().tokenFile();
+    private static Credentials applyCredentialOverrides(Settings settings, Credentials found) {
+        String file = settings.auth().tokenFile();
         try {
             return new Credentials(
                     file == null ? found.token() : Tokens.parseFirst(TextDecoder.readFile(Path.of(file))),
-                    settings.access().tls() == null
+                    settings.auth().tls() == null
                             ? found.folder()
-                            : Path.of(settings.access().tls()));
+                            : Path.of(settings.auth().tls()));
         } catch (IOException | InvalidPathException e) {
             throw new UserException(ExitCode.CONFIG, "Can't read the token in " + file + ".", null, e);
         }
@@ -91,7 +93,7 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
      * Finds the credentials for nodes that are specified by address. They come from environment variables, which are
      * set inside a node's container, or else from the local cluster that has the address.
      */
-    private static Credentials credentials(Map<String, String> env, String address, boolean admin) {
+    private static Credentials findCredentials(Map<String, String> env, String address, boolean admin) {
         String token = Tokens.parseFirst(env.getOrDefault("KVCTL_TOKEN", ""));
         String tls = env.getOrDefault("KVCTL_TLS", "");
         String tokens = env.getOrDefault("KVCTL_TOKENS", "");
@@ -99,9 +101,10 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
         if (!token.isEmpty() || !tls.isEmpty()) {
             return new Credentials(token, tls.isEmpty() ? null : Path.of(tls));
         }
-        List<ClusterDir> dirs = ClusterDir.having(Home.of(env), address);
-        ClusterDir dir =
-                dirs.size() > 1 ? ClusterDir.running(Home.of(env), address) : dirs.isEmpty() ? null : dirs.get(0);
+        List<ClusterDir> dirs = ClusterDir.having(KvctlHome.resolve(env), address);
+        ClusterDir dir = dirs.size() > 1
+                ? ClusterDir.running(KvctlHome.resolve(env), address)
+                : dirs.isEmpty() ? null : dirs.get(0);
         return dir == null ? Credentials.NONE : dir.credentials(dir.endpoints(), admin);
     }
 
@@ -109,7 +112,7 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
      * Returns the default local cluster. If only one exists, it is chosen without inspecting its processes; if several
      * exist, the running one is chosen.
      */
-    private static ClusterDir current(Path home) {
+    private static ClusterDir defaultLocalCluster(Path home) {
         File[] dirs = home.resolve("clusters").toFile().listFiles();
         ClusterDir only = null;
         int count = 0;
@@ -147,9 +150,9 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
      *
      * @param colocatedNodeId the node whose network faults also apply to the client, or 0 for none
      */
-    public KvClient connect(long timeoutMs, int place) {
+    public KvClient connect(long timeoutMs, int colocatedNodeId) {
         return KvClient.builder()
-                .at(place)
+                .at(colocatedNodeId)
                 .credentials(credentials)
                 .endpoints(addresses)
                 .clusterId(clusterId)

@@ -31,7 +31,7 @@ public final class CommandReader {
     private long commandBytes;
     private boolean skipsLineFeed;
     private int line;
-    private int at;
+    private int offset;
 
     /**
      * One command of the input. A blank line or a comment is a command without tokens.
@@ -42,7 +42,7 @@ public final class CommandReader {
      */
     public record Command(String text, int line, int start, Tokenizer.Line parsed) {
         /** Returns whether the command continues on a line that has not been read. */
-        public boolean isOpen() {
+        public boolean isIncomplete() {
             return parsed.state() == Tokenizer.State.OPEN_QUOTE || parsed.state() == Tokenizer.State.CONTINUED;
         }
     }
@@ -96,18 +96,18 @@ public final class CommandReader {
             }
             if (openQuote == 0) { // Tokenize a long quoted text again only after a line that may close the quote.
                 command = parse(first);
-                if (!command.isOpen()) {
+                if (!command.isIncomplete()) {
                     break;
                 }
                 boolean isQuoted = command.parsed().state() == Tokenizer.State.OPEN_QUOTE;
-                openQuote = isQuoted ? command.text().charAt(command.parsed().problemAt()) : 0;
+                openQuote = isQuoted ? command.text().charAt(command.parsed().errorOffset()) : 0;
             }
         }
         if (line < first) {
             return null;
         }
         command = command == null ? parse(first) : command;
-        at += command.text().length() + 1;
+        offset += command.text().length() + 1;
         return command;
     }
 
@@ -154,23 +154,23 @@ public final class CommandReader {
         endSegment();
         String text = String.join("", segments);
         segments.clear();
-        return new Command(text, firstLine, at, Tokenizer.split(text));
+        return new Command(text, firstLine, offset, Tokenizer.tokenize(text));
     }
 
     /**
      * Splits a text into its commands. The result has at least one element, and a trailing line feed is followed by an
      * empty command.
      */
-    public static List<Command> all(String text) {
+    public static List<Command> readAll(String text) {
         CommandReader reader = new CommandReader(new BufferedReader(new StringReader(text + "\n")), Long.MAX_VALUE);
-        List<Command> all = new ArrayList<>();
+        List<Command> commands = new ArrayList<>();
         try {
             for (Command each = reader.next(); each != null; each = reader.next()) {
-                all.add(each);
+                commands.add(each);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e); // Reading from a string cannot fail.
         }
-        return all;
+        return commands;
     }
 }

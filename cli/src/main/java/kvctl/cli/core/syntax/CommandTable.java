@@ -32,7 +32,7 @@ public final class CommandTable {
          * Returns whether the effect takes time to settle, so that a script that continues immediately sees a different
          * state than an interactive user would.
          */
-        public boolean takesTime() {
+        public boolean needsTimeToSettle() {
             return this == CHANGES || this == BREAKS || this == MOVES;
         }
     }
@@ -57,45 +57,45 @@ public final class CommandTable {
      */
     private static final String TABLE = """
             = start : clusters of this machine, and this command itself
-            cluster       reads    command.cluster.GroupCommands$Cluster
+            cluster       reads    command.cluster.ParentCommands$Cluster
               up          changes  command.cluster.UpCommand                        : up run serve / start run create new
               > cluster up : Start three nodes and a prompt. Leaving it stops them.
               down        changes  command.cluster.DownCommand                      : down shutdown halt / stop halt shutdown
-              restart     changes  command.node.RestartCommand
+              restart     changes  command.node.ClusterRestartCommand
               repair      changes  command.node.RepairCommand*
-              status      reads    command.node.StatusCommand                      : / ps info top nodes
-              list        reads    command.cluster.ListCommand                      : clusters list / ls
+              status      reads    command.node.ClusterStatusCommand               : / ps info top nodes
+              list        reads    command.cluster.ClusterListCommand               : clusters list / ls
               use         reads    command.cluster.UseCommand                       : use switch connect / switch select
               logs        reads    command.node.LogsCommand                        : logs tail / log tail
               certs       writes   command.cluster.CertsCommand
               clean       changes  command.cluster.CleanCommand
-              verify      reads    command.backup.VerifyReplicas
+              verify      reads    command.backup.VerifyReplicasCommand
             repl          reads    command.repl.ReplCommand                  person
             setup         writes   command.cluster.SetupCommand
-            completion    reads    Completion                     person
+            completion    reads    CompletionCommand              person
             version       reads    VersionCommand                 person : ver
-            help          reads    Help                           person : man usage
+            help          reads    HelpCommand                    person : man usage
             = data : keys and their values
-            put           writes   command.data.Put                          page   : set add insert write mset setex
+            put           writes   command.data.PutCommand                   page   : set add insert write mset setex
               > put KEY VALUE : Store a value under a key.
-            get           reads    command.data.Get                          page   : read cat exists mget
+            get           reads    command.data.GetCommand                   page   : read cat exists mget
               > get KEY : Print the value of a key.
-            append        writes   command.data.Append                       page
-            delete        writes   command.data.Delete                       page   : del rm remove unset unlink
-            cas           writes   command.data.Cas                          page   : setnx
-            incr          writes   command.data.Incr*                               : incrby decr decrby increment
-            ttl           writes   command.data.Ttl*                                : expire pexpire pttl
-            persist       writes   command.data.Ttl$Persist*
+            append        writes   command.data.AppendCommand                page
+            delete        writes   command.data.DeleteCommand                page   : del rm remove unset unlink
+            cas           writes   command.data.CasCommand                   page   : setnx
+            incr          writes   command.data.IncrCommand*                        : incrby decr decrby increment
+            ttl           writes   command.data.TtlCommand*                         : expire pexpire pttl
+            persist       writes   command.data.TtlCommand$Persist*
             txn           writes   command.data.TxnCommand*                         : multi exec begin transaction
-            scan          reads    command.data.Scan                                : ls list dir find range
-            keys          reads    command.data.KeyList
-            import        writes   command.importexport.Import
-            export        reads    command.importexport.Export
-            send          writes   command.data.Send
+            scan          reads    command.data.ScanCommand                         : ls list dir find range
+            keys          reads    command.data.KeysCommand
+            import        writes   command.importexport.ImportKeysCommand
+            export        reads    command.importexport.ExportKeysCommand
+            send          writes   command.data.SendCommand
             = look : what the cluster is doing
-            status        reads    command.status.Status                            : ps info nodes member members leader leaders state stat stats health healthy ping endpoint
+            status        reads    command.status.StatusOverviewCommand             : ps info nodes member members leader leaders state stat stats health healthy ping endpoint
               > status : Show which nodes run, and which of them lead.
-            doctor        reads    command.status.Doctor*                           : diagnose checkup
+            doctor        reads    command.status.DoctorCommand*                    : diagnose checkup
             ui            reads    ui.web.UiCommand                          person : browser gui page web
               > ui : Watch the cluster at work, in a browser.
             top           reads    ui.top.TopCommand                         person
@@ -103,13 +103,13 @@ public final class CommandTable {
             log           reads    ui.timeline.LogCommand
             timeline      reads    ui.timeline.TimelineCommand
             explain       writes   ui.timeline.ExplainCommand*
-              put         writes   ui.timeline.ExplainCommand$Write
-              append      writes   ui.timeline.ExplainCommand$Write
-              get         reads    ui.timeline.ExplainCommand$Read
-              join        moves    command.shard.ExplainJoin
-            shards        reads    command.status.ShardList*                        : partitions slots regions
-            locate        reads    command.status.Locate*
-            query         reads    command.shard.Query*
+              put         writes   ui.timeline.ExplainCommand$WriteSubcommand
+              append      writes   ui.timeline.ExplainCommand$WriteSubcommand
+              get         reads    ui.timeline.ExplainCommand$ReadSubcommand
+              join        moves    command.shard.ExplainJoinCommand
+            shards        reads    command.status.ShardsCommand*                    : partitions slots regions
+            locate        reads    command.status.LocateCommand*
+            query         reads    command.shard.QueryCommand*
             = break : faults on purpose, and their end
             kill          changes  command.node.ProcessCommand              page
               > kill leader-of:KEY : Kill the leader of a key. Another node takes over.
@@ -121,16 +121,16 @@ public final class CommandTable {
             resume        changes  command.node.ProcessCommand              page
             partition     breaks   command.fault.PartitionCommand            page
             isolate       breaks   command.fault.IsolateCommand              page
-            cut           breaks   command.fault.LinkCommand                 page
+            cut           breaks   command.fault.LinkFaultCommand            page
             delay         breaks   command.fault.DelayCommand                page
-            drop          breaks   command.fault.LinkCommand                 page
-            duplicate     breaks   command.fault.LinkCommand                 page
+            drop          breaks   command.fault.LinkFaultCommand            page
+            duplicate     breaks   command.fault.LinkFaultCommand            page
             reorder       breaks   command.fault.ReorderCommand              page
-            clog          breaks   command.fault.LinkCommand                 page
+            clog          breaks   command.fault.LinkFaultCommand            page
             throttle      breaks   command.fault.ThrottleCommand             page
             disk          breaks   command.fault.DiskCommand*                page
             clock         breaks   command.fault.ClockCommand*               page
-            campaign      changes  command.shard.Campaign*                   page   : elect election timeout
+            campaign      changes  command.shard.CampaignCommand*            page   : elect election timeout
             client        writes   command.data.ClientCommand
             faults        reads    command.fault.FaultsCommand
             heal          changes  command.fault.HealCommand                 page
@@ -140,12 +140,12 @@ public final class CommandTable {
               run         changes  verify.check.CheckCommand$Run
               start       changes  verify.check.CheckCommand$Start
               status      reads    verify.check.CheckCommand$Status
-              stop        changes  verify.check.CheckCommand$End
+              stop        changes  verify.check.CheckCommand$Stop
               echo        reads    verify.check.EchoCommand
             nemesis       changes  verify.check.NemesisCommand
               run         changes  verify.check.NemesisCommand$Run           plain
               start       changes  verify.check.NemesisCommand$Start         plain
-              stop        changes  verify.check.NemesisCommand$End           plain
+              stop        changes  verify.check.NemesisCommand$Stop          plain
             simulate      reads    verify.simulate.SimulateCommand
             verify        changes  verify.suite.VerifyCommand*
             bench         writes   verify.bench.BenchCommand                        : benchmark
@@ -156,41 +156,41 @@ public final class CommandTable {
             slow          breaks   command.fault.SlowCommand*                page
             demo          writes   verify.suite.DemoCommand*
             = nodes : nodes and shards that come, go and move
-            node          moves    command.cluster.GroupCommands$Node
+            node          moves    command.cluster.ParentCommands$Node
               add         moves    command.node.NodeAddCommand*
               remove      moves    command.node.NodeRemoveCommand*
               replace     moves    command.node.NodeReplaceCommand*
               run         moves    command.node.NodeRunCommand               plain
-            replica       moves    command.shard.Replica*
-              add         moves    command.shard.Replica$Add
-              remove      moves    command.shard.Replica$Remove
-              move        moves    command.shard.Replica$Move
-            rebalance     moves    command.shard.Rebalance*                  page
-            transfer      changes  command.shard.Transfer*                   page
-            join          moves    command.shard.Join*                       page
-            leave         moves    command.shard.Leave*                      page
-            move          moves    command.shard.Move*                       page
-            migrate       moves    command.shard.Migrate*
-              pause       moves    command.shard.Migrate$Pause               plain
-              resume      moves    command.shard.Migrate$Resume              plain
-              throttle    moves    command.shard.Migrate$Throttle            plain
-            migrations    reads    command.shard.Migrations*
+            replica       moves    command.shard.ReplicaCommand*
+              add         moves    command.shard.ReplicaCommand$Add
+              remove      moves    command.shard.ReplicaCommand$Remove
+              move        moves    command.shard.ReplicaCommand$Move
+            rebalance     moves    command.shard.RebalanceCommand*           page
+            transfer      changes  command.shard.TransferCommand*            page
+            join          moves    command.shard.JoinCommand*                page
+            leave         moves    command.shard.LeaveCommand*               page
+            move          moves    command.shard.MoveShardCommand*           page
+            migrate       moves    command.shard.MigrateCommand*
+              pause       moves    command.shard.MigrateCommand$Pause        plain
+              resume      moves    command.shard.MigrateCommand$Resume       plain
+              throttle    moves    command.shard.MigrateCommand$Throttle     plain
+            migrations    reads    command.shard.MigrationsCommand*
             = care : copies of the data, and clusters elsewhere
-            backup        reads    command.backup.Backup*
-            restore       moves    command.backup.Restore*
-            checkpoint    changes  command.cluster.GroupCommands$Checkpoint
+            backup        reads    command.backup.BackupCommand*
+            restore       moves    command.backup.RestoreBackupCommand*
+            checkpoint    changes  command.cluster.ParentCommands$Checkpoint
               save        changes  command.checkpoint.CheckpointSaveCommand
               restore     changes  command.checkpoint.CheckpointRestoreCommand
               list        reads    command.checkpoint.CheckpointListCommand
               delete      changes  command.checkpoint.CheckpointDeleteCommand    plain
-            topology      writes   command.deploy.ExportCommand$Above
-              export      writes   command.deploy.ExportCommand
+            topology      writes   command.deploy.TopologyExportCommand$ParentCommand
+              export      writes   command.deploy.TopologyExportCommand
             = scripts : what scripts need besides
-            wait          reads    command.script.Wait
-            expect        reads    command.script.Expect
-            expect-error  reads    command.script.ExpectError
-            sleep         reads    command.script.Sleep
-            echo          reads    command.script.Echo
+            wait          reads    command.script.WaitCommand
+            expect        reads    command.script.ExpectCommand
+            expect-error  reads    command.script.ExpectErrorCommand
+            sleep         reads    command.script.SleepCommand
+            echo          reads    command.script.ScriptEchoCommand
             record        writes   command.repl.RecordCommand                person
             """;
 
@@ -198,54 +198,54 @@ public final class CommandTable {
      * The metadata of one command.
      *
      * @param name the full name, which for a subcommand includes its parent, as in {@code cluster up}
-     * @param className the name of the command's class relative to {@code kvctl.cli}, such as {@code command.data.Get}
+     * @param className the name of the command's class relative to {@code kvctl.cli}, such as {@code command.data.GetCommand}
      * @param requiresBuiltInStore whether the command is rejected for a cluster that runs an external program
      * @param tag {@code page}, {@code person}, {@code class}, {@code plain} or the empty string
      * @param synonyms the names that other tools use for the command
      * @param subcommandSynonyms the names that other tools use for the subcommand after its parent command
      */
-    public record Row(
+    public record CommandInfo(
             String name,
             Effect effect,
-            String type,
-            boolean needsStore,
-            String use,
-            List<String> elsewhere,
-            List<String> elsewhereBelow) {
+            String className,
+            boolean requiresBuiltInStore,
+            String tag,
+            List<String> synonyms,
+            List<String> subcommandSynonyms) {
         /**
          * Returns whether the web UI may run the command. Such a command terminates by itself and concerns what the web
          * UI displays.
          */
-        public boolean isForPage() {
-            return use.equals("page");
+        public boolean isAllowedInWebUi() {
+            return tag.equals("page");
         }
 
         /**
          * Returns whether the command is meant for an interactive user, because it displays something or prompts for
          * input.
          */
-        public boolean isForPerson() {
-            return use.equals("person") || isForClass();
+        public boolean isInteractive() {
+            return tag.equals("person") || isLectureCommand();
         }
 
         /**
          * Returns whether the command is part of a lecture, so that a script continues with its next line even if this
          * one fails.
          */
-        public boolean isForClass() {
-            return use.equals("class");
+        public boolean isLectureCommand() {
+            return tag.equals("class");
         }
 
         /**
          * Returns whether {@code -o raw} must be rejected before the command runs. Its result has no raw form, and
          * after the change it would be too late to fail.
          */
-        public boolean refusesRaw() {
-            return effect.takesTime() && !use.equals("plain");
+        public boolean rejectsRawFormat() {
+            return effect.needsTimeToSettle() && !tag.equals("plain");
         }
 
         /** Returns the command's name without its parent command. */
-        public String word() {
+        public String simpleName() {
             return name.substring(name.indexOf(' ') + 1);
         }
     }
@@ -257,28 +257,30 @@ public final class CommandTable {
      * @param purpose a short description of what the commands are for
      * @param commands the names of the group's top-level commands
      */
-    public record Group(String name, String purpose, List<String> commands) {}
+    public record HelpGroup(String name, String purpose, List<String> commands) {}
 
     /** A command that the help overview recommends to beginners, with its description. */
-    public record First(String typed, String does) {}
+    public record StarterCommand(String commandLine, String description) {}
 
-    private static final List<Group> GROUPS = new ArrayList<>();
-    private static final Map<String, Row> ROWS = new LinkedHashMap<>();
-    private static final List<First> FIRST = new ArrayList<>();
+    private static final List<HelpGroup> GROUPS = new ArrayList<>();
+    private static final Map<String, CommandInfo> COMMANDS = new LinkedHashMap<>();
+    private static final List<StarterCommand> STARTER_COMMANDS = new ArrayList<>();
 
     static {
-        String above = "";
+        String parent = "";
         for (String line : TABLE.split("\n")) {
             int colon = line.indexOf(" : ");
-            List<String> facts = words(colon < 0 ? line : line.substring(0, colon));
-            String behind = colon < 0 ? "" : line.substring(colon + 3);
-            switch (facts.get(0)) {
-                case "=" -> GROUPS.add(new Group(facts.get(1), behind, new ArrayList<>()));
-                case ">" -> FIRST.add(new First(String.join(" ", facts.subList(1, facts.size())), behind));
+            List<String> fields = splitAtSpaces(colon < 0 ? line : line.substring(0, colon));
+            String afterColon = colon < 0 ? "" : line.substring(colon + 3);
+            switch (fields.get(0)) {
+                case "=" -> GROUPS.add(new HelpGroup(fields.get(1), afterColon, new ArrayList<>()));
+                case ">" ->
+                    STARTER_COMMANDS.add(
+                            new StarterCommand(String.join(" ", fields.subList(1, fields.size())), afterColon));
                 default -> {
-                    boolean isBelow = line.startsWith(" ");
-                    above = isBelow ? above : facts.get(0);
-                    add(isBelow ? above + " " + facts.get(0) : above, facts, behind);
+                    boolean isSubcommand = line.startsWith(" ");
+                    parent = isSubcommand ? parent : fields.get(0);
+                    addCommand(isSubcommand ? parent + " " + fields.get(0) : parent, fields, afterColon);
                 }
             }
         }
@@ -286,26 +288,26 @@ public final class CommandTable {
 
     private CommandTable() {}
 
-    private static void add(String name, List<String> facts, String behind) {
-        int slash = behind.indexOf('/');
-        ROWS.put(
+    private static void addCommand(String name, List<String> fields, String afterColon) {
+        int slash = afterColon.indexOf('/');
+        COMMANDS.put(
                 name,
-                new Row(
+                new CommandInfo(
                         name,
-                        Effect.valueOf(facts.get(1).toUpperCase(Locale.ROOT)),
-                        facts.get(2).replace("*", ""),
-                        facts.get(2).endsWith("*")
+                        Effect.valueOf(fields.get(1).toUpperCase(Locale.ROOT)),
+                        fields.get(2).replace("*", ""),
+                        fields.get(2).endsWith("*")
                                 || name.indexOf(' ') > 0
-                                        && of(name.split(" ")[0]).needsStore(),
-                        facts.size() > 3 ? facts.get(3) : "",
-                        words(slash < 0 ? behind : behind.substring(0, slash)),
-                        words(slash < 0 ? "" : behind.substring(slash + 1))));
+                                        && lookup(name.split(" ")[0]).requiresBuiltInStore(),
+                        fields.size() > 3 ? fields.get(3) : "",
+                        splitAtSpaces(slash < 0 ? afterColon : afterColon.substring(0, slash)),
+                        splitAtSpaces(slash < 0 ? "" : afterColon.substring(slash + 1))));
         if (name.indexOf(' ') < 0) {
             GROUPS.get(GROUPS.size() - 1).commands().add(name);
         }
     }
 
-    private static List<String> words(String text) {
+    private static List<String> splitAtSpaces(String text) {
         List<String> words = new ArrayList<>();
         for (String word : text.split(" ")) {
             if (!word.isEmpty()) {
@@ -315,38 +317,38 @@ public final class CommandTable {
         return words;
     }
 
-    public static List<Group> groups() {
+    public static List<HelpGroup> groups() {
         return GROUPS;
     }
 
-    public static Iterable<Row> rows() {
-        return ROWS.values();
+    public static Iterable<CommandInfo> commands() {
+        return COMMANDS.values();
     }
 
     /** Returns the commands that the help overview recommends to beginners. */
-    public static List<First> first() {
-        return FIRST;
+    public static List<StarterCommand> starterCommands() {
+        return STARTER_COMMANDS;
     }
 
     /** Returns the subcommands of the named command. */
-    public static List<Row> below(String name) {
-        List<Row> below = new ArrayList<>();
-        for (Row row : ROWS.values()) {
+    public static List<CommandInfo> subcommandsOf(String name) {
+        List<CommandInfo> subcommands = new ArrayList<>();
+        for (CommandInfo row : COMMANDS.values()) {
             if (row.name().startsWith(name + " ")) {
-                below.add(row);
+                subcommands.add(row);
             }
         }
-        return below;
+        return subcommands;
     }
 
     /** Returns whether a top-level command with this name exists. */
-    public static boolean has(String name) {
-        return name.indexOf(' ') < 0 && ROWS.containsKey(name);
+    public static boolean isTopLevelCommand(String name) {
+        return name.indexOf(' ') < 0 && COMMANDS.containsKey(name);
     }
 
     /** Returns the metadata of the command or subcommand that the arguments start with, or null if there is none. */
-    public static Row of(String... words) {
-        Row below = words.length < 2 ? null : ROWS.get(words[0] + " " + words[1]);
-        return below != null || words.length == 0 ? below : ROWS.get(words[0]);
+    public static CommandInfo lookup(String... args) {
+        CommandInfo subcommand = args.length < 2 ? null : COMMANDS.get(args[0] + " " + args[1]);
+        return subcommand != null || args.length == 0 ? subcommand : COMMANDS.get(args[0]);
     }
 }

@@ -10,13 +10,13 @@ public final class InvisibleCharacters {
      * Describes an invisible character in the text as a clause such as "it contains an invisible ...", or returns null
      * if there is none.
      */
-    public static String in(String word) {
-        if (word.endsWith("\r")) {
+    public static String describe(String text) {
+        if (text.endsWith("\r")) {
             return "it ends with a carriage return (U+000D), as in a script with Windows line ends"
                     + " (tr -d '\\r' removes them)";
         }
-        for (int i = 0; i < word.length(); i++) {
-            char c = word.charAt(i);
+        for (int i = 0; i < text.length(); i++) {
+            char c = text.charAt(i);
             if (isInvisible(c) || c != ' ' && Character.isSpaceChar(c)) {
                 return "it contains an invisible " + Confusables.formatCodePoint(c);
             }

@@ -31,17 +31,18 @@ public final class Tokenizer {
      * The length limit for a token. It is twice the maximum value size, so that a value that is somewhat too large
      * still gets the error that states its size.
      */
-    private static final int MAX_WORD_CHARS = 2 * Limits.MAX_VALUE_BYTES;
+    private static final int MAX_TOKEN_CHARS = 2 * Limits.MAX_VALUE_BYTES;
 
-    private static final int MAX_WORDS = 250_000;
-    private static final String FENCE = "```";
-    private static final String ODD_QUOTES = "\u2018\u2019\u201a\u201b\u201c\u201d\u201e\u201f\u00ab\u00bb\uff02\uff07";
-    private static final String NO_OPTION = " does not begin an option: write - or --";
-    private static final String ODD_QUOTE =
+    private static final int MAX_TOKENS = 250_000;
+    private static final String CODE_FENCE = "```";
+    private static final String TYPOGRAPHIC_QUOTES =
+            "\u2018\u2019\u201a\u201b\u201c\u201d\u201e\u201f\u00ab\u00bb\uff02\uff07";
+    private static final String TYPOGRAPHIC_DASH_ERROR = " does not begin an option: write - or --";
+    private static final String TYPOGRAPHIC_QUOTE_ERROR =
             " is not a quote here: write ' or \" instead; if it belongs to the word, put the word in quotes";
 
     /** The Unicode dashes that word processors substitute for {@code -} and {@code --}. */
-    public static final String ODD_DASHES = "\u2010\u2011\u2012\u2013\u2014\u2015\u2212\uff0d";
+    public static final String TYPOGRAPHIC_DASHES = "\u2010\u2011\u2012\u2013\u2014\u2015\u2212\uff0d";
 
     /**
      * One token of a command line.
@@ -62,7 +63,7 @@ public final class Tokenizer {
         /** The last line ends with a backslash. */
         CONTINUED,
         /** The line has a syntax error, which {@code Line.error} describes. */
-        BAD
+        INVALID
     }
 
     /**
@@ -73,25 +74,25 @@ public final class Tokenizer {
      * @param commentOffset the offset at which a comment starts, or -1 if there is none
      * @param pipe the system shell command after {@code \|}, or null if there is none
      */
-    public record Line(State state, List<Token> tokens, String problem, int problemAt, int comment, String pipe) {
+    public record Line(State state, List<Token> tokens, String error, int errorOffset, int commentOffset, String pipe) {
         /** Returns the values of the tokens as an argument array. */
-        public String[] words() {
-            String[] words = new String[tokens.size()];
-            for (int i = 0; i < words.length; i++) {
-                words[i] = tokens.get(i).text();
+        public String[] args() {
+            String[] args = new String[tokens.size()];
+            for (int i = 0; i < args.length; i++) {
+                args[i] = tokens.get(i).text();
             }
-            return words;
+            return args;
         }
     }
 
     private final String source;
     private final List<Token> tokens = new ArrayList<>();
-    private final StringBuilder word = new StringBuilder();
-    private int at;
+    private final StringBuilder tokenText = new StringBuilder();
+    private int position;
     private State state = State.COMPLETE;
-    private String problem;
-    private int problemAt = -1;
-    private int comment = -1;
+    private String error;
+    private int errorOffset = -1;
+    private int commentOffset = -1;
     private String pipe;
 
     private Tokenizer(String source) {
@@ -102,69 +103,70 @@ public final class Tokenizer {
      * Tokenizes a command, which may contain line feeds where it was continued. Never throws; syntax errors are
      * reported in the result.
      */
-    public static Line split(String source) {
+    public static Line tokenize(String source) {
         Tokenizer tokenizer = new Tokenizer(source);
         tokenizer.run();
         return new Line(
                 tokenizer.state,
                 List.copyOf(tokenizer.tokens),
-                tokenizer.problem,
-                tokenizer.problemAt,
-                tokenizer.comment,
+                tokenizer.error,
+                tokenizer.errorOffset,
+                tokenizer.commentOffset,
                 tokenizer.pipe);
     }
 
     private void run() {
         while (state == State.COMPLETE) {
-            skipBlanks();
-            if (at == source.length() || state != State.COMPLETE) {
+            skipWhitespace();
+            if (position == source.length() || state != State.COMPLETE) {
                 return;
             }
-            if (source.charAt(at) == '#' || isFence()) {
-                comment = at;
-                int end = source.indexOf('\n', at);
-                at = end < 0 ? source.length() : end;
+            if (source.charAt(position) == '#' || isCodeFence()) {
+                commentOffset = position;
+                int end = source.indexOf('\n', position);
+                position = end < 0 ? source.length() : end;
                 continue;
             }
             if (isPipe()) {
-                pipe = source.substring(at + 2).strip();
+                pipe = source.substring(position + 2).strip();
                 if (pipe.isEmpty()) {
-                    bad("a shell command is missing after \\|", at);
+                    setError("a shell command is missing after \\|", position);
                 }
                 return;
             }
-            if (tokens.size() == MAX_WORDS) {
-                bad("the line is too long: a command can have " + MAX_WORDS + " words", at);
+            if (tokens.size() == MAX_TOKENS) {
+                setError("the line is too long: a command can have " + MAX_TOKENS + " words", position);
                 return;
             }
-            readWord();
+            readToken();
         }
     }
 
     /** Returns whether the current line is a Markdown code fence, such as {@code ```sh}. */
-    private boolean isFence() {
-        if (!tokens.isEmpty() || !source.startsWith(FENCE, at)) {
+    private boolean isCodeFence() {
+        if (!tokens.isEmpty() || !source.startsWith(CODE_FENCE, position)) {
             return false;
         }
-        int end = at + FENCE.length();
+        int end = position + CODE_FENCE.length();
         while (end < source.length() && Character.isLetterOrDigit(source.charAt(end))) {
             end++;
         }
-        while (end < source.length() && source.charAt(end) != '\n' && isBlank(source.charAt(end))) {
+        while (end < source.length() && source.charAt(end) != '\n' && isWhitespace(source.charAt(end))) {
             end++;
         }
         return end == source.length() || source.charAt(end) == '\n';
     }
 
     private boolean isPipe() {
-        return source.startsWith("\\|", at) && (at + 2 == source.length() || isBlank(source.charAt(at + 2)));
+        return source.startsWith("\\|", position)
+                && (position + 2 == source.length() || isWhitespace(source.charAt(position + 2)));
     }
 
-    private void skipBlanks() {
-        while (at < source.length()) {
-            char c = source.charAt(at);
-            if (isBlank(c) || c == '\u200b' || c == '\ufeff') {
-                at++;
+    private void skipWhitespace() {
+        while (position < source.length()) {
+            char c = source.charAt(position);
+            if (isWhitespace(c) || c == '\u200b' || c == '\ufeff') {
+                position++;
             } else if (isContinuation()) {
                 continueLine();
             } else {
@@ -175,64 +177,70 @@ public final class Tokenizer {
 
     /** Returns whether the current character is a backslash at the end of a line. */
     private boolean isContinuation() {
-        return source.charAt(at) == '\\' && (at + 1 == source.length() || source.charAt(at + 1) == '\n');
+        return source.charAt(position) == '\\'
+                && (position + 1 == source.length() || source.charAt(position + 1) == '\n');
     }
 
     private void continueLine() {
-        if (at + 1 == source.length()) {
+        if (position + 1 == source.length()) {
             state = State.CONTINUED;
         }
-        at = Math.min(source.length(), at + 2);
+        position = Math.min(source.length(), position + 2);
     }
 
-    private void readWord() {
-        int start = at;
-        word.setLength(0);
-        char quote = source.charAt(at);
+    private void readToken() {
+        int start = position;
+        tokenText.setLength(0);
+        char quote = source.charAt(position);
         if (quote == '\'' || quote == '"') {
             readQuoted(quote);
         } else {
             quote = 0;
-            refuseOddDash();
-            readBare();
+            rejectTypographicDash();
+            readUnquoted();
         }
         if (state == State.COMPLETE || state == State.CONTINUED || state == State.OPEN_QUOTE) {
-            tokens.add(new Token(word.toString(), start, Math.min(at, source.length()), quote));
+            tokens.add(new Token(tokenText.toString(), start, Math.min(position, source.length()), quote));
         }
     }
 
-    private void readBare() {
-        int start = at;
-        while (at < source.length()
-                && !isBlank(source.charAt(at))
+    private void readUnquoted() {
+        int start = position;
+        while (position < source.length()
+                && !isWhitespace(source.charAt(position))
                 && state == State.COMPLETE
-                && !refusesLongWord(start)) {
-            char c = source.charAt(at);
+                && !rejectIfTooLong(start)) {
+            char c = source.charAt(position);
             if (isContinuation()) {
                 continueLine();
-            } else if ((c == '\'' || c == '"') && followsOption(start)) {
+            } else if ((c == '\'' || c == '"') && isAtOptionValue(start)) {
                 readQuoted(c);
-            } else if (ODD_QUOTES.indexOf(c) >= 0 && (at == start || followsOption(start))) {
-                bad(Confusables.formatCodePoint(c) + ODD_QUOTE, at);
-            } else if (!refusesInvisible()) {
-                word.append(c);
-                at++;
+            } else if (TYPOGRAPHIC_QUOTES.indexOf(c) >= 0 && (position == start || isAtOptionValue(start))) {
+                setError(Confusables.formatCodePoint(c) + TYPOGRAPHIC_QUOTE_ERROR, position);
+            } else if (!rejectIfInvisible()) {
+                tokenText.append(c);
+                position++;
             }
         }
     }
 
-    private boolean refusesLongWord(int start) {
-        boolean isTooLong = word.length() >= MAX_WORD_CHARS;
+    private boolean rejectIfTooLong(int start) {
+        boolean isTooLong = tokenText.length() >= MAX_TOKEN_CHARS;
         if (isTooLong) {
-            bad("this word is too long; the limit for a value is " + SizeText.format(Limits.MAX_VALUE_BYTES), start);
+            setError(
+                    "this word is too long; the limit for a value is " + SizeText.format(Limits.MAX_VALUE_BYTES),
+                    start);
         }
         return isTooLong;
     }
 
-    private void refuseOddDash() {
-        int odd = oddDash(source, at);
-        if (odd >= 0) {
-            bad(Confusables.formatCodePoint(source.charAt(odd)) + NO_OPTION + ", or the word in quotes", odd);
+    private void rejectTypographicDash() {
+        int dashIndex = findTypographicDash(source, position);
+        if (dashIndex >= 0) {
+            setError(
+                    Confusables.formatCodePoint(source.charAt(dashIndex)) + TYPOGRAPHIC_DASH_ERROR
+                            + ", or the word in quotes",
+                    dashIndex);
         }
     }
 
@@ -241,79 +249,83 @@ public final class Tokenizer {
      * and -1 otherwise. Dashes that are not followed by a letter are accepted, because they may be the sign of a
      * number.
      */
-    private static int oddDash(String text, int start) {
+    private static int findTypographicDash(String text, int start) {
         int end = start;
-        int odd = -1;
-        while (end < text.length() && (text.charAt(end) == '-' || ODD_DASHES.indexOf(text.charAt(end)) >= 0)) {
-            odd = odd < 0 && text.charAt(end) != '-' ? end : odd;
+        int dashIndex = -1;
+        while (end < text.length() && (text.charAt(end) == '-' || TYPOGRAPHIC_DASHES.indexOf(text.charAt(end)) >= 0)) {
+            dashIndex = dashIndex < 0 && text.charAt(end) != '-' ? end : dashIndex;
             end++;
         }
-        return end < text.length() && Character.isLetter(text.charAt(end)) ? odd : -1;
+        return end < text.length() && Character.isLetter(text.charAt(end)) ? dashIndex : -1;
     }
 
     /**
      * Returns an error message if an argument from the system shell looks like an option but starts with a typographic
      * dash, and null otherwise. An argument that contains whitespace must have been quoted, so it is accepted.
      */
-    public static String oddOption(String word) {
-        int odd = oddDash(word, 0);
-        boolean hadQuotes = word.chars().anyMatch(Tokenizer::isBlank);
-        return odd < 0 || hadQuotes ? null : Confusables.formatCodePoint(word.charAt(odd)) + NO_OPTION;
+    public static String typographicDashError(String arg) {
+        int dashIndex = findTypographicDash(arg, 0);
+        boolean hadQuotes = arg.chars().anyMatch(Tokenizer::isWhitespace);
+        return dashIndex < 0 || hadQuotes
+                ? null
+                : Confusables.formatCodePoint(arg.charAt(dashIndex)) + TYPOGRAPHIC_DASH_ERROR;
     }
 
-    private boolean refusesInvisible() {
-        char c = source.charAt(at);
+    private boolean rejectIfInvisible() {
+        char c = source.charAt(position);
         boolean isInvisible = InvisibleCharacters.isInvisible(c);
         if (isInvisible) {
-            bad(
+            setError(
                     "an invisible " + Confusables.formatCodePoint(c)
                             + " is here: delete it, or write the word in quotes",
-                    at);
+                    position);
         }
         return isInvisible;
     }
 
-    private boolean followsOption(int start) {
-        return source.startsWith("--", start) && source.charAt(at - 1) == '=' && source.indexOf('=', start) == at - 1;
+    private boolean isAtOptionValue(int start) {
+        return source.startsWith("--", start)
+                && source.charAt(position - 1) == '='
+                && source.indexOf('=', start) == position - 1;
     }
 
     /** Reads a sequence of adjacent quoted segments into the current token. */
     private void readQuoted(char quote) {
         for (char next = quote; next != 0; ) {
-            readPiece(next);
-            next = state == State.COMPLETE ? nextPiece(next) : 0;
+            readQuotedSegment(next);
+            next = state == State.COMPLETE ? nextSegmentQuote(next) : 0;
         }
     }
 
     /** Returns the quote character that opens the next segment of the token, or 0 if the token is complete. */
-    private char nextPiece(char closed) {
+    private char nextSegmentQuote(char closed) {
         char before = closed;
-        while (source.startsWith("\\'", at)) {
-            word.append('\'');
-            at += 2;
+        while (source.startsWith("\\'", position)) {
+            tokenText.append('\'');
+            position += 2;
             before = 0;
         }
-        if (at == source.length() || isBlank(source.charAt(at)) || refusesInvisible()) {
+        if (position == source.length() || isWhitespace(source.charAt(position)) || rejectIfInvisible()) {
             return 0;
         }
-        char next = source.charAt(at);
+        char next = source.charAt(position);
         if ((next == '\'' || next == '"') && next != before) {
             // A doubled quote is rejected, because in other languages it is an escape for a literal quote.
             return next;
         }
-        bad("a space is missing after the closing quote", at);
+        setError("a space is missing after the closing quote", position);
         return 0;
     }
 
-    private void readPiece(char quote) {
-        int open = at++;
-        while (at < source.length()) {
-            char c = source.charAt(at);
+    private void readQuotedSegment(char quote) {
+        int open = position++;
+        while (position < source.length()) {
+            char c = source.charAt(position);
             if (c == quote) {
-                at++;
+                position++;
                 return;
             }
-            if (refusesLongWord(open)) {
+            if (rejectIfTooLong(open)) {
                 return;
             }
             if (c == '\\' && quote == '"') {
@@ -321,28 +333,28 @@ public final class Tokenizer {
                     return;
                 }
             } else {
-                word.append(c);
-                at++;
+                tokenText.append(c);
+                position++;
             }
         }
         state = State.OPEN_QUOTE;
-        problemAt = open;
+        errorOffset = open;
     }
 
     private boolean readEscape(int open) {
-        if (at + 1 == source.length()) {
-            at++;
+        if (position + 1 == source.length()) {
+            position++;
             state = State.OPEN_QUOTE;
-            problemAt = open;
+            errorOffset = open;
             return false;
         }
-        char kind = source.charAt(at + 1);
+        char kind = source.charAt(position + 1);
         switch (kind) {
-            case 'n' -> word.append('\n');
-            case 't' -> word.append('\t');
-            case 'r' -> word.append('\r');
-            case '0' -> word.append('\0');
-            case '\\', '"' -> word.append(kind);
+            case 'n' -> tokenText.append('\n');
+            case 't' -> tokenText.append('\t');
+            case 'r' -> tokenText.append('\r');
+            case '0' -> tokenText.append('\0');
+            case '\\', '"' -> tokenText.append(kind);
             case '\n' -> {}
             case 'x' -> {
                 return readHex(2);
@@ -351,65 +363,65 @@ public final class Tokenizer {
                 return readHex(4);
             }
             default -> {
-                bad("unknown escape \\" + kind + " (known: \\n \\t \\r \\0 \\\\ \\\" \\xHH \\uHHHH)", at);
+                setError("unknown escape \\" + kind + " (known: \\n \\t \\r \\0 \\\\ \\\" \\xHH \\uHHHH)", position);
                 return false;
             }
         }
-        at += 2;
+        position += 2;
         return true;
     }
 
     private boolean readHex(int digits) {
         int value = 0;
         for (int i = 0; i < digits; i++) {
-            int place = at + 2 + i;
-            int digit = place < source.length() ? Character.digit(source.charAt(place), 16) : -1;
-            if (digit < 0 || source.charAt(place) > 'f') {
-                bad("\\" + source.charAt(at + 1) + " needs " + digits + " hex digits", at);
+            int index = position + 2 + i;
+            int digit = index < source.length() ? Character.digit(source.charAt(index), 16) : -1;
+            if (digit < 0 || source.charAt(index) > 'f') {
+                setError("\\" + source.charAt(position + 1) + " needs " + digits + " hex digits", position);
                 return false;
             }
             value = value * 16 + digit;
         }
         if (digits == 4 && Character.isLowSurrogate((char) value) != endsWithHighSurrogate()) {
-            bad("half a character: \\u" + Integer.toHexString(value) + " and its neighbour are no pair", at);
+            setError("half a character: \\u" + Integer.toHexString(value) + " and its neighbour are no pair", position);
             return false;
         }
-        word.append(digits == 2 && value >= 0x80 ? (char) (0xdc00 + value) : (char) value);
-        at += 2 + digits;
-        if (digits == 4 && Character.isHighSurrogate((char) value) && !source.startsWith("\\u", at)) {
-            bad("half a character: the other half must follow", at - 2 - digits);
+        tokenText.append(digits == 2 && value >= 0x80 ? (char) (0xdc00 + value) : (char) value);
+        position += 2 + digits;
+        if (digits == 4 && Character.isHighSurrogate((char) value) && !source.startsWith("\\u", position)) {
+            setError("half a character: the other half must follow", position - 2 - digits);
             return false;
         }
         return true;
     }
 
     private boolean endsWithHighSurrogate() {
-        return word.length() > 0 && Character.isHighSurrogate(word.charAt(word.length() - 1));
+        return tokenText.length() > 0 && Character.isHighSurrogate(tokenText.charAt(tokenText.length() - 1));
     }
 
-    private void bad(String what, int where) {
-        state = State.BAD;
-        problem = what;
-        problemAt = where;
+    private void setError(String message, int offset) {
+        state = State.INVALID;
+        error = message;
+        errorOffset = offset;
     }
 
-    private static boolean isBlank(int c) {
+    private static boolean isWhitespace(int c) {
         return Character.isWhitespace(c) || Character.isSpaceChar(c);
     }
 
     /** Returns whether the text is tokenized as a single, unchanged token without being quoted. */
-    static boolean isBare(String word) {
-        List<Token> tokens = split(word).tokens();
-        return tokens.size() == 1 && tokens.get(0).text().equals(word);
+    static boolean isValidUnquoted(String text) {
+        List<Token> tokens = tokenize(text).tokens();
+        return tokens.size() == 1 && tokens.get(0).text().equals(text);
     }
 
     /**
      * Returns the name of the first typographic quote after the unclosed quote at index {@code open}, or null if there
      * is none. The user probably meant it as the closing quote.
      */
-    public static String oddEnd(String text, int open) {
+    public static String findTypographicQuote(String text, int open) {
         for (int i = open; i < text.length(); i++) {
-            if (ODD_QUOTES.indexOf(text.charAt(i)) >= 0) {
+            if (TYPOGRAPHIC_QUOTES.indexOf(text.charAt(i)) >= 0) {
                 return Confusables.formatCodePoint(text.charAt(i));
             }
         }

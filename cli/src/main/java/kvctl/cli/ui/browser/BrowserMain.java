@@ -5,8 +5,8 @@ import java.util.List;
 import kvctl.cli.core.monitor.SnapshotJson;
 import kvctl.cli.core.output.Json;
 import kvctl.cli.ui.lesson.Lesson;
-import kvctl.cli.ui.lesson.LessonCluster.Ran;
-import kvctl.cli.ui.lesson.PageLessons;
+import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
+import kvctl.cli.ui.lesson.WebLessonController;
 import kvctl.cluster.view.Poll;
 import kvctl.sim.SeedRun;
 import org.teavm.jso.JSExport;
@@ -19,18 +19,18 @@ import org.teavm.jso.JSObject;
  */
 public final class BrowserMain {
     /** The timeout of a command, the same as in the REPL. */
-    private static final long REQUEST_MS = 2_000;
+    private static final long REQUEST_TIMEOUT_MS = 2_000;
 
-    private static final long LOOK_MS = 40;
+    private static final long POLL_INTERVAL_MS = 40;
 
-    private static Listener page;
-    private static Playback playback;
-    private static PageLessons lessons;
+    private static JsEventListener uiListener;
+    private static ReplayableSimulation simulation;
+    private static WebLessonController lessons;
 
     /** A JavaScript callback that receives an event name and its JSON payload. */
     @JSFunctor
-    public interface Listener extends JSObject {
-        void hear(String kind, String json);
+    public interface JsEventListener extends JSObject {
+        void onEvent(String kind, String json);
     }
 
     private BrowserMain() {}
@@ -42,72 +42,76 @@ public final class BrowserMain {
      * @param lessonsText the contents of {@code lessons.txt}
      */
     @JSExport
-    public static void begin(int seed, String orders, String lessonsText, Listener listener) {
-        List<Playback.Order> recorded = new ArrayList<>();
-        for (String order : orders.isEmpty() ? new String[0] : orders.split("\n")) {
-            String[] words = order.split(" ", 3);
-            recorded.add(new Playback.Order(Integer.parseInt(words[0]), Integer.parseInt(words[1]), words[2]));
+    public static void begin(int seed, String orders, String lessonsText, JsEventListener listener) {
+        List<ReplayableSimulation.RecordedCommand> recorded = new ArrayList<>();
+        for (String command : orders.isEmpty() ? new String[0] : orders.split("\n")) {
+            String[] fields = command.split(" ", 3);
+            recorded.add(new ReplayableSimulation.RecordedCommand(
+                    Integer.parseInt(fields[0]), Integer.parseInt(fields[1]), fields[2]));
         }
-        page = listener;
-        playback = new Playback(seed, recorded);
-        lessons = new PageLessons(
-                VirtualLessons.among(Lesson.of(lessonsText)),
-                () -> new VirtualLessons(playback, () -> Poll.sleep(LOOK_MS)),
-                (kind, json) -> page.hear(kind, json));
-        page.hear("map", SnapshotJson.map("simulated", playback.group().map()));
-        show();
+        uiListener = listener;
+        simulation = new ReplayableSimulation(seed, recorded);
+        lessons = new WebLessonController(
+                SimulatedLessonCluster.filterSupportedLessons(Lesson.parse(lessonsText)),
+                () -> new SimulatedLessonCluster(simulation, () -> Poll.sleep(POLL_INTERVAL_MS)),
+                (kind, json) -> uiListener.onEvent(kind, json));
+        uiListener.onEvent(
+                "map",
+                SnapshotJson.encodeShardMap("simulated", simulation.group().shardMap()));
+        publishState();
     }
 
     /** Advances the simulation by one tick (100 ms) and publishes the new state. */
     @JSExport
     public static void tick() {
-        playback.tick();
-        show();
+        simulation.tick();
+        publishState();
     }
 
-    private static void show() {
-        VirtualGroup group = playback.group();
-        String news = SnapshotJson.news(group.takeNews());
-        if (!news.equals("[]")) {
-            page.hear("news", news);
+    private static void publishState() {
+        SimulatedRaftGroup group = simulation.group();
+        String events = SnapshotJson.encodeEvents(group.drainEvents());
+        if (!events.equals("[]")) {
+            uiListener.onEvent("news", events);
         }
-        page.hear("moment", SnapshotJson.moment(group.look(), group.nowMs(), text -> true));
+        uiListener.onEvent("moment", SnapshotJson.encodeSnapshot(group.captureState(), group.nowMs(), text -> true));
     }
 
     /** Rewinds the simulation by replaying it up to the given tick. It then continues from that tick. */
     @JSExport
     public static void goBackTo(int tick) {
-        playback.goBackTo(tick);
+        simulation.rewindTo(tick);
     }
 
     /** Starts a command, and passes its result to the listener when it completes. */
     @JSExport
-    public static void run(String line, Listener answered) {
-        playback.order(line, REQUEST_MS, ran -> answered.hear("answer", json(ran)));
+    public static void run(String line, JsEventListener resultListener) {
+        simulation.submitCommand(
+                line, REQUEST_TIMEOUT_MS, result -> resultListener.onEvent("answer", resultToJson(result)));
     }
 
-    private static String json(Ran ran) {
-        Json json = new Json().open('{').name("code").number(ran.code());
-        json.name("out").text(ran.printed().isEmpty() ? null : ran.printed());
+    private static String resultToJson(CommandResult result) {
+        Json json = new Json().open('{').name("code").number(result.exitCode());
+        json.name("out").text(result.output().isEmpty() ? null : result.output());
         return json.name("err")
-                .text(ran.error() == null ? "" : ran.error().getMessage())
+                .text(result.error() == null ? "" : result.error().getMessage())
                 .close('}')
                 .toString();
     }
 
-    /** Passes a lesson request to {@link PageLessons#obey} on a new thread, because that call may block. */
+    /** Passes a lesson request to {@link WebLessonController#handleRequest} on a new thread, because that call may block. */
     @JSExport
     public static void lesson(String line) {
-        new Thread(() -> lessons.obey(line)).start();
+        new Thread(() -> lessons.handleRequest(line)).start();
     }
 
     /** Returns all recorded commands, one per line, in the format {@code TICK TIMEOUT_MS COMMAND}. */
     @JSExport
     public static String orders() {
         StringBuilder text = new StringBuilder();
-        for (Playback.Order order : playback.orders()) {
-            text.append(text.length() == 0 ? "" : "\n").append(order.tick()).append(' ');
-            text.append(order.limitMs()).append(' ').append(order.line());
+        for (ReplayableSimulation.RecordedCommand command : simulation.commandLog()) {
+            text.append(text.length() == 0 ? "" : "\n").append(command.tick()).append(' ');
+            text.append(command.timeoutMs()).append(' ').append(command.line());
         }
         return text.toString();
     }

@@ -7,7 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.text.UserException;
 
 /**
@@ -16,7 +16,7 @@ import kvctl.text.UserException;
  *
  * @param cleanupCommands the commands that undo the lesson's changes, however the lesson ended
  */
-public record Lesson(String name, String title, List<Step> steps, List<String> end) {
+public record Lesson(String name, String title, List<Step> steps, List<String> cleanupCommands) {
     /**
      * One step of a lesson. It shows some text or asks the students to predict an outcome, and then performs its
      * actions on the cluster.
@@ -26,14 +26,20 @@ public record Lesson(String name, String title, List<Step> steps, List<String> e
      * @param actions the commands, assertions and directives, each with the prefix documented in {@code lessons.txt}
      * @param explanation the text shown after the actions have run
      */
-    record Step(String say, String ask, List<String> choices, int answer, List<String> actions, String because) {
-        static Step of(List<String> lines) {
+    record Step(
+            String narration,
+            String question,
+            List<String> choices,
+            int correctChoice,
+            List<String> actions,
+            String explanation) {
+        static Step parse(List<String> lines) {
             List<String> choices = new ArrayList<>();
-            int answer = 0;
+            int correctChoice = 0;
             for (String line : lines) {
                 if (line.startsWith("- ") || line.startsWith("+ ")) {
                     choices.add(line.substring(2));
-                    answer = line.startsWith("+ ") ? choices.size() : answer;
+                    correctChoice = line.startsWith("+ ") ? choices.size() : correctChoice;
                 }
             }
             return new Step(
@@ -42,43 +48,43 @@ public record Lesson(String name, String title, List<Step> steps, List<String> e
                             lines.stream()
                                     .filter(line -> !line.matches("[?+$!*=-] .*"))
                                     .toList()),
-                    String.join("\n", marked(lines, "? ")),
+                    String.join("\n", linesWithPrefix(lines, "? ")),
                     choices,
-                    answer,
+                    correctChoice,
                     lines.stream().filter(line -> line.matches("[$!*] .*")).toList(),
-                    String.join("\n", marked(lines, "= ")));
+                    String.join("\n", linesWithPrefix(lines, "= ")));
         }
     }
 
     /** Loads the lessons of {@code lessons.txt}, in teaching order. In that file, a blank line ends a step. */
-    public static List<Lesson> all() {
-        return of(text("lessons.txt"));
+    public static List<Lesson> loadStandardLessons() {
+        return parse(readResource("lessons.txt"));
     }
 
     /** Loads the lessons for a cluster that runs {@code examples/programs/mistakes.py}. */
-    public static List<Lesson> ofPrograms() {
-        return of(text("program-lessons.txt"));
+    public static List<Lesson> loadProgramLessons() {
+        return parse(readResource("program-lessons.txt"));
     }
 
     /**
      * Parses lessons from text. The in-browser simulation calls this directly, because it has no classpath resources.
      */
-    public static List<Lesson> of(String text) {
-        List<Lesson> all = new ArrayList<>();
+    public static List<Lesson> parse(String text) {
+        List<Lesson> lessons = new ArrayList<>();
         for (String block : text.split("\n\n+")) {
             List<String> lines = Stream.of(block.split("\n"))
                     .filter(line -> !line.startsWith("#"))
                     .toList();
             if (block.startsWith("== ")) {
-                String[] words = block.substring("== ".length()).strip().split(": ", 2);
-                all.add(new Lesson(words[0], words[1], new ArrayList<>(), new ArrayList<>()));
+                String[] nameAndTitle = block.substring("== ".length()).strip().split(": ", 2);
+                lessons.add(new Lesson(nameAndTitle[0], nameAndTitle[1], new ArrayList<>(), new ArrayList<>()));
             } else if (block.startsWith("~ ")) {
-                all.get(all.size() - 1).end().addAll(marked(lines, "~ "));
+                lessons.get(lessons.size() - 1).cleanupCommands().addAll(linesWithPrefix(lines, "~ "));
             } else if (!lines.isEmpty()) {
-                all.get(all.size() - 1).steps().add(Step.of(lines));
+                lessons.get(lessons.size() - 1).steps().add(Step.parse(lines));
             }
         }
-        return all;
+        return lessons;
     }
 
     /**
@@ -86,20 +92,20 @@ public record Lesson(String name, String title, List<Step> steps, List<String> e
      *
      * @throws UserException if there is no such lesson
      */
-    public static Lesson named(List<Lesson> all, String name) {
-        List<String> names = all.stream().map(Lesson::name).toList();
+    public static Lesson findByName(List<Lesson> lessons, String name) {
+        List<String> names = lessons.stream().map(Lesson::name).toList();
         if (!names.contains(name)) {
             throw UserException.usage(
-                    "There is no lesson '" + name + "'." + Words.didYouMean(name, names),
+                    "There is no lesson '" + name + "'." + CliText.didYouMean(name, names),
                     "lessons: " + String.join(", ", names));
         }
-        return all.get(names.indexOf(name));
+        return lessons.get(names.indexOf(name));
     }
 
     /** Returns the commands of all steps, without expanding their variables. */
     public List<String> commands() {
         return steps.stream()
-                .flatMap(step -> marked(step.actions(), "$ ").stream())
+                .flatMap(step -> linesWithPrefix(step.actions(), "$ ").stream())
                 .toList();
     }
 
@@ -108,7 +114,7 @@ public record Lesson(String name, String title, List<Step> steps, List<String> e
         return commands().stream().anyMatch(line -> line.contains("{other}"));
     }
 
-    private static String text(String resource) {
+    private static String readResource(String resource) {
         try (InputStream in = Lesson.class.getResourceAsStream(resource)) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         } catch (IOException e) {
@@ -116,10 +122,10 @@ public record Lesson(String name, String title, List<Step> steps, List<String> e
         }
     }
 
-    private static List<String> marked(List<String> lines, String mark) {
+    private static List<String> linesWithPrefix(List<String> lines, String prefix) {
         return lines.stream()
-                .filter(line -> line.startsWith(mark))
-                .map(line -> line.substring(mark.length()))
+                .filter(line -> line.startsWith(prefix))
+                .map(line -> line.substring(prefix.length()))
                 .toList();
     }
 }

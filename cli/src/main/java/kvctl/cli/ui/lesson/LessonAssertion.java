@@ -10,9 +10,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.LongStream;
 import kvctl.cli.core.monitor.ClusterSnapshot;
-import kvctl.cli.core.monitor.EntryTexts;
-import kvctl.cli.core.monitor.EventText;
+import kvctl.cli.core.monitor.EventFormatter;
 import kvctl.cli.core.monitor.GroupLogs;
+import kvctl.cli.core.monitor.LogEntryTexts;
 import kvctl.protocol.NodeSight.Replica;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
@@ -24,48 +24,51 @@ import kvctl.protocol.Voice;
  */
 final class LessonAssertion {
     /** The number of most recent entries that are inspected in each log. */
-    static final int ENTRIES = 20;
+    static final int INSPECTED_ENTRY_COUNT = 20;
 
     /** Maps the regular expression of each supported assertion to its check. Lists of nodes are comma-separated. */
-    private static final Map<String, BiPredicate<LessonAssertion, Matcher>> FORMS = Map.ofEntries(
-            Map.entry("no node leads", (now, words) -> now.logs.leader() == null),
+    private static final Map<String, BiPredicate<LessonAssertion, Matcher>> CHECKS_BY_PATTERN = Map.ofEntries(
+            Map.entry("no node leads", (state, match) -> state.logs.leader() == null),
             Map.entry(
                     "another node than (\\S+) leads",
-                    (now, words) -> now.logs.leader() != null && !words.group(1).equals(Voice.leader(now.replicas))),
-            Map.entry("(\\S+) is replaced as the leader", (now, words) -> now.isReplaced(words.group(1))),
+                    (state, match) ->
+                            state.logs.leader() != null && !match.group(1).equals(Voice.leader(state.replicas))),
+            Map.entry("(\\S+) is replaced as the leader", (state, match) -> state.isReplacedAsLeader(match.group(1))),
             Map.entry(
                     "(\\S+) leads no more",
-                    (now, words) -> now.all(words.group(1), replica -> !replica.is(Role.LEADER))),
+                    (state, match) -> state.allReplicasMatch(match.group(1), replica -> !replica.is(Role.LEADER))),
             Map.entry(
                     "(\\S+) voted for (\\S+)",
-                    (now, words) -> now.all(
-                            words.group(1),
+                    (state, match) -> state.allReplicasMatch(
+                            match.group(1),
                             replica -> replica.votedFor() != 0
-                                    && now.map.nodeName(replica.votedFor()).equals(words.group(2)))),
+                                    && state.map.nodeName(replica.votedFor()).equals(match.group(2)))),
             Map.entry(
                     "(\\S+) will lose (\\d+) entr(?:y|ies)",
-                    (now, words) -> now.all(
-                            words.group(1),
-                            replica -> now.logs.lostFrom(replica)
-                                    == replica.lastIndex() - Long.parseLong(words.group(2)) + 1)),
+                    (state, match) -> state.allReplicasMatch(
+                            match.group(1),
+                            replica -> state.logs.firstOverwrittenIndex(replica)
+                                    == replica.lastIndex() - Long.parseLong(match.group(2)) + 1)),
             Map.entry(
                     "(\\S+) can't commit (\\d+) entr(?:y|ies)",
-                    (now, words) -> now.all(
-                            words.group(1),
-                            replica -> now.logs.committed(replica)
-                                    == replica.lastIndex() - Long.parseLong(words.group(2)))),
+                    (state, match) -> state.allReplicasMatch(
+                            match.group(1),
+                            replica -> state.logs.lastCommittedIndex(replica)
+                                    == replica.lastIndex() - Long.parseLong(match.group(2)))),
             Map.entry(
                     "the log of the leader begins behind that of (\\S+)",
-                    (now, words) -> now.needsSnapshot(words.group(1))),
-            Map.entry("kvctl finds nothing wrong", (now, words) -> !now.hasRemarks),
-            Map.entry("all logs are equal", (now, words) -> now.areEqual()),
-            Map.entry("a majority holds (\\S+)", (now, words) -> now.holders(words.group(1)) >= now.group.majority()),
+                    (state, match) -> state.needsSnapshot(match.group(1))),
+            Map.entry("kvctl finds nothing wrong", (state, match) -> !state.hasProgramWarnings),
+            Map.entry("all logs are equal", (state, match) -> state.areAllLogsEqual()),
+            Map.entry(
+                    "a majority holds (\\S+)",
+                    (state, match) -> state.countReplicasWithWrite(match.group(1)) >= state.group.majority()),
             Map.entry(
                     "(\\S+) holds no (\\S+)",
-                    (now, words) -> now.all(
-                            words.group(1),
-                            replica -> now.texts.of(replica, replica.lastIndex()) != null
-                                    && !now.holds(replica, words.group(2)))));
+                    (state, match) -> state.allReplicasMatch(
+                            match.group(1),
+                            replica -> state.texts.textAt(replica, replica.lastIndex()) != null
+                                    && !state.hasLatestWrite(replica, match.group(2)))));
 
     private final ShardMap map;
     private final ShardMap.Group group;
@@ -74,23 +77,24 @@ final class LessonAssertion {
     private final Map<String, Replica> replicas = new HashMap<>();
 
     private final GroupLogs logs;
-    private final EntryTexts texts;
-    private final boolean hasRemarks;
+    private final LogEntryTexts texts;
+    private final boolean hasProgramWarnings;
 
-    private LessonAssertion(ClusterSnapshot now, int groupId) {
-        map = now.map();
+    private LessonAssertion(ClusterSnapshot state, int groupId) {
+        map = state.map();
         group = map.group(groupId);
-        now.replicas(groupId).forEach((id, replica) -> {
+        state.replicas(groupId).forEach((id, replica) -> {
             if (group.nodeIds().contains(id)) {
                 replicas.put(map.nodeName(id), replica);
             }
         });
-        hasRemarks = now.nodes().values().stream()
-                .filter(node -> node.sight() != null)
-                .anyMatch(node -> node.sight().events().stream().anyMatch(EventText::isRemark));
+        hasProgramWarnings = state.nodes().values().stream()
+                .filter(node -> node.diagnostics() != null)
+                .anyMatch(node -> node.diagnostics().events().stream().anyMatch(EventFormatter::isProgramWarning));
         logs = GroupLogs.of(List.copyOf(replicas.values()), List.of());
-        texts = new EntryTexts(
-                now.nodes().values().stream().map(ClusterSnapshot.Seen::entries).toList());
+        texts = new LogEntryTexts(state.nodes().values().stream()
+                .map(ClusterSnapshot.ObservedNode::entries)
+                .toList());
     }
 
     /**
@@ -98,22 +102,24 @@ final class LessonAssertion {
      *
      * @throws IllegalArgumentException if the sentence is not a supported assertion
      */
-    static boolean isTrue(String sentence, ClusterSnapshot now, int groupId) {
-        for (Map.Entry<String, BiPredicate<LessonAssertion, Matcher>> form : FORMS.entrySet()) {
-            Matcher words = Pattern.compile(form.getKey()).matcher(sentence);
-            if (words.matches()) {
-                return form.getValue().test(new LessonAssertion(now, groupId), words);
+    static boolean evaluate(String sentence, ClusterSnapshot state, int groupId) {
+        for (Map.Entry<String, BiPredicate<LessonAssertion, Matcher>> check : CHECKS_BY_PATTERN.entrySet()) {
+            Matcher match = Pattern.compile(check.getKey()).matcher(sentence);
+            if (match.matches()) {
+                return check.getValue().test(new LessonAssertion(state, groupId), match);
             }
         }
         throw new IllegalArgumentException("no claim: " + sentence);
     }
 
-    private boolean all(String nodes, Predicate<Replica> isSo) {
-        return Arrays.stream(nodes.split(",")).map(replicas::get).allMatch(each -> each != null && isSo.test(each));
+    private boolean allReplicasMatch(String nodes, Predicate<Replica> condition) {
+        return Arrays.stream(nodes.split(","))
+                .map(replicas::get)
+                .allMatch(each -> each != null && condition.test(each));
     }
 
     /** Returns whether another node is now the leader and has committed an entry in its own term. */
-    private boolean isReplaced(String node) {
+    private boolean isReplacedAsLeader(String node) {
         String name = Voice.leader(replicas);
         Replica leader = replicas.get(name);
         return leader != null && !name.equals(node) && leader.termAt(leader.commitIndex()) == leader.term();
@@ -127,25 +133,27 @@ final class LessonAssertion {
                                 && peer.matchIndex() + 1 < leader.firstIndex());
     }
 
-    private boolean areEqual() {
+    private boolean areAllLogsEqual() {
         return replicas.size() == group.nodeIds().size()
                 && replicas.values().stream()
-                        .allMatch(each ->
-                                each.lastIndex() == logs.committed() && logs.committed(each) == each.lastIndex());
+                        .allMatch(each -> each.lastIndex() == logs.commitIndex()
+                                && logs.lastCommittedIndex(each) == each.lastIndex());
     }
 
-    private long holders(String text) {
-        return replicas.values().stream().filter(each -> holds(each, text)).count();
+    private long countReplicasWithWrite(String text) {
+        return replicas.values().stream()
+                .filter(each -> hasLatestWrite(each, text))
+                .count();
     }
 
     /**
      * Returns whether the most recent write to the lesson key in the replica's log matches {@code text}. Older writes
      * are ignored, because an earlier lesson may have written the same value.
      */
-    private boolean holds(Replica replica, String text) {
-        return LongStream.range(0, ENTRIES)
-                .mapToObj(back -> texts.of(replica, replica.lastIndex() - back))
-                .filter(each -> each != null && each.startsWith(LessonVariables.KEY))
+    private boolean hasLatestWrite(Replica replica, String text) {
+        return LongStream.range(0, INSPECTED_ENTRY_COUNT)
+                .mapToObj(back -> texts.textAt(replica, replica.lastIndex() - back))
+                .filter(each -> each != null && each.startsWith(LessonVariables.LESSON_KEY))
                 .limit(1)
                 .anyMatch(text::equals);
     }

@@ -13,16 +13,16 @@ import kvctl.text.UserException;
  */
 public interface LessonCluster extends AutoCloseable {
     /** The timeout for a lesson's commands and waits, long enough for several elections in slow motion. */
-    long PATIENCE_MS = 45_000;
+    long TIMEOUT_MS = 45_000;
 
     /** Specifies how a lesson runs a command. */
-    enum Manner {
+    enum RunMode {
         /** The command is shown to the students, and Ctrl-C cancels it. */
-        SHOWN,
+        VISIBLE,
         /**
          * Like {@link #VISIBLE}, but run by a separate client that does not know what the lesson's own client has seen.
          */
-        BY_OTHER,
+        OTHER_CLIENT,
         /** The command is hidden from the students, and its error is not printed. */
         QUIET
     }
@@ -32,41 +32,41 @@ public interface LessonCluster extends AutoCloseable {
      *
      * @param error the error, or null if there was none
      */
-    record Ran(int code, String printed, UserException error) {
+    record CommandResult(int exitCode, String output, UserException error) {
         /** Returns the first line of the error message, or null if there was no error. */
-        String problem() {
+        String errorSummary() {
             return error == null ? null : error.getMessage().split("\n")[0];
         }
     }
 
-    Ran run(String command, Manner manner);
+    CommandResult run(String command, RunMode mode);
 
     /** Returns the latest shard map, or null if no node provides one. */
-    ShardMap map();
+    ShardMap shardMap();
 
     /**
      * Returns the current state of the replicas and their most recent log entries. Active faults need not be included.
      */
-    ClusterSnapshot look();
+    ClusterSnapshot captureState();
 
     List<FaultStatus> faults();
 
     /** Describes the first health check that the cluster fails, or returns null if the cluster is healthy. */
-    String unhealthy();
+    String findHealthProblem();
 
     /**
      * Waits until the condition holds.
      *
      * @return false if the wait timed out
      */
-    boolean await(BooleanSupplier isSo);
+    boolean await(BooleanSupplier condition);
 
     /**
      * Checks that the given nodes support the queries that lessons use.
      *
      * @throws UserException if one of the nodes runs a release that is too old
      */
-    default void requireRelease(List<Integer> nodeIds) {}
+    default void requireCompatibleRelease(List<Integer> nodeIds) {}
 
     /** Cancels the running command, unless it is part of the cleanup. May be called from any thread. */
     void cancel();
@@ -75,7 +75,7 @@ public interface LessonCluster extends AutoCloseable {
      * Runs the cleanup steps of a lesson, even after {@link #cancel}, and ignores their errors. Does nothing if the
      * cluster has been shut down.
      */
-    void tidy(Runnable steps);
+    void runCleanup(Runnable steps);
 
     @Override
     default void close() {}

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
-import kvctl.cli.core.shell.Runner;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignal;
 import kvctl.text.ExitCode;
@@ -34,12 +34,12 @@ import picocli.CommandLine.Parameters;
         })
 public final class LessonCommand implements Callable<Integer> {
     private final Shell shell;
-    private final Runner commands;
+    private final CommandRunner commands;
 
     @Parameters(
             arity = "0..1",
             paramLabel = "NAME",
-            completionCandidates = Names.class,
+            completionCandidates = LessonNameCandidates.class,
             description = "Name of a lesson.")
     private String name;
 
@@ -51,55 +51,60 @@ public final class LessonCommand implements Callable<Integer> {
      *
      * @param commands runs the commands of a lesson
      */
-    public LessonCommand(Shell shell, Runner commands) {
+    public LessonCommand(Shell shell, CommandRunner commands) {
         this.shell = shell;
         this.commands = commands;
     }
 
     @Override
     public Integer call() {
-        boolean isOfPrograms = shell.isOfPrograms();
-        List<Lesson> lessons = isOfPrograms ? Lesson.ofPrograms() : Lesson.all();
+        boolean isProgramCluster = shell.targetsExternalProgram();
+        List<Lesson> lessons = isProgramCluster ? Lesson.loadProgramLessons() : Lesson.loadStandardLessons();
         if (name == null) {
-            try (Rows rows = shell.rows("lesson-list", Column.text("name"), Column.text("title"))) {
-                lessons.forEach(lesson -> rows.row(lesson.name(), lesson.title()));
+            try (RowWriter rows = shell.openRows("lesson-list", Column.text("name"), Column.text("title"))) {
+                lessons.forEach(lesson -> rows.writeRow(lesson.name(), lesson.title()));
             }
             return 0;
         }
-        if (names(isOfPrograms ? Lesson.all() : Lesson.ofPrograms()).anyMatch(name::equals)) {
+        if (lessonNames(isProgramCluster ? Lesson.loadStandardLessons() : Lesson.loadProgramLessons())
+                .anyMatch(name::equals)) {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "The lesson '" + name + "' needs "
-                            + (isOfPrograms ? "kvctl's own nodes" : "a program with a mistake") + ".",
+                            + (isProgramCluster ? "kvctl's own nodes" : "a program with a mistake") + ".",
                     "kvctl cluster up "
-                            + (isOfPrograms ? "--name demo" : "--program 'examples/programs/mistakes.py 3 {data}'"));
+                            + (isProgramCluster
+                                    ? "--name demo"
+                                    : "--program 'examples/programs/mistakes.py 3 {data}'"));
         }
-        Lesson lesson = Lesson.named(lessons, name);
+        Lesson lesson = Lesson.findByName(lessons, name);
         // Use a new runner, so that a check already running in this shell does not affect the lesson's commands.
-        Runner own = commands.on(shell);
+        CommandRunner lessonCommands = commands.withShell(shell);
         try (StopSignal stop = new StopSignal(shell)) {
-            LessonView audience = new TerminalLessonView(shell, auto, stop::isAsked);
-            String score = new LessonRunner(new ShellCluster(shell, own), lesson, audience, stop::isAsked).give();
-            int code = stop.code();
+            LessonView view = new TerminalLessonView(shell, auto, stop::isStopRequested);
+            String score = new LessonRunner(
+                            new ShellLessonCluster(shell, lessonCommands), lesson, view, stop::isStopRequested)
+                    .run();
+            int code = stop.exitCode();
             if (code == 0 && score != null) {
-                shell.console().line("\n" + score);
+                shell.console().println("\n" + score);
             } else if (code != 0 && !shell.isRepl()) {
                 // Clear the cancellation, so that a script that continues after errors can run its next command.
-                shell.uncancel();
+                shell.clearCancellation();
             }
             return code;
         }
     }
 
-    private static Stream<String> names(List<Lesson> lessons) {
+    private static Stream<String> lessonNames(List<Lesson> lessons) {
         return lessons.stream().map(Lesson::name);
     }
 
     /** Supplies the lesson names for tab completion. */
-    static final class Names implements Iterable<String> {
+    static final class LessonNameCandidates implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
-            return Stream.concat(names(Lesson.all()), names(Lesson.ofPrograms()))
+            return Stream.concat(lessonNames(Lesson.loadStandardLessons()), lessonNames(Lesson.loadProgramLessons()))
                     .iterator();
         }
     }

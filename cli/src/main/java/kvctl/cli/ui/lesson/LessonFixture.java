@@ -2,8 +2,8 @@ package kvctl.cli.ui.lesson;
 
 import java.util.List;
 import kvctl.cli.core.monitor.ClusterSnapshot;
-import kvctl.cli.core.syntax.Words;
-import kvctl.cli.ui.lesson.LessonCluster.Manner;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.ui.lesson.LessonCluster.RunMode;
 import kvctl.cluster.SlowMotion;
 import kvctl.protocol.FaultStatus;
 
@@ -13,30 +13,30 @@ import kvctl.protocol.FaultStatus;
  */
 final class LessonFixture {
     /** The slow-motion factor for watching an election: slow enough to follow, but fast enough to wait for. */
-    static final int WATCHING = 10;
+    static final int DEMO_SLOW_FACTOR = 10;
 
     private final LessonCluster cluster;
 
     /** The slow-motion factor that the user chose, either before the lesson or in the web UI during it. */
-    private int chosen = 1;
+    private int userSlowFactor = 1;
 
     /** The slow-motion factor that this fixture last set or observed. */
-    private int known = 1;
+    private int currentSlowFactor = 1;
 
     /**
      * The ids of the faults that the lesson itself injected. {@code expectedDownNodes} likewise names the nodes that it
      * made unresponsive.
      */
-    private List<String> ownFaults = List.of();
+    private List<String> expectedFaultIds = List.of();
 
-    private List<String> ownDown = List.of();
+    private List<String> expectedDownNodes = List.of();
 
     LessonFixture(LessonCluster cluster) {
         this.cluster = cluster;
     }
 
     /** Returns the ids of the active faults. Slow motion is excluded, because it does not break anything. */
-    List<String> faults() {
+    List<String> activeFaultIds() {
         return cluster.faults().stream()
                 .map(FaultStatus::id)
                 .filter(id -> !id.equals(SlowMotion.ID))
@@ -45,82 +45,82 @@ final class LessonFixture {
     }
 
     /** Briefly describes the first health problem or the active faults, or returns null if the cluster has neither. */
-    String broken() {
-        String unhealthy = cluster.unhealthy();
-        int faults = unhealthy == null ? faults().size() : 0;
-        return faults > 0 ? Words.count(faults, "fault") + " in force" : unhealthy;
+    String findClusterProblem() {
+        String healthProblem = cluster.findHealthProblem();
+        int faultCount = healthProblem == null ? activeFaultIds().size() : 0;
+        return faultCount > 0 ? CliText.formatCount(faultCount, "fault") + " in force" : healthProblem;
     }
 
     /** Records all current faults and unresponsive nodes as caused by the lesson itself. */
-    void remember() {
-        ownFaults = faults();
-        ownDown = down();
+    void recordExpectedFailures() {
+        expectedFaultIds = activeFaultIds();
+        expectedDownNodes = findDownNodes();
     }
 
     /**
      * Heals the faults and restores the nodes that someone else has broken since {@link #recordExpectedFailures}.
      * Otherwise the next step could wait for a state that never occurs.
      */
-    void undoClicks(LessonView audience) {
-        for (String id : faults()) {
-            if (!ownFaults.contains(id)) {
-                audience.runs("heal " + id);
-                LessonCluster.Ran ran = cluster.run("heal " + id, Manner.SHOWN);
-                audience.ran(ran.printed(), ran.problem());
+    void undoUnexpectedFailures(LessonView view) {
+        for (String id : activeFaultIds()) {
+            if (!expectedFaultIds.contains(id)) {
+                view.showCommand("heal " + id);
+                LessonCluster.CommandResult result = cluster.run("heal " + id, RunMode.VISIBLE);
+                view.showCommandResult(result.output(), result.errorSummary());
             }
         }
-        for (String node : down()) {
-            if (!ownDown.contains(node)) {
-                audience.awaits(node + " is back, which the lesson needs");
+        for (String node : findDownNodes()) {
+            if (!expectedDownNodes.contains(node)) {
+                view.showWaitingFor(node + " is back, which the lesson needs");
                 // The node is either paused or killed, so try both resume and start.
-                cluster.run("resume " + node, Manner.QUIET);
-                cluster.run("start " + node, Manner.QUIET);
-                audience.awaits(null);
+                cluster.run("resume " + node, RunMode.QUIET);
+                cluster.run("start " + node, RunMode.QUIET);
+                view.showWaitingFor(null);
             }
         }
     }
 
-    private List<String> down() {
-        ClusterSnapshot now = cluster.look();
-        return now.nodes().keySet().stream()
-                .filter(id -> !now.node(id).answers())
-                .map(now.map()::nodeName)
+    private List<String> findDownNodes() {
+        ClusterSnapshot snapshot = cluster.captureState();
+        return snapshot.nodes().keySet().stream()
+                .filter(id -> !snapshot.node(id).isResponsive())
+                .map(snapshot.map()::nodeName)
                 .toList();
     }
 
     /** Removes all faults and brings all nodes back, but preserves the user's slow-motion factor. */
-    void mend() {
-        notice();
-        require("mend");
-        known = 1;
-        slow(chosen);
+    void repairCluster() {
+        refreshSlowFactor();
+        runOrThrow("mend");
+        currentSlowFactor = 1;
+        setSlowFactor(userSlowFactor);
     }
 
     /** Returns the user's slow-motion factor, capped so that the lesson's waits do not time out. */
-    int usual() {
-        notice();
-        return Math.min(chosen, WATCHING);
+    int defaultSlowFactor() {
+        refreshSlowFactor();
+        return Math.min(userSlowFactor, DEMO_SLOW_FACTOR);
     }
 
-    void slow(int factor) {
-        notice();
-        if (factor != known) {
-            require("slow " + factor);
-            known = factor;
+    void setSlowFactor(int factor) {
+        refreshSlowFactor();
+        if (factor != currentSlowFactor) {
+            runOrThrow("slow " + factor);
+            currentSlowFactor = factor;
         }
     }
 
-    private void notice() {
+    private void refreshSlowFactor() {
         int factor = SlowMotion.factor(cluster.faults());
-        chosen = factor == known ? chosen : factor;
-        known = factor;
+        userSlowFactor = factor == currentSlowFactor ? userSlowFactor : factor;
+        currentSlowFactor = factor;
     }
 
     /** Runs a command without showing it to the students, and throws its error if it fails. */
-    void require(String command) {
-        LessonCluster.Ran ran = cluster.run(command, Manner.QUIET);
-        if (ran.error() != null) {
-            throw ran.error();
+    void runOrThrow(String command) {
+        LessonCluster.CommandResult result = cluster.run(command, RunMode.QUIET);
+        if (result.error() != null) {
+            throw result.error();
         }
     }
 
@@ -128,15 +128,15 @@ final class LessonFixture {
      * Repairs the cluster, runs the lesson's cleanup commands and restores the user's slow-motion factor, on a
      * best-effort basis.
      */
-    void tidy(List<String> undo) {
-        cluster.tidy(() -> {
-            notice();
-            cluster.run("mend", Manner.QUIET);
-            known = 1;
-            for (String command : undo) {
-                cluster.run(command, Manner.QUIET);
+    void cleanUp(List<String> cleanupCommands) {
+        cluster.runCleanup(() -> {
+            refreshSlowFactor();
+            cluster.run("mend", RunMode.QUIET);
+            currentSlowFactor = 1;
+            for (String command : cleanupCommands) {
+                cluster.run(command, RunMode.QUIET);
             }
-            slow(chosen);
+            setSlowFactor(userSlowFactor);
         });
     }
 }

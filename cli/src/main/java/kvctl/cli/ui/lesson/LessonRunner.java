@@ -6,8 +6,8 @@ import java.util.function.BooleanSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import kvctl.cli.ui.lesson.LessonCluster.Manner;
-import kvctl.cli.ui.lesson.LessonView.Wish;
+import kvctl.cli.ui.lesson.LessonCluster.RunMode;
+import kvctl.cli.ui.lesson.LessonView.Navigation;
 import kvctl.cluster.SlowMotion;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
@@ -18,32 +18,32 @@ import kvctl.text.UserException;
  * the outcome.
  */
 public final class LessonRunner {
-    static final String WRONG = "Not quite.";
+    static final String WRONG_GUESS_VERDICT = "Not quite.";
 
-    private static final Pattern COMMAND =
+    private static final Pattern COMMAND_PATTERN =
             Pattern.compile("(other client: )?(.*?)(?: => (?:exit (\\d+)|version (\\w+)|(.*)))?");
-    private static final Pattern VERSION = Pattern.compile("\"version\":(\\d+)");
+    private static final Pattern VERSION_PATTERN = Pattern.compile("\"version\":(\\d+)");
 
     private final LessonCluster cluster;
     private final Lesson lesson;
-    private final LessonView audience;
+    private final LessonView view;
     private final BooleanSupplier isStopped;
-    private final LessonFixture stage;
-    private LessonVariables cast;
-    private int asked;
-    private int right;
+    private final LessonFixture fixture;
+    private LessonVariables variables;
+    private int guessCount;
+    private int correctCount;
 
     /**
      * Creates a runner for one lesson.
      *
      * @param isStopped returns true once the user has asked to stop the lesson
      */
-    public LessonRunner(LessonCluster cluster, Lesson lesson, LessonView audience, BooleanSupplier isStopped) {
+    public LessonRunner(LessonCluster cluster, Lesson lesson, LessonView view, BooleanSupplier isStopped) {
         this.cluster = cluster;
         this.lesson = lesson;
-        this.audience = audience;
+        this.view = view;
         this.isStopped = isStopped;
-        this.stage = new LessonFixture(cluster);
+        this.fixture = new LessonFixture(cluster);
     }
 
     /**
@@ -52,167 +52,181 @@ public final class LessonRunner {
      * @return a sentence with the number of correct guesses, or null if no guess was made
      * @throws UserException if the cluster is unsuitable for the lesson or does not behave as the lesson expects
      */
-    public String give() {
-        Wish wish;
+    public String run() {
+        Navigation navigation;
         do {
-            asked = 0;
-            right = 0;
-            wish = isReady() ? giveOnce() : Wish.END;
-        } while (wish == Wish.AGAIN);
-        return asked == 0 ? null : right + " of " + asked + " right.";
+            guessCount = 0;
+            correctCount = 0;
+            navigation = prepareCluster() ? runOnce() : Navigation.QUIT;
+        } while (navigation == Navigation.RESTART);
+        return guessCount == 0 ? null : correctCount + " of " + guessCount + " right.";
     }
 
     /**
      * Makes sure that the cluster is healthy, repairing it if the user agrees, and returns whether the lesson can
      * start. Faults left over from an earlier experiment would change the lesson's outcomes.
      */
-    private boolean isReady() {
-        String broken = stage.broken();
-        requireMoves();
-        if (broken != null) {
-            if (!audience.agreesToMend("The cluster is not ready for a lesson: " + broken + ".")) {
+    private boolean prepareCluster() {
+        String problem = fixture.findClusterProblem();
+        requireMigrationsEnabled();
+        if (problem != null) {
+            if (!view.confirmRepair("The cluster is not ready for a lesson: " + problem + ".")) {
                 return false;
             }
-            stage.mend();
-            requireMoves();
+            fixture.repairCluster();
+            requireMigrationsEnabled();
         }
         return !isStopped.getAsBoolean();
     }
 
-    private void requireMoves() {
-        ShardMap map = lesson.needsTwoGroups() ? cluster.map() : null;
+    private void requireMigrationsEnabled() {
+        ShardMap map = lesson.needsTwoGroups() ? cluster.shardMap() : null;
         if (map != null && map.steering().paused()) {
             throw new UserException(
                     ExitCode.CONFLICT, "This lesson moves a shard, but moves are paused.", "kvctl migrate resume");
         }
     }
 
-    private Wish giveOnce() {
-        List<String> undo = new ArrayList<>(List.of("delete " + LessonVariables.KEY));
+    private Navigation runOnce() {
+        List<String> cleanupCommands = new ArrayList<>(List.of("delete " + LessonVariables.LESSON_KEY));
         try {
-            lendGroup(undo);
-            cast = new LessonVariables(cluster, stage);
-            undo.addAll(0, lesson.end().stream().map(cast::inCommand).toList());
-            stage.slow(stage.usual());
-            stage.remember();
-            audience.begin(lesson.title(), cast.groupId());
-            Wish wish = Wish.GO_ON;
-            for (int i = 0; i < lesson.steps().size() && wish == Wish.GO_ON; i++) {
-                audience.step(i + 1, lesson.steps().size());
-                wish = give(lesson.steps().get(i));
+            addTemporaryGroupIfNeeded(cleanupCommands);
+            variables = new LessonVariables(cluster, fixture);
+            cleanupCommands.addAll(
+                    0,
+                    lesson.cleanupCommands().stream()
+                            .map(variables::expandInCommand)
+                            .toList());
+            fixture.setSlowFactor(fixture.defaultSlowFactor());
+            fixture.recordExpectedFailures();
+            view.startLesson(lesson.title(), variables.groupId());
+            Navigation navigation = Navigation.CONTINUE;
+            for (int i = 0; i < lesson.steps().size() && navigation == Navigation.CONTINUE; i++) {
+                view.startStep(i + 1, lesson.steps().size());
+                navigation = runStep(lesson.steps().get(i));
             }
-            return wish;
+            return navigation;
         } finally {
-            stage.tidy(undo);
+            fixture.cleanUp(cleanupCommands);
         }
     }
 
-    private void lendGroup(List<String> undo) {
-        ShardMap map = cluster.map();
+    private void addTemporaryGroupIfNeeded(List<String> cleanupCommands) {
+        ShardMap map = cluster.shardMap();
         if (lesson.needsTwoGroups() && map.dataGroups().size() == 1) {
             String nodes = map.dataGroups().get(0).nodeIds().stream()
                     .map(map::nodeName)
                     .collect(Collectors.joining(" "));
-            audience.say("This lesson needs two groups. A second one joins, and leaves again at the end.\n");
+            view.showText("This lesson needs two groups. A second one joins, and leaves again at the end.\n");
             String second = map.group("g2") == null ? "g2" : "g3";
-            undo.addAll(List.of("wait migrated", "leave " + second + " --wait"));
-            stage.slow(1);
-            stage.require("join " + second + " " + nodes + " --wait");
+            cleanupCommands.addAll(List.of("wait migrated", "leave " + second + " --wait"));
+            fixture.setSlowFactor(1);
+            fixture.runOrThrow("join " + second + " " + nodes + " --wait");
         }
     }
 
-    private Wish give(Lesson.Step step) {
-        say(step.say());
+    private Navigation runStep(Lesson.Step step) {
+        narrate(step.narration());
         Integer guess = null;
-        List<String> choices = step.choices().stream().map(cast::inSentence).toList();
-        if (!step.ask().isEmpty()) {
-            LessonView.Reply reply = audience.ask(cast.inSentence(step.ask()), choices);
-            if (reply.wish() != Wish.GO_ON) {
-                return reply.wish();
+        List<String> choices =
+                step.choices().stream().map(variables::expandInText).toList();
+        if (!step.question().isEmpty()) {
+            LessonView.QuestionReply reply = view.askQuestion(variables.expandInText(step.question()), choices);
+            if (reply.navigation() != Navigation.CONTINUE) {
+                return reply.navigation();
             }
             guess = reply.guess();
         }
         if (!isStopped.getAsBoolean()) {
-            stage.undoClicks(audience);
+            fixture.undoUnexpectedFailures(view);
         }
         for (String action : step.actions()) {
             if (!isStopped.getAsBoolean()) {
-                act(action.charAt(0), action.substring(2));
+                performAction(action.charAt(0), action.substring(2));
             }
         }
         if (isStopped.getAsBoolean()) {
-            return Wish.END;
+            return Navigation.QUIT;
         }
-        stage.remember();
-        if (!step.ask().isEmpty()) {
-            boolean isRight = guess != null && guess == step.answer();
-            asked += guess == null ? 0 : 1;
-            right += isRight ? 1 : 0;
-            audience.answer(
-                    step.answer(), choices.get(step.answer() - 1), isRight ? "Right." : guess == null ? "" : WRONG);
+        fixture.recordExpectedFailures();
+        if (!step.question().isEmpty()) {
+            boolean isRight = guess != null && guess == step.correctChoice();
+            guessCount += guess == null ? 0 : 1;
+            correctCount += isRight ? 1 : 0;
+            view.revealAnswer(
+                    step.correctChoice(),
+                    choices.get(step.correctChoice() - 1),
+                    isRight ? "Right." : guess == null ? "" : WRONG_GUESS_VERDICT);
         }
-        say(step.because());
-        return audience.next();
+        narrate(step.explanation());
+        return view.awaitNextStep();
     }
 
-    private void say(String text) {
+    private void narrate(String text) {
         if (!text.isEmpty()) {
-            audience.say(cast.inSentence(text));
+            view.showText(variables.expandInText(text));
         }
     }
 
-    private void act(char mark, String line) {
-        if (mark == '$') {
-            run(cast.inCommand(line).strip());
-        } else if (mark == '*') {
-            direct(line);
+    private void performAction(char prefix, String line) {
+        if (prefix == '$') {
+            runCommand(variables.expandInCommand(line).strip());
+        } else if (prefix == '*') {
+            applyDirective(line);
         } else {
-            audience.awaits(cast.inSentence(line));
-            String claim = cast.inCommand(line);
-            if (!cluster.await(
-                    () -> isStopped.getAsBoolean() || LessonAssertion.isTrue(claim, cluster.look(), cast.groupId()))) {
-                throw unexpected("the nodes do not confirm that " + cast.inSentence(line) + ".");
+            view.showWaitingFor(variables.expandInText(line));
+            String assertion = variables.expandInCommand(line);
+            if (!cluster.await(() -> isStopped.getAsBoolean()
+                    || LessonAssertion.evaluate(assertion, cluster.captureState(), variables.groupId()))) {
+                throw unexpectedBehaviorError("the nodes do not confirm that " + variables.expandInText(line) + ".");
             }
-            audience.awaits(null);
+            view.showWaitingFor(null);
         }
     }
 
-    private void direct(String direction) {
-        switch (direction) {
+    private void applyDirective(String directive) {
+        switch (directive) {
             case "ready" -> {
-                if (stage.broken() != null) { // A node that was just brought back may not be following the leader yet.
-                    stage.mend();
+                if (fixture.findClusterProblem()
+                        != null) { // A node that was just brought back may not be following the leader yet.
+                    fixture.repairCluster();
                 }
-                stage.require(cast.inCommand("transfer {group} {leader}"));
+                fixture.runOrThrow(variables.expandInCommand("transfer {group} {leader}"));
             }
-            case "quick" -> stage.slow(1);
-            case "watch" -> stage.slow(audience.seesPicture() ? LessonFixture.WATCHING : stage.usual());
-            case "slow" -> stage.slow(LessonFixture.WATCHING);
-            case "still" -> stage.slow(SlowMotion.FACTOR_MOST);
-            case "hold" -> audience.holdPicture();
-            case "shards" -> audience.showShards();
-            default -> throw new IllegalArgumentException("no direction: " + direction);
+            case "quick" -> fixture.setSlowFactor(1);
+            case "watch" ->
+                fixture.setSlowFactor(
+                        view.hasVisualization() ? LessonFixture.DEMO_SLOW_FACTOR : fixture.defaultSlowFactor());
+            case "slow" -> fixture.setSlowFactor(LessonFixture.DEMO_SLOW_FACTOR);
+            case "still" -> fixture.setSlowFactor(SlowMotion.FACTOR_MOST);
+            case "hold" -> view.freezeVisualization();
+            case "shards" -> view.showShards();
+            default -> throw new IllegalArgumentException("no direction: " + directive);
         }
     }
 
-    private void run(String line) {
-        Matcher parts = COMMAND.matcher(line);
+    private void runCommand(String line) {
+        Matcher parts = COMMAND_PATTERN.matcher(line);
         parts.matches();
         String command = parts.group(2);
-        audience.runs(command);
+        view.showCommand(command);
         String name = parts.group(4);
-        Manner manner = parts.group(1) == null ? Manner.SHOWN : Manner.BY_OTHER;
-        LessonCluster.Ran ran = cluster.run(name == null ? command : command + " -o json", manner);
-        audience.ran(name == null ? ran.printed() : keepVersion(name, ran.printed()), ran.problem());
-        int code = parts.group(3) == null ? 0 : Integer.parseInt(parts.group(3));
-        String printed = parts.group(5);
+        RunMode mode = parts.group(1) == null ? RunMode.VISIBLE : RunMode.OTHER_CLIENT;
+        LessonCluster.CommandResult result = cluster.run(name == null ? command : command + " -o json", mode);
+        view.showCommandResult(
+                name == null ? result.output() : captureVersion(name, result.output()), result.errorSummary());
+        int expectedCode = parts.group(3) == null ? 0 : Integer.parseInt(parts.group(3));
+        String expectedOutput = parts.group(5);
         if (isStopped.getAsBoolean()) {
             return;
-        } else if (ran.code() != code) {
-            String how = ran.code() == 0 ? "succeeded." : ran.error() == null ? "failed." : "failed: " + ran.problem();
-            throw unexpected("'" + command + "' " + how);
-        } else if (printed != null && !printed.equals(ran.printed())) {
-            throw unexpected("'" + command + "' printed '" + ran.printed() + "', not '" + printed + "'.");
+        } else if (result.exitCode() != expectedCode) {
+            String outcome = result.exitCode() == 0
+                    ? "succeeded."
+                    : result.error() == null ? "failed." : "failed: " + result.errorSummary();
+            throw unexpectedBehaviorError("'" + command + "' " + outcome);
+        } else if (expectedOutput != null && !expectedOutput.equals(result.output())) {
+            throw unexpectedBehaviorError(
+                    "'" + command + "' printed '" + result.output() + "', not '" + expectedOutput + "'.");
         }
     }
 
@@ -221,12 +235,12 @@ public final class LessonRunner {
      *
      * @return the line that the write would print in a terminal, or an empty string if the output has no version
      */
-    private String keepVersion(String name, String json) {
-        Matcher version = VERSION.matcher(json);
+    private String captureVersion(String name, String json) {
+        Matcher version = VERSION_PATTERN.matcher(json);
         if (!version.find()) {
             return "";
         }
-        cast.name(name, version.group(1));
+        variables.set(name, version.group(1));
         return "ok  version " + version.group(1);
     }
 
@@ -235,10 +249,10 @@ public final class LessonRunner {
      *
      * @param detail a sentence that describes what happened
      */
-    private UserException unexpected(String what) {
+    private UserException unexpectedBehaviorError(String detail) {
         return new UserException(
                 ExitCode.EXPECTATION,
-                "The cluster did not behave as this lesson expects: " + what,
+                "The cluster did not behave as this lesson expects: " + detail,
                 "it is set right again; to start over: kvctl lesson " + lesson.name());
     }
 }

@@ -23,48 +23,48 @@ import kvctl.text.UserException;
  * {@code lessons.txt} lists them all.
  */
 final class LessonVariables {
-    static final String KEY = "lesson";
+    static final String LESSON_KEY = "lesson";
 
-    private static final int LEAST = 3;
-    private static final Pattern NAME = Pattern.compile("\\{(\\w+)}");
-    private static final List<String> NUMBERS = List.of("two", "three", "four", "five", "six", "seven");
+    private static final int MIN_GROUP_SIZE = 3;
+    private static final Pattern VARIABLE_PATTERN = Pattern.compile("\\{(\\w+)}");
+    private static final List<String> NUMBER_WORDS = List.of("two", "three", "four", "five", "six", "seven");
 
     /** The list variables that expand to a single comma-separated argument in a command. */
-    private static final Set<String> SIDES = Set.of("half", "rest", "minority");
+    private static final Set<String> COMMA_SEPARATED_VARIABLES = Set.of("half", "rest", "minority");
 
     private final LessonCluster cluster;
-    private final LessonFixture stage;
+    private final LessonFixture fixture;
     private final ShardMap.Group group;
-    private final Map<String, List<String>> names = new HashMap<>();
+    private final Map<String, List<String>> bindings = new HashMap<>();
 
     /**
      * Binds the lesson variables from the current state of the cluster.
      *
      * @throws UserException if the group that stores the lesson key is too small or has no leader
      */
-    LessonVariables(LessonCluster cluster, LessonFixture stage) {
+    LessonVariables(LessonCluster cluster, LessonFixture fixture) {
         this.cluster = cluster;
-        this.stage = stage;
-        ShardMap map = cluster.map();
-        int shard = Shards.forKey(Bytes.of(KEY), map.shardGroups().length);
+        this.fixture = fixture;
+        ShardMap map = cluster.shardMap();
+        int shard = Shards.forKey(Bytes.of(LESSON_KEY), map.shardGroups().length);
         group = map.group(map.shardGroups()[shard]);
-        String leader = group == null || group.nodeIds().size() < LEAST ? null : leader();
+        String leader = group == null || group.nodeIds().size() < MIN_GROUP_SIZE ? null : awaitLeader();
         if (leader == null) {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "Lessons need a group of at least three nodes with a leader.",
                     "kvctl cluster up");
         }
-        cluster.requireRelease(group.nodeIds());
+        cluster.requireCompatibleRelease(group.nodeIds());
         List<String> followers = group.nodeIds().stream()
                 .map(map::nodeName)
                 .filter(node -> !node.equals(leader))
                 .toList();
-        cast(leader, followers);
-        name("shard", Integer.toString(shard));
-        name("group", group.name());
-        name("lock", "{" + KEY + "}:lock");
-        name(
+        bindNodeRoles(leader, followers);
+        set("shard", Integer.toString(shard));
+        set("group", group.name());
+        set("lock", "{" + LESSON_KEY + "}:lock");
+        set(
                 "id",
                 new RequestId(
                                 System.currentTimeMillis(),
@@ -74,33 +74,33 @@ final class LessonVariables {
         map.dataGroups().stream()
                 .filter(each -> each.groupId() != group.groupId())
                 .findFirst()
-                .ifPresent(each -> name("other", each.name()));
+                .ifPresent(each -> set("other", each.name()));
     }
 
-    private void cast(String leader, List<String> followers) {
+    private void bindNodeRoles(String leader, List<String> followers) {
         int size = followers.size() + 1;
         int half = size / 2;
         List<String> minority = new ArrayList<>(followers.subList(0, size - group.majority() - 1));
         minority.add(0, leader);
-        name("leader", leader);
-        name("one", followers.get(0));
-        name("two", followers.get(half));
-        name("size", word(size));
-        name("majority", word(group.majority()));
-        names.put("followers", followers);
-        names.put("half", followers.subList(0, half));
-        names.put("rest", followers.subList(half, followers.size()));
-        names.put("spare", followers.subList(1, followers.size()));
-        names.put("minority", minority);
+        set("leader", leader);
+        set("one", followers.get(0));
+        set("two", followers.get(half));
+        set("size", spellNumber(size));
+        set("majority", spellNumber(group.majority()));
+        bindings.put("followers", followers);
+        bindings.put("half", followers.subList(0, half));
+        bindings.put("rest", followers.subList(half, followers.size()));
+        bindings.put("spare", followers.subList(1, followers.size()));
+        bindings.put("minority", minority);
     }
 
     /** Sets the value of a lesson variable. */
-    void name(String name, String value) {
-        names.put(name, List.of(value));
+    void set(String name, String value) {
+        bindings.put(name, List.of(value));
     }
 
-    private static String word(int number) {
-        return number - 2 < NUMBERS.size() ? NUMBERS.get(number - 2) : Integer.toString(number);
+    private static String spellNumber(int number) {
+        return number - 2 < NUMBER_WORDS.size() ? NUMBER_WORDS.get(number - 2) : Integer.toString(number);
     }
 
     int groupId() {
@@ -108,8 +108,8 @@ final class LessonVariables {
     }
 
     /** Expands the variables in text meant for people, formatting lists like "n1, n2 and n3". */
-    String inSentence(String text) {
-        return replace(
+    String expandInText(String text) {
+        return expand(
                 text,
                 (name, values) -> values.size() < 2
                         ? String.join("", values)
@@ -118,35 +118,37 @@ final class LessonVariables {
     }
 
     /** Expands the variables in a command or assertion, joining lists with spaces or commas. */
-    String inCommand(String text) {
-        return replace(text, (name, values) -> String.join(SIDES.contains(name) ? "," : " ", values));
+    String expandInCommand(String text) {
+        return expand(
+                text, (name, values) -> String.join(COMMA_SEPARATED_VARIABLES.contains(name) ? "," : " ", values));
     }
 
-    private String replace(String text, BiFunction<String, List<String>, String> joined) {
-        StringBuilder named = new StringBuilder();
+    private String expand(String text, BiFunction<String, List<String>, String> formatter) {
+        StringBuilder expanded = new StringBuilder();
         int end = 0;
-        for (Matcher name = NAME.matcher(text); name.find(); end = name.end()) {
-            named.append(text, end, name.start()).append(joined.apply(name.group(1), values(name.group(1))));
+        for (Matcher matcher = VARIABLE_PATTERN.matcher(text); matcher.find(); end = matcher.end()) {
+            expanded.append(text, end, matcher.start())
+                    .append(formatter.apply(matcher.group(1), resolve(matcher.group(1))));
         }
-        return named.append(text, end, text.length()).toString();
+        return expanded.append(text, end, text.length()).toString();
     }
 
-    private List<String> values(String name) {
+    private List<String> resolve(String name) {
         return switch (name) {
-            case "now" -> List.of(Objects.requireNonNullElse(leader(), "nobody"));
-            case "faults" -> stage.faults();
-            default -> names.get(name);
+            case "now" -> List.of(Objects.requireNonNullElse(awaitLeader(), "nobody"));
+            case "faults" -> fixture.activeFaultIds();
+            default -> bindings.get(name);
         };
     }
 
     /** Waits until the group has a leader and returns its name, or null if none is elected in time. */
-    private String leader() {
+    private String awaitLeader() {
         String[] found = new String[1];
         cluster.await(() -> {
-            ClusterSnapshot now = cluster.look();
-            int leaderId = now.leader(group.groupId());
-            found[0] = leaderId == 0 ? null : now.map().nodeName(leaderId);
-            return leaderId != 0 || now.quorum(group).rolesUnknown();
+            ClusterSnapshot snapshot = cluster.captureState();
+            int leaderId = snapshot.leaderId(group.groupId());
+            found[0] = leaderId == 0 ? null : snapshot.map().nodeName(leaderId);
+            return leaderId != 0 || snapshot.quorumHealth(group).rolesUnknown();
         });
         return found[0];
     }

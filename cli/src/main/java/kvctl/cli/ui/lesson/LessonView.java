@@ -10,10 +10,10 @@ public interface LessonView {
     /**
      * The user's choice to continue, restart or quit the lesson, made after a step or instead of answering a question.
      */
-    enum Wish {
-        GO_ON,
-        AGAIN,
-        END
+    enum Navigation {
+        CONTINUE,
+        RESTART,
+        QUIT
     }
 
     /**
@@ -22,56 +22,56 @@ public interface LessonView {
      * @param guess the 1-based number of the selected choice, 0 if the input was not a choice, or null if the user did
      *     not guess
      */
-    record Reply(Wish wish, Integer guess) {}
+    record QuestionReply(Navigation navigation, Integer guess) {}
 
     /**
      * Asks the user for permission to repair the cluster before the lesson starts.
      *
      * @param problem a sentence that describes what is wrong with the cluster
      */
-    boolean agreesToMend(String problem);
+    boolean confirmRepair(String problem);
 
     /**
      * Signals the start of a lesson.
      *
      * @param groupId the id of the group that the lesson is about
      */
-    void begin(String title, int groupId);
+    void startLesson(String title, int groupId);
 
     /**
      * Signals the start of a step.
      *
      * @param number the 1-based number of the step
      */
-    void step(int number, int steps);
+    void startStep(int number, int stepCount);
 
-    void say(String text);
+    void showText(String text);
 
     /** Shows a multiple-choice question and waits for the user's guess. */
-    Reply ask(String question, List<String> choices);
+    QuestionReply askQuestion(String question, List<String> choices);
 
     /** Shows a command that is about to run. */
-    void runs(String command);
+    void showCommand(String command);
 
     /**
      * Shows the result of the last command.
      *
      * @param error the first line of the error message, or null if there was no error
      */
-    void ran(String printed, String error);
+    void showCommandResult(String output, String error);
 
     /**
      * Reveals the correct answer to the last question.
      *
      * @param verdict the feedback on the user's guess, or empty if there was no guess
      */
-    void answer(int number, String choice, String verdict);
+    void revealAnswer(int number, String choice, String verdict);
 
     /** Waits until the user has finished the current step, and returns what to do next. */
-    Wish next();
+    Navigation awaitNextStep();
 
     /** Returns whether this view shows the cluster visualization, in which case elections run in slow motion. */
-    default boolean seesPicture() {
+    default boolean hasVisualization() {
         return false;
     }
 
@@ -80,10 +80,10 @@ public interface LessonView {
      *
      * @param condition the condition that the nodes must confirm, or null once they have confirmed it
      */
-    default void awaits(String claim) {}
+    default void showWaitingFor(String condition) {}
 
     /** Freezes the visualization until the next command, so that a transient state can be discussed. */
-    default void holdPicture() {}
+    default void freezeVisualization() {}
 
     /** Switches the visualization from the Raft group to the shards. */
     default void showShards() {}

@@ -14,150 +14,152 @@ import kvctl.cli.core.shell.Shell;
 
 /** Presents a lesson as text in a terminal, and reads guesses from the keyboard or from a pipe. */
 final class TerminalLessonView implements LessonView {
-    private static final long STEP_MS = 30;
-    private static final String GO_ON = "Enter: next · b: repeat · a: start over · q: quit";
+    private static final long INPUT_POLL_INTERVAL_MS = 30;
+    private static final String NEXT_STEP_PROMPT = "Enter: next · b: repeat · a: start over · q: quit";
 
     private final Shell shell;
     private final Console console;
     private final BooleanSupplier isStopped;
 
     /** The lines printed during the current step, kept so that the user can repeat them. */
-    private final List<String> said = new ArrayList<>();
+    private final List<String> stepLines = new ArrayList<>();
 
     /**
      * True if the lesson runs without prompting or waiting for input, because of {@code --auto} or because the input
      * has ended.
      */
-    private boolean isAlone;
+    private boolean isUnattended;
 
     /**
      * Creates a view on the shell's console.
      *
      * @param isStopped returns true once the user has asked to stop the lesson
      */
-    TerminalLessonView(Shell shell, boolean isAlone, BooleanSupplier isStopped) {
+    TerminalLessonView(Shell shell, boolean isUnattended, BooleanSupplier isStopped) {
         this.shell = shell;
         this.console = shell.console();
-        this.isAlone = isAlone;
+        this.isUnattended = isUnattended;
         this.isStopped = isStopped;
     }
 
     /** Asks for permission only on an interactive terminal, because piped input contains nothing but guesses. */
     @Override
-    public boolean agreesToMend(String problem) {
-        if (isAlone || !console.inIsTty()) {
-            line(problem + " It is set right first.\n");
+    public boolean confirmRepair(String problem) {
+        if (isUnattended || !console.inIsTty()) {
+            printLine(problem + " It is set right first.\n");
             return true;
         }
-        line(problem);
-        String typed = typed("Enter: set it right · q: quit");
-        return typed == null || !typed.matches("q|no?");
+        printLine(problem);
+        String input = promptForInput("Enter: set it right · q: quit");
+        return input == null || !input.matches("q|no?");
     }
 
     @Override
-    public void begin(String title, int groupId) {
-        line(console.paint(Color.BOLD, title));
+    public void startLesson(String title, int groupId) {
+        printLine(console.colorize(Color.BOLD, title));
     }
 
     @Override
-    public void step(int number, int steps) {
-        said.clear();
+    public void startStep(int number, int stepCount) {
+        stepLines.clear();
     }
 
     @Override
-    public void say(String text) {
-        tell("");
-        int columns = console.outIsTty() ? console.columns() : Integer.MAX_VALUE;
+    public void showText(String text) {
+        printAndRecord("");
+        int columns = console.outIsTty() ? console.widthOrDefault() : Integer.MAX_VALUE;
         boolean fits = text.lines().allMatch(line -> line.length() <= columns);
-        (fits ? text.lines().toList() : TextWidth.wrapped(text, columns)).forEach(this::tell);
+        (fits ? text.lines().toList() : TextWidth.wrap(text, columns)).forEach(this::printAndRecord);
     }
 
     @Override
-    public Reply ask(String question, List<String> choices) {
-        say(question);
+    public QuestionReply askQuestion(String question, List<String> choices) {
+        showText(question);
         for (int i = 0; i < choices.size(); i++) {
-            tell("  " + (i + 1) + "  " + choices.get(i));
+            printAndRecord("  " + (i + 1) + "  " + choices.get(i));
         }
-        String typed;
+        String input;
         do {
-            typed = typed("Your guess, 1 to " + choices.size() + ":");
-        } while (typed != null && console.inIsTty() && isSlip(typed, choices.size()));
-        return new Reply(wish(typed), typed == null ? null : number(typed));
+            input = promptForInput("Your guess, 1 to " + choices.size() + ":");
+        } while (input != null && console.inIsTty() && isInvalidChoice(input, choices.size()));
+        return new QuestionReply(parseNavigation(input), input == null ? null : parseChoice(input));
     }
 
     /** Parses the input as a choice number, or returns 0 if it is any other text. */
-    private static int number(String typed) {
-        return typed.matches("[0-9]{1,3}") ? Integer.parseInt(typed) : 0;
+    private static int parseChoice(String input) {
+        return input.matches("[0-9]{1,3}") ? Integer.parseInt(input) : 0;
     }
 
-    private static boolean isSlip(String typed, int choices) {
-        return wish(typed) == Wish.GO_ON && (number(typed) == 0 || number(typed) > choices);
+    private static boolean isInvalidChoice(String input, int choices) {
+        return parseNavigation(input) == Navigation.CONTINUE
+                && (parseChoice(input) == 0 || parseChoice(input) > choices);
     }
 
-    private static Wish wish(String typed) {
-        return "a".equals(typed) ? Wish.AGAIN : "q".equals(typed) ? Wish.END : Wish.GO_ON;
+    private static Navigation parseNavigation(String input) {
+        return "a".equals(input) ? Navigation.RESTART : "q".equals(input) ? Navigation.QUIT : Navigation.CONTINUE;
     }
 
     @Override
-    public void runs(String command) {
-        tell("");
-        tell("  " + console.paint(Color.CYAN, "kvctl " + command));
+    public void showCommand(String command) {
+        printAndRecord("");
+        printAndRecord("  " + console.colorize(Color.CYAN, "kvctl " + command));
     }
 
     /** Prints only the command's output, because the command has already reported its own error. */
     @Override
-    public void ran(String printed, String error) {
-        printed.lines().forEach(each -> tell("  " + each));
+    public void showCommandResult(String output, String error) {
+        output.lines().forEach(each -> printAndRecord("  " + each));
     }
 
     @Override
-    public void answer(int number, String choice, String verdict) {
-        line("");
+    public void revealAnswer(int number, String choice, String verdict) {
+        printLine("");
         String text = (verdict + " The answer is " + number + ": " + choice).strip();
-        line(console.paint(verdict.equals(LessonRunner.WRONG) ? Color.YELLOW : Color.GREEN, text));
+        printLine(
+                console.colorize(verdict.equals(LessonRunner.WRONG_GUESS_VERDICT) ? Color.YELLOW : Color.GREEN, text));
     }
 
     @Override
-    public Wish next() {
-        String typed = typed(GO_ON);
-        while ("b".equals(typed)) {
-            said.forEach(this::line);
-            typed = typed(GO_ON);
+    public Navigation awaitNextStep() {
+        String input = promptForInput(NEXT_STEP_PROMPT);
+        while ("b".equals(input)) {
+            stepLines.forEach(this::printLine);
+            input = promptForInput(NEXT_STEP_PROMPT);
         }
-        return wish(typed);
+        return parseNavigation(input);
     }
 
     /**
      * Prompts for a line of input. Returns null if the lesson is unattended or the input has ended, and "q" if the
      * lesson was stopped.
      */
-    private String typed(String question) {
+    private String promptForInput(String question) {
         if (isStopped.getAsBoolean()) {
             return "q";
         }
-        if (isAlone) {
+        if (isUnattended) {
             return null;
         }
         if (console.inIsTty()) {
-            shell.note("\n" + question);
+            shell.printInfo("\n" + question);
         }
-        while (console.inIsTty() && !hasTyped()) {
-            shell.pause(STEP_MS); // Poll for input, because Ctrl-C cannot interrupt a blocking read.
+        while (console.inIsTty() && !isInputAvailable()) {
+            shell.sleep(INPUT_POLL_INTERVAL_MS); // Poll for input, because Ctrl-C cannot interrupt a blocking read.
             if (isStopped.getAsBoolean()) {
                 return "q";
             }
         }
-        String typed;
+        String input;
         try {
-            typed = ConfirmPrompt.line(console);
+            input = ConfirmPrompt.readLine(console);
         } catch (IOException e) {
-            typed = null; // An earlier command in the same script consumed standard input and closed it.
+            input = null; // An earlier command in the same script consumed standard input and closed it.
         }
-        isAlone = typed == null;
-        return typed == null ? null : typed.strip().toLowerCase(Locale.ROOT);
+        isUnattended = input == null;
+        return input == null ? null : input.strip().toLowerCase(Locale.ROOT);
     }
 
-    private boolean hasTyped() {
+    private boolean isInputAvailable() {
         try {
             return console.in().available() > 0;
         } catch (IOException e) {
@@ -165,13 +167,13 @@ final class TerminalLessonView implements LessonView {
         }
     }
 
-    private void tell(String text) {
-        said.add(text);
-        line(text);
+    private void printAndRecord(String text) {
+        stepLines.add(text);
+        printLine(text);
     }
 
-    private void line(String text) {
-        console.line(text);
+    private void printLine(String text) {
+        console.println(text);
         console.flush();
     }
 }

@@ -15,7 +15,7 @@ final class WebLessonView implements LessonView {
     private final Consumer<String> slides;
     private final BlockingQueue<String> replies = new ArrayBlockingQueue<>(2);
 
-    private String view = "";
+    private String visualizationId = "";
     private int step;
     private String text = "One moment …";
     private List<String> choices = List.of();
@@ -24,20 +24,20 @@ final class WebLessonView implements LessonView {
     private String verdict = "";
     private String command = "";
     private String result = "";
-    private String awaited;
-    private boolean holds;
+    private String awaitedCondition;
+    private boolean isFrozen;
 
     /**
      * The state sent to the web UI: {@code agree}, {@code guess} or {@code next} while waiting for user input,
      * {@code done} or {@code failed} once the lesson has ended, and empty otherwise.
      */
-    private String waits = "";
+    private String promptState = "";
 
     /**
      * The sequence number of the current prompt. Replies must carry it, so that a double click does not also answer the
      * next prompt.
      */
-    private int turn;
+    private int promptNumber;
 
     private volatile boolean isStopped;
 
@@ -49,7 +49,7 @@ final class WebLessonView implements LessonView {
     WebLessonView(Lesson lesson, Consumer<String> slides) {
         this.lesson = lesson;
         this.slides = slides;
-        show();
+        publishSlide();
     }
 
     /**
@@ -57,10 +57,10 @@ final class WebLessonView implements LessonView {
      *
      * @param input the number of the selected choice, or {@code next}
      */
-    synchronized void reply(int toTurn, String word) {
-        if (toTurn == turn && !waits.isEmpty()) {
-            waits = "";
-            replies.offer(word);
+    synchronized void submitReply(int replyPromptNumber, String input) {
+        if (replyPromptNumber == promptNumber && !promptState.isEmpty()) {
+            promptState = "";
+            replies.offer(input);
         }
     }
 
@@ -68,8 +68,8 @@ final class WebLessonView implements LessonView {
     synchronized void stop() {
         isStopped = true;
         replies.offer("");
-        if (!waits.equals("done") && !waits.equals("failed")) {
-            end("", "The lesson ends, and the cluster is set right …");
+        if (!promptState.equals("done") && !promptState.equals("failed")) {
+            showFinalSlide("", "The lesson ends, and the cluster is set right …");
         }
     }
 
@@ -82,22 +82,22 @@ final class WebLessonView implements LessonView {
      *
      * @param outcome {@code done} or {@code failed}, or empty if the lesson was stopped
      */
-    synchronized void end(String how, String sentence) {
-        step(0, 0);
+    synchronized void showFinalSlide(String outcome, String sentence) {
+        startStep(0, 0);
         text = sentence;
         command = "";
         result = "";
-        awaited = null;
-        holds = false;
-        waits = how;
-        show();
+        awaitedCondition = null;
+        isFrozen = false;
+        promptState = outcome;
+        publishSlide();
     }
 
-    private String await(String what) {
+    private String awaitReply(String promptKind) {
         synchronized (this) {
-            waits = what;
-            turn++;
-            show();
+            promptState = promptKind;
+            promptNumber++;
+            publishSlide();
         }
         try {
             return isStopped ? "" : replies.take();
@@ -109,20 +109,20 @@ final class WebLessonView implements LessonView {
     }
 
     @Override
-    public boolean agreesToMend(String problem) {
+    public boolean confirmRepair(String problem) {
         text = problem;
-        await("agree");
-        say("The cluster is set right …");
+        awaitReply("agree");
+        showText("The cluster is set right …");
         return !isStopped;
     }
 
     @Override
-    public void begin(String title, int groupId) {
-        view = Integer.toString(groupId);
+    public void startLesson(String title, int groupId) {
+        visualizationId = Integer.toString(groupId);
     }
 
     @Override
-    public void step(int number, int steps) {
+    public void startStep(int number, int stepCount) {
         step = number;
         choices = List.of();
         guess = 0;
@@ -131,27 +131,27 @@ final class WebLessonView implements LessonView {
     }
 
     @Override
-    public void say(String said) {
-        text = said;
-        show();
+    public void showText(String newText) {
+        text = newText;
+        publishSlide();
     }
 
     @Override
-    public Reply ask(String question, List<String> offered) {
+    public QuestionReply askQuestion(String question, List<String> offered) {
         text = question;
         choices = offered;
-        String word = await("guess");
-        guess = word.matches("[1-9]") ? Integer.parseInt(word) : 0;
-        holds = false;
-        show();
-        return new Reply(isStopped ? Wish.END : Wish.GO_ON, guess == 0 ? null : guess);
+        String input = awaitReply("guess");
+        guess = input.matches("[1-9]") ? Integer.parseInt(input) : 0;
+        isFrozen = false;
+        publishSlide();
+        return new QuestionReply(isStopped ? Navigation.QUIT : Navigation.CONTINUE, guess == 0 ? null : guess);
     }
 
     @Override
-    public void runs(String line) {
+    public void showCommand(String line) {
         command = line;
         result = "…";
-        show();
+        publishSlide();
     }
 
     /**
@@ -159,54 +159,54 @@ final class WebLessonView implements LessonView {
      * visualization already shows the same information.
      */
     @Override
-    public void ran(String printed, String error) {
+    public void showCommandResult(String output, String error) {
         boolean isValue = command.startsWith("get ");
-        result = error != null ? error : isValue ? printed : "done";
-        show();
+        result = error != null ? error : isValue ? output : "done";
+        publishSlide();
     }
 
     @Override
-    public void answer(int number, String choice, String ofGuess) {
+    public void revealAnswer(int number, String choice, String newVerdict) {
         answer = number;
-        verdict = ofGuess;
+        verdict = newVerdict;
     }
 
     @Override
-    public Wish next() {
-        await("next");
+    public Navigation awaitNextStep() {
+        awaitReply("next");
         if (step == lesson.steps().size()) {
-            holds = false;
-            say("The cluster is set right again …");
+            isFrozen = false;
+            showText("The cluster is set right again …");
         }
-        return isStopped ? Wish.END : Wish.GO_ON;
+        return isStopped ? Navigation.QUIT : Navigation.CONTINUE;
     }
 
     @Override
-    public boolean seesPicture() {
+    public boolean hasVisualization() {
         return true;
     }
 
     @Override
-    public void awaits(String claim) {
-        awaited = claim;
-        show();
+    public void showWaitingFor(String condition) {
+        awaitedCondition = condition;
+        publishSlide();
     }
 
     @Override
-    public void holdPicture() {
-        holds = true;
+    public void freezeVisualization() {
+        isFrozen = true;
     }
 
     @Override
     public void showShards() {
-        view = "shards";
+        visualizationId = "shards";
     }
 
-    private synchronized void show() {
+    private synchronized void publishSlide() {
         Json json = new Json().open('{');
         json.name("name").text(lesson.name()).name("title").text(lesson.title());
         json.name("step").number(step).name("steps").number(lesson.steps().size());
-        json.name("view").text(view).name("holds").bool(holds);
+        json.name("view").text(visualizationId).name("holds").bool(isFrozen);
         json.name("text").text(text).name("choices").open('[');
         choices.forEach(json::text);
         json.close(']').name("guess").number(guess).name("answer").number(answer);
@@ -215,8 +215,8 @@ final class WebLessonView implements LessonView {
                 .name("command")
                 .text(command)
                 .name("result")
-                .text(awaited == null ? result : "waiting until " + awaited + " …");
-        json.name("waits").text(waits).name("turn").number(turn);
+                .text(awaitedCondition == null ? result : "waiting until " + awaitedCondition + " …");
+        json.name("waits").text(promptState).name("turn").number(promptNumber);
         slides.accept(json.close('}').toString());
     }
 }

@@ -9,7 +9,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Keys;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Consistency;
 import kvctl.cli.core.shell.Shell;
@@ -50,32 +50,32 @@ public final class ExplainCommand {
      * How long to wait for the remaining followers to appear in the trace. The response waits only for a majority, but
      * the other followers usually acknowledge the entry right afterwards.
      */
-    private static final long COPIES_MS = 400;
+    private static final long FOLLOWER_ACK_WAIT_MS = 400;
 
-    private static final long LOOK_MS = 20;
+    private static final long POLL_INTERVAL_MS = 20;
 
     /**
      * How long to wait for each node when diagnosing a failed request. The timeout is generous because a slow node may
      * be the only one that knows about the entry.
      */
-    private static final long LATE_MS = 5_000;
+    private static final long DIAGNOSIS_TIMEOUT_MS = 5_000;
 
-    private static final long WARM_MS = 100;
+    private static final long WARMUP_TIMEOUT_MS = 100;
 
     private final Shell shell;
-    private String verb;
-    private String keyWord;
+    private String operation;
+    private String keyArg;
 
     /** The value argument as typed, or null for a read. */
-    private String valueWord;
+    private String valueArg;
 
     public ExplainCommand(Shell shell) {
         this.shell = shell;
     }
 
     @Command(header = "Write a value, and show each step with its time.")
-    final class Write implements Callable<Integer> {
-        private final CommandTable.Row row;
+    final class WriteSubcommand implements Callable<Integer> {
+        private final CommandTable.CommandInfo row;
 
         @Parameters(index = "0", paramLabel = "KEY", description = "The key, 1 to 1024 bytes.")
         private String key;
@@ -83,28 +83,29 @@ public final class ExplainCommand {
         @Parameters(index = "1", paramLabel = "VALUE", description = "The value, or the text to add.")
         private String value;
 
-        Write(CommandTable.Row row) {
+        WriteSubcommand(CommandTable.CommandInfo row) {
             this.row = row;
         }
 
         @Spec
-        void describe(CommandSpec spec) {
+        void addUsageExample(CommandSpec spec) {
             spec.usageMessage().footer("  See where the time goes:", "    kvctl " + row.name() + " city Delhi");
         }
 
         @Override
         public Integer call() {
             if (value.equals("-")) {
-                throw UserException.usage("'explain' does not read standard input.", "kvctl " + row.word() + " does");
+                throw UserException.usage(
+                        "'explain' does not read standard input.", "kvctl " + row.simpleName() + " does");
             }
-            return explain(row.word(), key, value);
+            return explain(row.simpleName(), key, value);
         }
     }
 
     @Command(
             header = "Read a key, and show each step with its time.",
             footer = {"  See where the time goes:", "    kvctl explain get city"})
-    final class Read implements Callable<Integer> {
+    final class ReadSubcommand implements Callable<Integer> {
         @Parameters(paramLabel = "KEY", description = "The key, 1 to 1024 bytes.")
         private String key;
 
@@ -114,44 +115,49 @@ public final class ExplainCommand {
         }
     }
 
-    private int explain(String does, String keyTyped, String valueTyped) {
-        verb = does;
-        keyWord = keyTyped;
-        valueWord = valueTyped;
-        shell.refuseRaw("explain");
-        byte[] key = Keys.of(keyWord);
-        byte[] value = valueWord == null ? null : Bytes.of(valueWord);
-        ShardMap map = shell.connection().freshMap();
+    private int explain(String operationName, String keyText, String valueText) {
+        operation = operationName;
+        keyArg = keyText;
+        valueArg = valueText;
+        shell.rejectRawFormat("explain");
+        byte[] key = Keys.parse(keyArg);
+        byte[] value = valueArg == null ? null : Bytes.of(valueArg);
+        ShardMap map = shell.connection().fetchMap();
         ShardMap.Group group = map.group(map.shardGroups()[Shards.forKey(key, map.shardGroups().length)]);
-        int followers = tellers(map, group) - 1;
+        int followers = countTracingNodes(map, group) - 1;
 
-        long wayId = ThreadLocalRandom.current().nextLong() | 1;
+        long traceId = ThreadLocalRandom.current().nextLong() | 1;
         AtomicLong endNs = new AtomicLong();
-        Connection connection = shell.client();
-        warm(connection, key);
+        Connection connection = shell.dataConnection();
+        warmUp(connection, key);
         long startNs = System.nanoTime();
-        CompletableFuture<Result> answer =
-                connection.ask(client -> CompletableFuture.completedFuture(Ways.send(client, wayId, verb, key, value)
+        CompletableFuture<Result> response = connection.call(
+                client -> CompletableFuture.completedFuture(Ways.send(client, traceId, operation, key, value)
                         .whenComplete((result, error) -> endNs.set(System.nanoTime()))));
         Result result;
         try {
-            result = value == null ? connection.await(answer) : connection.answer(verb, key, answer);
+            result = value == null ? connection.await(response) : connection.awaitWrite(operation, key, response);
         } catch (KvException e) {
-            throw unfinished(e, wayId, map, group);
+            throw explainFailure(e, traceId, map, group);
         }
-        Way way = way(result.nodeId(), wayId, followers);
-        show(key, map, result, way, TraceRenderer.spans(way, result.nodeId(), (endNs.get() - startNs) / 1_000));
+        Way trace = fetchTrace(result.nodeId(), traceId, followers);
+        printResult(
+                key,
+                map,
+                result,
+                trace,
+                TraceRenderer.toSpans(trace, result.nodeId(), (endNs.get() - startNs) / 1_000));
         if (value == null && !result.done()) {
-            throw connection.notFound(key, result);
+            throw connection.keyNotFoundError(key, result);
         }
         return 0;
     }
 
     /** Performs one untraced read first, so that JVM class loading is not included in the measured time. */
-    private static void warm(Connection connection, byte[] key) {
-        connection.ask(client -> Ways.send(client, 0, "get", key, null)
+    private static void warmUp(Connection connection, byte[] key) {
+        connection.call(client -> Ways.send(client, 0, "get", key, null)
                 .handle((result, error) -> true)
-                .completeOnTimeout(true, WARM_MS, TimeUnit.MILLISECONDS));
+                .completeOnTimeout(true, WARMUP_TIMEOUT_MS, TimeUnit.MILLISECONDS));
     }
 
     /**
@@ -161,63 +167,63 @@ public final class ExplainCommand {
      * @throws UserException if a node runs a release without tracing. That node would close the connection and leave
      *     the outcome of a write unknown, so the request must not be sent.
      */
-    private int tellers(ShardMap map, ShardMap.Group group) {
+    private int countTracingNodes(ShardMap map, ShardMap.Group group) {
         List<Integer> ids = group.nodeIds();
-        List<KvException> problems = NodePollResult.ofEach(
+        List<KvException> problems = NodePollResult.queryNodes(
                 shell.connection(),
                 ids,
-                (client, id) -> Ways.of(client, id, 0, NodePollResult.QUICK_MS)
-                        .handle((way, error) -> error == null ? null : KvClient.failure(error)));
-        int tellers = 0;
+                (client, id) -> Ways.of(client, id, 0, NodePollResult.SHORT_TIMEOUT_MS)
+                        .handle((trace, error) -> error == null ? null : KvClient.failure(error)));
+        int tracingNodes = 0;
         for (int i = 0; i < ids.size(); i++) {
             int id = ids.get(i);
             KvException problem = problems.get(i);
-            tellers += problem == null ? 1 : 0;
+            tracingNodes += problem == null ? 1 : 0;
             if (problem != null
                     && problem.code() != KvException.Code.TIMED_OUT
                     && shell.connection()
-                            .ask(client -> NodePollResult.askOlder(client, id, NodePollResult.QUICK_MS))
-                            .older()) {
+                            .call(client -> NodePollResult.pollOlderNode(client, id, NodePollResult.SHORT_TIMEOUT_MS))
+                            .isOlderRelease()) {
                 String message = map.nodeName(id) + " runs an older release, which can't explain a request.";
-                throw new UserException(ExitCode.CONFLICT, message, "without the explanation: kvctl " + verb);
+                throw new UserException(ExitCode.CONFLICT, message, "without the explanation: kvctl " + operation);
             }
         }
-        return tellers;
+        return tracingNodes;
     }
 
-    private Way way(int nodeId, long wayId, int followers) {
+    private Way fetchTrace(int nodeId, long traceId, int followers) {
         return shell.poll(
-                COPIES_MS,
-                LOOK_MS,
-                () -> NodePollResult.ofEach(
+                FOLLOWER_ACK_WAIT_MS,
+                POLL_INTERVAL_MS,
+                () -> NodePollResult.queryNodes(
                                 shell.connection(),
                                 List.of(nodeId),
-                                (client, id) -> Ways.of(client, id, wayId, NodePollResult.QUICK_MS)
-                                        .exceptionally(gone -> Way.UNKNOWN))
+                                (client, id) -> Ways.of(client, id, traceId, NodePollResult.SHORT_TIMEOUT_MS)
+                                        .exceptionally(failure -> Way.UNKNOWN))
                         .get(0),
-                way -> way.index() == 0
-                        || way.steps().stream()
+                trace -> trace.index() == 0
+                        || trace.steps().stream()
                                         .filter(step -> step.kind().equals("has"))
                                         .count()
                                 >= followers);
     }
 
-    private void show(byte[] key, ShardMap map, Result result, Way way, List<TraceRenderer.Span> spans) {
+    private void printResult(byte[] key, ShardMap map, Result result, Way trace, List<TraceRenderer.Span> spans) {
         String group = shell.connection().groupName(result.groupId());
-        if (shell.writesTable()) {
-            String end = way.index() != 0
-                    ? "entry " + way.index() + " of term " + way.term()
-                    : result.value() == null ? "nothing" : Keys.name(result.value());
+        if (shell.isTableOutput()) {
+            String outcome = trace.index() != 0
+                    ? "entry " + trace.index() + " of term " + trace.term()
+                    : result.value() == null ? "nothing" : Keys.formatForMessage(result.value());
             String leader = (result.relaxed() == null ? "leader " : "") + result.node();
-            draw(key, List.of("shard " + result.shardId(), group, leader, end), map, spans);
+            printTrace(key, List.of("shard " + result.shardId(), group, leader, outcome), map, spans);
             if (result.attempts() > 1) {
-                shell.note("The request was sent " + result.attempts() + " times; '" + TraceRenderer.TRAVEL
+                shell.printInfo("The request was sent " + result.attempts() + " times; '" + TraceRenderer.NETWORK_LABEL
                         + "' has the time of all attempts.");
             }
-            Consistency.tell(shell, result);
+            Consistency.printFreshness(shell, result);
             return;
         }
-        try (Rows rows = shell.rows(
+        try (RowWriter rows = shell.openRows(
                 "explain",
                 Column.number("shard"),
                 Column.text("group"),
@@ -225,30 +231,30 @@ public final class ExplainCommand {
                 Column.number("term"),
                 Column.text("step"),
                 Column.text("node"),
-                Column.ms("took_ms", "TOOK"),
-                Column.ms("later_ms", "LATER"))) {
+                Column.durationMs("took_ms", "TOOK"),
+                Column.durationMs("later_ms", "LATER"))) {
             for (TraceRenderer.Span span : spans) {
-                rows.row(
+                rows.writeRow(
                         result.shardId(),
                         group,
-                        way.index() == 0 ? null : way.index(),
-                        way.index() == 0 ? null : way.term(),
+                        trace.index() == 0 ? null : trace.index(),
+                        trace.index() == 0 ? null : trace.term(),
                         span.kind(),
                         map.nodeName(span.nodeId()),
-                        span.late() ? null : span.ms(),
-                        span.late() ? span.ms() : null);
+                        span.isAfterResponse() ? null : span.durationMs(),
+                        span.isAfterResponse() ? span.durationMs() : null);
             }
-            if (valueWord == null) {
-                rows.after("value", result.value());
+            if (valueArg == null) {
+                rows.writeTrailingField("value", result.value());
             }
         }
     }
 
-    private void draw(byte[] key, List<String> places, ShardMap map, List<TraceRenderer.Span> spans) {
-        shell.console().line(Keys.name(key) + " -> " + String.join(" -> ", places));
+    private void printTrace(byte[] key, List<String> route, ShardMap map, List<TraceRenderer.Span> spans) {
+        shell.console().println(Keys.formatForMessage(key) + " -> " + String.join(" -> ", route));
         new TraceRenderer(shell.console(), map)
-                .draw(spans, valueWord != null)
-                .forEach(line -> shell.console().line(line));
+                .render(spans, valueArg != null)
+                .forEach(line -> shell.console().println(line));
         shell.console().flush();
     }
 
@@ -256,30 +262,34 @@ public final class ExplainCommand {
      * Builds the exception for a failed request. If a node appended a log entry for the request, adds that entry's
      * replication status to the message and, in table output, prints the partial trace.
      */
-    private RuntimeException unfinished(KvException error, long wayId, ShardMap map, ShardMap.Group group) {
-        List<Way> ways = NodePollResult.ofEach(
+    private RuntimeException explainFailure(KvException error, long traceId, ShardMap map, ShardMap.Group group) {
+        List<Way> traces = NodePollResult.queryNodes(
                 shell.connection(),
                 group.nodeIds(),
-                (client, id) -> Ways.of(client, id, wayId, LATE_MS).exceptionally(gone -> Way.UNKNOWN));
+                (client, id) ->
+                        Ways.of(client, id, traceId, DIAGNOSIS_TIMEOUT_MS).exceptionally(failure -> Way.UNKNOWN));
         int newest = 0;
-        for (int i = 1; i < ways.size(); i++) {
-            newest = ways.get(i).term() > ways.get(newest).term() ? i : newest;
+        for (int i = 1; i < traces.size(); i++) {
+            newest = traces.get(i).term() > traces.get(newest).term() ? i : newest;
         }
-        Way way = ways.get(newest);
-        if (way.index() == 0) {
+        Way trace = traces.get(newest);
+        if (trace.index() == 0) {
             return error;
         }
-        if (shell.writesTable()) {
+        if (shell.isTableOutput()) {
             int nodeId = group.nodeIds().get(newest);
-            String entry = "entry " + way.index() + " of term " + way.term();
-            List<TraceRenderer.Span> spans = TraceRenderer.spans(way, nodeId, -1);
-            draw(Keys.of(keyWord), List.of(group.name(), map.nodeName(nodeId), entry), map, spans);
+            String entry = "entry " + trace.index() + " of term " + trace.term();
+            List<TraceRenderer.Span> spans = TraceRenderer.toSpans(trace, nodeId, -1);
+            printTrace(Keys.parse(keyArg), List.of(group.name(), map.nodeName(nodeId), entry), map, spans);
         }
-        String stands = PendingEntryLocator.text(
-                group, way, NodePollResult.all(shell.connection(), map, id -> Long.MAX_VALUE, LATE_MS));
+        String entryStatus = PendingEntryLocator.describeEntryStatus(
+                group,
+                trace,
+                NodePollResult.pollAll(shell.connection(), map, id -> Long.MAX_VALUE, DIAGNOSIS_TIMEOUT_MS));
         String hint = error.hint()
-                .map(text -> text.replaceFirst("^repeat with", "repeat by '" + verb + "' with"))
+                .map(text -> text.replaceFirst("^repeat with", "repeat by '" + operation + "' with"))
                 .orElse(null);
-        return new UserException(ExitCode.of(error.code().exitCode()), error.getMessage() + " " + stands, hint, error);
+        return new UserException(
+                ExitCode.of(error.code().exitCode()), error.getMessage() + " " + entryStatus, hint, error);
     }
 }

@@ -7,13 +7,13 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
-import kvctl.cli.core.monitor.EntryTexts;
 import kvctl.cli.core.monitor.GroupLogs;
+import kvctl.cli.core.monitor.LogEntryTexts;
 import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.Limits;
@@ -41,14 +41,14 @@ import picocli.CommandLine.Parameters;
             "    kvctl log g1 leader:g1 -n 30"
         })
 public final class LogCommand implements Callable<Integer> {
-    private static final int MOST = 100_000;
-    private static final long STEP_MS = 200;
+    private static final int MAX_ENTRY_COUNT = 100_000;
+    private static final long REFRESH_INTERVAL_MS = 200;
 
     /**
      * The default for {@code -n} in machine-readable output, where the terminal width cannot determine the number of
      * entries.
      */
-    private static final int FEW = 20;
+    private static final int DEFAULT_ENTRY_COUNT = 20;
 
     private final Shell shell;
 
@@ -86,72 +86,74 @@ public final class LogCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        if (count != null && (count < 1 || count > MOST)) {
-            throw UserException.usage("-n must be a number from 1 to " + MOST + ", not " + count + ".", null);
+        if (count != null && (count < 1 || count > MAX_ENTRY_COUNT)) {
+            throw UserException.usage(
+                    "-n must be a number from 1 to " + MAX_ENTRY_COUNT + ", not " + count + ".", null);
         }
-        NodeResolver places = new NodeResolver(shell);
-        ShardMap map = shell.connection().freshMap();
-        List<ShardMap.Group> groups = NodeSelector.groups(map, name);
-        List<String> wanted = node == null
-                ? places.nodes()
-                : new NodeSelector(places, RandomGenerator.getDefault()).select(List.of(node));
-        boolean isDrawn = shell.writesTable();
-        if (follow && !(isDrawn && shell.console().outIsTty())) {
+        NodeResolver resolver = new NodeResolver(shell);
+        ShardMap map = shell.connection().fetchMap();
+        List<ShardMap.Group> groups = NodeSelector.resolveGroups(map, name);
+        List<String> selectedNodes = node == null
+                ? resolver.nodeNames()
+                : new NodeSelector(resolver, RandomGenerator.getDefault()).select(List.of(node));
+        boolean isTableOutput = shell.isTableOutput();
+        if (follow && !(isTableOutput && shell.console().outIsTty())) {
             throw UserException.usage("'log --follow' works on a terminal only.", "kvctl log");
         }
-        if (isDrawn) {
-            draw(map, groups, wanted);
+        if (isTableOutput) {
+            drawLogs(map, groups, selectedNodes);
         } else {
-            write(groups, look(map), contents ? texts(map) : null, wanted);
+            writeRows(groups, pollNodes(map), contents ? fetchEntryTexts(map) : null, selectedNodes);
         }
         return 0;
     }
 
-    private void draw(ShardMap map, List<ShardMap.Group> groups, List<String> wanted) {
-        int drawn = 0;
+    private void drawLogs(ShardMap map, List<ShardMap.Group> groups, List<String> selectedNodes) {
+        int linesDrawn = 0;
         do {
-            Map<ShardMap.Node, NodePollResult> looks = look(map);
-            EntryTexts texts = texts(map);
-            StringBuilder text = new StringBuilder(drawn == 0 ? "" : "\u001b[" + drawn + "A\u001b[J");
-            drawn = 0;
+            Map<ShardMap.Node, NodePollResult> pollResults = pollNodes(map);
+            LogEntryTexts texts = fetchEntryTexts(map);
+            StringBuilder text = new StringBuilder(linesDrawn == 0 ? "" : "\u001b[" + linesDrawn + "A\u001b[J");
+            linesDrawn = 0;
             for (ShardMap.Group group : groups) {
-                List<String> lines = new LogDrawing(shell.console(), map, group, count, texts).draw(looks, wanted);
+                List<String> lines = new RaftLogRenderer(shell.console(), map, group, count, texts)
+                        .render(pollResults, selectedNodes);
                 lines.forEach(line -> text.append(line).append('\n'));
-                drawn += lines.size();
+                linesDrawn += lines.size();
             }
             shell.console().print(text.toString());
             shell.console().flush();
             if (follow) {
-                shell.pause(STEP_MS);
+                shell.sleep(REFRESH_INTERVAL_MS);
             }
         } while (follow);
     }
 
-    private Map<ShardMap.Node, NodePollResult> look(ShardMap map) {
-        return NodePollResult.all(shell.connection(), map, id -> Long.MAX_VALUE, ClusterView.NODE_MS);
+    private Map<ShardMap.Node, NodePollResult> pollNodes(ShardMap map) {
+        return NodePollResult.pollAll(shell.connection(), map, id -> Long.MAX_VALUE, ClusterView.NODE_TIMEOUT_MS);
     }
 
-    private EntryTexts texts(ShardMap map) {
-        int last = Math.min(count == null ? FEW : count, Limits.MAX_ENTRY_SUMMARIES);
+    private LogEntryTexts fetchEntryTexts(ShardMap map) {
+        int last = Math.min(count == null ? DEFAULT_ENTRY_COUNT : count, Limits.MAX_ENTRY_SUMMARIES);
         List<Integer> ids = map.nodes().stream().map(ShardMap.Node::nodeId).toList();
-        return new EntryTexts(
-                NodePollResult.ofEach(shell.connection(), ids, (client, id) -> EntryTexts.ask(client, id, last)));
+        return new LogEntryTexts(NodePollResult.queryNodes(
+                shell.connection(), ids, (client, id) -> LogEntryTexts.fetch(client, id, last)));
     }
 
     /** Collects the logs of a group's replicas from the poll results, omitting nodes that did not respond. */
-    static GroupLogs logs(ShardMap.Group group, Map<ShardMap.Node, NodePollResult> looks) {
-        List<NodeSight.Replica> replicas = looks.values().stream()
-                .map(look -> look.replica(group.groupId()))
+    static GroupLogs collectGroupLogs(ShardMap.Group group, Map<ShardMap.Node, NodePollResult> pollResults) {
+        List<NodeSight.Replica> replicas = pollResults.values().stream()
+                .map(pollResult -> pollResult.replica(group.groupId()))
                 .filter(Objects::nonNull)
                 .toList();
         return GroupLogs.of(replicas, List.of());
     }
 
-    private void write(
+    private void writeRows(
             List<ShardMap.Group> groups,
-            Map<ShardMap.Node, NodePollResult> looks,
-            EntryTexts texts,
-            List<String> wanted) {
+            Map<ShardMap.Node, NodePollResult> pollResults,
+            LogEntryTexts texts,
+            List<String> selectedNodes) {
         List<Column> columns = new ArrayList<>(List.of(
                 Column.text("group"),
                 Column.text("node"),
@@ -162,12 +164,12 @@ public final class LogCommand implements Callable<Integer> {
         if (contents) {
             columns.add(Column.text("contents"));
         }
-        try (Rows rows = shell.rows("log", columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.openRows("log", columns.toArray(Column[]::new))) {
             for (ShardMap.Group group : groups) {
-                GroupLogs logs = logs(group, looks);
-                looks.forEach((place, look) -> {
-                    if (group.nodeIds().contains(place.nodeId()) && wanted.contains(place.name())) {
-                        write(rows, group, place.name(), look, logs, texts);
+                GroupLogs logs = collectGroupLogs(group, pollResults);
+                pollResults.forEach((logNode, pollResult) -> {
+                    if (group.nodeIds().contains(logNode.nodeId()) && selectedNodes.contains(logNode.name())) {
+                        writeNodeRows(rows, group, logNode.name(), pollResult, logs, texts);
                     }
                 });
             }
@@ -178,26 +180,32 @@ public final class LogCommand implements Callable<Integer> {
      * Writes one output row per log entry of a node, or a single row with empty entry columns if the node reports no
      * entries.
      */
-    private void write(
-            Rows rows, ShardMap.Group group, String place, NodePollResult look, GroupLogs logs, EntryTexts texts) {
-        NodeSight.Replica replica = look.replica(group.groupId());
+    private void writeNodeRows(
+            RowWriter rows,
+            ShardMap.Group group,
+            String logNode,
+            NodePollResult pollResult,
+            GroupLogs logs,
+            LogEntryTexts texts) {
+        NodeSight.Replica replica = pollResult.replica(group.groupId());
         List<Object[]> cells = new ArrayList<>();
-        if (replica != null && !look.older()) {
-            long from = Math.max(replica.firstIndex(), replica.lastIndex() - (count == null ? FEW : count) + 1);
-            long lostFrom = logs.lostFrom(replica);
-            long committed = logs.committed(replica);
+        if (replica != null && !pollResult.isOlderRelease()) {
+            long from = Math.max(
+                    replica.firstIndex(), replica.lastIndex() - (count == null ? DEFAULT_ENTRY_COUNT : count) + 1);
+            long lostFrom = logs.firstOverwrittenIndex(replica);
+            long committed = logs.lastCommittedIndex(replica);
             for (long index = from; index <= replica.lastIndex(); index++) {
                 boolean lost = lostFrom != 0 && index >= lostFrom;
                 String state = lost ? "overwritten" : index <= committed ? "committed" : "open";
-                String text = contents ? texts.of(replica, index) : null;
-                cells.add(
-                        new Object[] {group.name(), place, replica.role(), index, replica.termAt(index), state, text});
+                String text = contents ? texts.textAt(replica, index) : null;
+                cells.add(new Object[] {group.name(), logNode, replica.role(), index, replica.termAt(index), state, text
+                });
             }
         }
         if (cells.isEmpty()) {
-            String role = replica != null ? replica.role() : look.isSilent() ? "silent" : "down";
-            cells.add(new Object[] {group.name(), place, role, null, null, null, null});
+            String role = replica != null ? replica.role() : pollResult.isTimedOut() ? "silent" : "down";
+            cells.add(new Object[] {group.name(), logNode, role, null, null, null, null});
         }
-        cells.forEach(row -> rows.row(contents ? row : Arrays.copyOf(row, row.length - 1)));
+        cells.forEach(row -> rows.writeRow(contents ? row : Arrays.copyOf(row, row.length - 1)));
     }
 }

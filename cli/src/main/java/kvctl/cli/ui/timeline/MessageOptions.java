@@ -9,7 +9,7 @@ import picocli.CommandLine.Option;
 /** The options of {@code timeline} that select messages exchanged by external programs. */
 final class MessageOptions {
     @Option(names = "--messages", description = "Show the messages of a cluster of programs, as a sequence diagram.")
-    boolean isWanted;
+    boolean showMessages;
 
     @Option(
             names = "--node",
@@ -33,12 +33,12 @@ final class MessageOptions {
      * @throws UserException if a filter is given without {@code --messages}, or {@code --until} is combined with
      *     {@code --follow}
      */
-    void check(boolean follows) {
-        String given = lanes != null ? "--node" : types != null ? "--type" : until != null ? "--until" : null;
-        if (given != null && !isWanted) {
-            throw UserException.usage(given + " chooses among messages, so it needs --messages.", null);
+    void validate(boolean follow) {
+        String filterOption = lanes != null ? "--node" : types != null ? "--type" : until != null ? "--until" : null;
+        if (filterOption != null && !showMessages) {
+            throw UserException.usage(filterOption + " chooses among messages, so it needs --messages.", null);
         }
-        if (until != null && follows) {
+        if (until != null && follow) {
             throw UserException.usage("--follow shows new messages, so it can't go with --until.", null);
         }
     }
@@ -48,15 +48,15 @@ final class MessageOptions {
      *
      * @throws UserException if a node is unknown
      */
-    MessageFilter filter(List<String> nodes) {
-        Set<String> chosen = lanes == null ? Set.of() : Set.copyOf(lanes);
-        for (String lane : chosen) {
+    MessageFilter toFilter(List<String> nodes) {
+        Set<String> selectedLanes = lanes == null ? Set.of() : Set.copyOf(lanes);
+        for (String lane : selectedLanes) {
             if (!nodes.contains(lane) && !lane.equals(MessageFilter.CLIENTS) && !lane.equals(MessageFilter.SERVICES)) {
                 throw UserException.usage(
                         "There is no node '" + lane + "'.",
                         "--node takes " + String.join(", ", nodes) + ", clients and services");
             }
         }
-        return new MessageFilter(nodes, chosen, types == null ? Set.of() : Set.copyOf(types));
+        return new MessageFilter(nodes, selectedLanes, types == null ? Set.of() : Set.copyOf(types));
     }
 }

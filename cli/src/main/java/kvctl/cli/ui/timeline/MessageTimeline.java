@@ -7,12 +7,12 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
-import kvctl.cli.core.monitor.MessageFiles;
 import kvctl.cli.core.monitor.MessageFilter;
-import kvctl.cli.core.monitor.StageHistory;
-import kvctl.cli.core.monitor.StageHistory.Mark;
+import kvctl.cli.core.monitor.MessageLogReader;
+import kvctl.cli.core.monitor.ProgramClusterHistory;
+import kvctl.cli.core.monitor.ProgramClusterHistory.TimelineMarker;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cluster.local.ClusterDir;
@@ -26,19 +26,19 @@ import kvctl.text.UserException;
  * node.
  */
 final class MessageTimeline {
-    private static final long STEP_MS = 200;
+    private static final long POLL_INTERVAL_MS = 200;
 
     private final Shell shell;
-    private final StageHistory history;
-    private final MessageFiles files;
+    private final ProgramClusterHistory history;
+    private final MessageLogReader files;
     private final MessageFilter filter;
     private final long untilUs;
-    private final long end;
-    private final boolean follows;
-    private final Set<Mark> known = new HashSet<>();
+    private final long endPosition;
+    private final boolean follow;
+    private final Set<TimelineMarker> seenMarkers = new HashSet<>();
     private long fromUs;
-    private long place;
-    private boolean hasFound;
+    private long position;
+    private boolean hasMatches;
     private boolean hasServices;
 
     /**
@@ -46,9 +46,9 @@ final class MessageTimeline {
      *
      * @param sinceMs how far back from now to start, or null to start at the beginning of the log
      */
-    MessageTimeline(Shell shell, MessageOptions options, Long sinceMs, boolean follows) {
-        ClusterDir dir = Target.find(shell.console().env(), shell.settings()).dir();
-        if (!ProgramHostDir.isIn(dir)) {
+    MessageTimeline(Shell shell, MessageOptions options, Long sinceMs, boolean follow) {
+        ClusterDir dir = Target.resolve(shell.console().env(), shell.settings()).dir();
+        if (!ProgramHostDir.existsIn(dir)) {
             throw UserException.usage(
                     dir == null
                             ? "The message log is in the files of a cluster of programs: name the cluster, not its addresses."
@@ -57,13 +57,13 @@ final class MessageTimeline {
                     null);
         }
         this.shell = shell;
-        this.history = new StageHistory(dir);
+        this.history = new ProgramClusterHistory(dir);
         this.files = history.messages();
-        this.filter = options.filter(history.nodes());
+        this.filter = options.toFilter(history.nodeNames());
         this.fromUs = sinceMs == null ? 0 : Math.max(0, System.currentTimeMillis() - sinceMs) * 1000;
-        this.untilUs = options.until == null ? Long.MAX_VALUE - 1 : history.untilUs(options.until);
-        this.end = follows ? MessageFiles.END : files.at(untilUs + 1);
-        this.follows = follows;
+        this.untilUs = options.until == null ? Long.MAX_VALUE - 1 : history.parseEndTimeUs(options.until);
+        this.endPosition = follow ? MessageLogReader.END : files.findPosition(untilUs + 1);
+        this.follow = follow;
     }
 
     /**
@@ -71,36 +71,37 @@ final class MessageTimeline {
      *
      * @param count how many of the most recent messages to print, or null for all
      */
-    void show(Integer count) {
-        place = files.at(fromUs);
+    void printMessages(Integer count) {
+        position = files.findPosition(fromUs);
         if (count != null) {
-            keepLast(count);
+            seekToLastMessages(count);
         }
-        if (shell.writesTable()) {
-            MessageDrawing drawing = new MessageDrawing(shell.console(), filter.nodes(), hasServices);
-            tell(message -> print(drawing.draw(message)), mark -> print(drawing.draw(mark)));
+        if (shell.isTableOutput()) {
+            SequenceDiagramRenderer renderer =
+                    new SequenceDiagramRenderer(shell.console(), filter.nodes(), hasServices);
+            streamMessages(message -> printLines(renderer.render(message)), mark -> printLines(renderer.render(mark)));
         } else {
-            write();
+            writeRows();
         }
     }
 
     /** Advances the start position so that only the last {@code count} matching messages remain. */
-    private void keepLast(int count) {
-        MessageFilter ofServices = new MessageFilter(filter.nodes(), Set.of(MessageFilter.SERVICES), Set.of());
-        int[] left = {count};
-        place = files.backward(end, place, filter, message -> {
-            hasServices = hasServices || left[0] > 0 && ofServices.test(message);
-            fromUs = --left[0] == 0 ? message.loggedUs() : fromUs;
-            return left[0] >= 0;
+    private void seekToLastMessages(int count) {
+        MessageFilter serviceFilter = new MessageFilter(filter.nodes(), Set.of(MessageFilter.SERVICES), Set.of());
+        int[] remaining = {count};
+        position = files.readBackward(endPosition, position, filter, message -> {
+            hasServices = hasServices || remaining[0] > 0 && serviceFilter.test(message);
+            fromUs = --remaining[0] == 0 ? message.loggedUs() : fromUs;
+            return remaining[0] >= 0;
         });
     }
 
-    private void print(List<String> lines) {
+    private void printLines(List<String> lines) {
         lines.forEach(line -> shell.console().print(line + "\n"));
     }
 
-    private void write() {
-        try (Rows rows = shell.rows(
+    private void writeRows() {
+        try (RowWriter rows = shell.openRows(
                 "messages",
                 Column.text("time"),
                 Column.number("number"),
@@ -110,8 +111,8 @@ final class MessageTimeline {
                 Column.text("fate"),
                 Column.number("delay_us"),
                 Column.text("body"))) {
-            tell(
-                    message -> rows.row(
+            streamMessages(
+                    message -> rows.writeRow(
                             Instant.EPOCH.plus(message.loggedUs(), ChronoUnit.MICROS),
                             message.number(),
                             message.from(),
@@ -124,43 +125,44 @@ final class MessageTimeline {
         }
     }
 
-    private void tell(Consumer<LoggedMessage> messages, Consumer<Mark> marks) {
-        ArrayDeque<Mark> waiting = new ArrayDeque<>();
+    private void streamMessages(Consumer<LoggedMessage> messages, Consumer<TimelineMarker> marks) {
+        ArrayDeque<TimelineMarker> pendingMarkers = new ArrayDeque<>();
         while (true) {
             // The program host logs messages with a short delay. Hold back recent markers, so that they are not printed
             // ahead of earlier messages.
-            long settledUs = follows ? (System.currentTimeMillis() - STEP_MS) * 1000 : untilUs;
-            history.marks().stream()
-                    .filter(mark -> mark.atUs() >= fromUs && known.add(mark))
-                    .forEach(waiting::add);
-            place = files.forward(place, end, filter, message -> {
-                release(waiting, message.loggedUs() - 1, marks);
+            long settledUs = follow ? (System.currentTimeMillis() - POLL_INTERVAL_MS) * 1000 : untilUs;
+            history.readMarkers().stream()
+                    .filter(mark -> mark.atUs() >= fromUs && seenMarkers.add(mark))
+                    .forEach(pendingMarkers::add);
+            position = files.readForward(position, endPosition, filter, message -> {
+                flushMarkersUpTo(pendingMarkers, message.loggedUs() - 1, marks);
                 messages.accept(message);
-                hasFound = true;
+                hasMatches = true;
                 return !shell.isCancelled();
             });
-            release(waiting, settledUs, marks);
+            flushMarkersUpTo(pendingMarkers, settledUs, marks);
             shell.console().flush();
-            if (!follows && !shell.isCancelled()) { // If the command was cancelled, the pause below aborts it.
+            if (!follow && !shell.isCancelled()) { // If the command was cancelled, the pause below aborts it.
                 break;
             }
-            shell.pause(STEP_MS);
+            shell.sleep(POLL_INTERVAL_MS);
         }
-        if (!hasFound) {
-            noteNone();
-        }
-    }
-
-    private static void release(ArrayDeque<Mark> waiting, long untilUs, Consumer<Mark> marks) {
-        while (!waiting.isEmpty() && waiting.peek().atUs() <= untilUs) {
-            marks.accept(waiting.remove());
+        if (!hasMatches) {
+            reportNoMatches();
         }
     }
 
-    private void noteNone() {
-        LoggedMessage first = files.first();
-        LoggedMessage last = files.last();
-        shell.note(
+    private static void flushMarkersUpTo(
+            ArrayDeque<TimelineMarker> pendingMarkers, long untilUs, Consumer<TimelineMarker> marks) {
+        while (!pendingMarkers.isEmpty() && pendingMarkers.peek().atUs() <= untilUs) {
+            marks.accept(pendingMarkers.remove());
+        }
+    }
+
+    private void reportNoMatches() {
+        LoggedMessage first = files.firstMessage();
+        LoggedMessage last = files.lastMessage();
+        shell.printInfo(
                 first == null || last == null
                         ? "No message has been logged yet."
                         : "No message matches. The log goes from "

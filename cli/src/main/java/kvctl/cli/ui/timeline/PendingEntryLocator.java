@@ -19,39 +19,40 @@ final class PendingEntryLocator {
      *
      * @param pollResults the current state of all nodes
      */
-    static String text(ShardMap.Group group, Way way, Map<ShardMap.Node, NodePollResult> looks) {
-        GroupLogs logs = LogCommand.logs(group, looks);
+    static String describeEntryStatus(ShardMap.Group group, Way trace, Map<ShardMap.Node, NodePollResult> pollResults) {
+        GroupLogs logs = LogCommand.collectGroupLogs(group, pollResults);
         List<String> holders = new ArrayList<>();
-        TreeSet<Integer> away = new TreeSet<>();
+        TreeSet<Integer> unreachable = new TreeSet<>();
         boolean committed = false;
         boolean lost = false;
-        for (Map.Entry<ShardMap.Node, NodePollResult> each : looks.entrySet()) {
+        for (Map.Entry<ShardMap.Node, NodePollResult> each : pollResults.entrySet()) {
             NodeSight.Replica replica = each.getValue().replica(group.groupId());
             if (replica == null) {
-                away.add(each.getKey().nodeId());
+                unreachable.add(each.getKey().nodeId());
                 continue;
             }
-            replica.peers().stream().filter(peer -> !peer.alive()).forEach(peer -> away.add(peer.nodeId()));
-            if (replica.termAt(way.index()) == way.term()) {
+            replica.peers().stream().filter(peer -> !peer.alive()).forEach(peer -> unreachable.add(peer.nodeId()));
+            if (replica.termAt(trace.index()) == trace.term()) {
                 holders.add(each.getKey().name());
-                committed |= logs.committed(replica) >= way.index();
-                lost |= logs.lostFrom(replica) != 0 && logs.lostFrom(replica) <= way.index();
+                committed |= logs.lastCommittedIndex(replica) >= trace.index();
+                lost |= logs.firstOverwrittenIndex(replica) != 0
+                        && logs.firstOverwrittenIndex(replica) <= trace.index();
             }
         }
-        away.retainAll(group.nodeIds());
-        String where = String.join(", ", holders);
+        unreachable.retainAll(group.nodeIds());
+        String holderNames = String.join(", ", holders);
         if (committed) {
-            return "Entry " + way.index() + " is committed: the write took effect, only its answer was lost.";
+            return "Entry " + trace.index() + " is committed: the write took effect, only its answer was lost.";
         } else if (holders.isEmpty()) {
-            return "No node that responds has entry " + way.index() + " of term " + way.term() + ".";
+            return "No node that responds has entry " + trace.index() + " of term " + trace.term() + ".";
         } else if (lost) {
-            return "Entry " + way.index() + " on " + where
+            return "Entry " + trace.index() + " on " + holderNames
                     + " will be overwritten: a newer leader has another entry there.";
         }
-        String why = away.isEmpty()
+        String reason = unreachable.isEmpty()
                 ? "a majority does not have it yet"
-                : away.size() + " of " + group.nodeIds().size()
-                        + (away.size() == 1 ? " nodes does not respond" : " nodes do not respond");
-        return "Entry " + way.index() + " is on " + where + ", but not committed: " + why + ".";
+                : unreachable.size() + " of " + group.nodeIds().size()
+                        + (unreachable.size() == 1 ? " nodes does not respond" : " nodes do not respond");
+        return "Entry " + trace.index() + " is on " + holderNames + ", but not committed: " + reason + ".";
     }
 }

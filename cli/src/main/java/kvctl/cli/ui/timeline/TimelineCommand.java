@@ -7,14 +7,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
-import kvctl.cli.core.monitor.EventText;
-import kvctl.cli.core.monitor.LiveCluster.Happened;
+import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
+import kvctl.cli.core.monitor.EventFormatter;
 import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.options.DurationConverter;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
@@ -47,23 +47,23 @@ import picocli.CommandLine.Parameters;
             "    kvctl timeline --messages --node n1 --until 14:03:07.215"
         })
 public final class TimelineCommand implements Callable<Integer> {
-    private static final int SOME = 40;
-    private static final long STEP_MS = 200;
+    private static final int DEFAULT_EVENT_COUNT = 40;
+    private static final long POLL_INTERVAL_MS = 200;
 
     private final Shell shell;
 
     /** The sequence number of the last event received from each node, by node id. */
-    private final Map<Integer, Long> known = new HashMap<>();
+    private final Map<Integer, Long> lastEventNumbers = new HashMap<>();
 
     /**
      * The time of the last process state change (such as a kill or pause) already collected for each node, by node id.
      */
-    private final Map<Integer, Long> done = new HashMap<>();
+    private final Map<Integer, Long> lastStateChangeMs = new HashMap<>();
 
     /**
      * The most recently reported reason why a node provides no events, by node id. Used to avoid repeating the notice.
      */
-    private final Map<Integer, String> problems = new HashMap<>();
+    private final Map<Integer, String> reportedProblems = new HashMap<>();
 
     @Parameters(
             index = "0",
@@ -104,36 +104,36 @@ public final class TimelineCommand implements Callable<Integer> {
         if (follow && shell.settings().format() == Format.JSON) {
             throw UserException.usage("'timeline --follow' never ends, so it can't be one JSON document.", "-o ndjson");
         }
-        messages.check(follow);
-        if (messages.isWanted) {
-            boolean isShort = count == null && sinceMs == null && shell.writesTable();
+        messages.validate(follow);
+        if (messages.showMessages) {
+            boolean useDefaultCount = count == null && sinceMs == null && shell.isTableOutput();
             MessageTimeline timeline = new MessageTimeline(shell, messages, sinceMs, follow);
             if (name != null && !name.equals(Program.GROUP)) {
                 throw UserException.usage(
                         "A cluster of programs has one group, " + Program.GROUP + ", and no '" + name + "'.",
                         "--node chooses nodes, and --type types");
             }
-            timeline.show(isShort ? Integer.valueOf(SOME) : count);
+            timeline.printMessages(useDefaultCount ? Integer.valueOf(DEFAULT_EVENT_COUNT) : count);
             return 0;
         }
-        known.clear();
-        done.clear();
-        problems.clear();
-        ShardMap map = shell.connection().freshMap();
-        List<ShardMap.Group> groups = NodeSelector.groups(map, name);
-        if (shell.writesTable()) {
-            TimelineDrawing drawing = new TimelineDrawing(shell.console(), map, groups);
-            tell(map, groups, sinceMs == null ? SOME : Integer.MAX_VALUE, news -> {
-                drawing.draw(news).forEach(line -> shell.console().print(line + "\n"));
+        lastEventNumbers.clear();
+        lastStateChangeMs.clear();
+        reportedProblems.clear();
+        ShardMap map = shell.connection().fetchMap();
+        List<ShardMap.Group> groups = NodeSelector.resolveGroups(map, name);
+        if (shell.isTableOutput()) {
+            TimelineRenderer renderer = new TimelineRenderer(shell.console(), map, groups);
+            streamEvents(map, groups, sinceMs == null ? DEFAULT_EVENT_COUNT : Integer.MAX_VALUE, newEvents -> {
+                renderer.render(newEvents).forEach(line -> shell.console().print(line + "\n"));
             });
         } else {
-            write(map, groups);
+            writeRows(map, groups);
         }
         return 0;
     }
 
-    private void write(ShardMap map, List<ShardMap.Group> groups) {
-        try (Rows rows = shell.rows(
+    private void writeRows(ShardMap map, List<ShardMap.Group> groups) {
+        try (RowWriter rows = shell.openRows(
                 "timeline",
                 Column.text("time"),
                 Column.text("node"),
@@ -142,19 +142,19 @@ public final class TimelineCommand implements Callable<Integer> {
                 Column.number("term"),
                 Column.text("peer"),
                 Column.text("text"))) {
-            tell(map, groups, Integer.MAX_VALUE, news -> {
-                for (Happened each : news) {
+            streamEvents(map, groups, Integer.MAX_VALUE, newEvents -> {
+                for (NodeEvent each : newEvents) {
                     NodeSight.Event event = each.event();
-                    rows.row(
+                    rows.writeRow(
                             Instant.ofEpochMilli(event.atMs()),
                             map.nodeName(each.nodeId()),
-                            EventText.isOfNode(event)
+                            EventFormatter.isNodeLevelEvent(event)
                                     ? null
                                     : map.group(event.groupId()).name(),
                             event.kind(),
                             event.term() == 0 ? null : event.term(),
                             event.peerId() == 0 ? null : map.nodeName(event.peerId()),
-                            EventText.of(map, event));
+                            EventFormatter.format(map, event));
                 }
             });
         }
@@ -165,73 +165,79 @@ public final class TimelineCommand implements Callable<Integer> {
      *
      * @param defaultCount the maximum number of past events if the user did not give {@code -n}
      */
-    private void tell(ShardMap map, List<ShardMap.Group> groups, int most, Consumer<List<Happened>> out) {
+    private void streamEvents(
+            ShardMap map, List<ShardMap.Group> groups, int defaultCount, Consumer<List<NodeEvent>> out) {
         long fromMs = sinceMs == null ? 0 : System.currentTimeMillis() - sinceMs;
-        List<Happened> past = news(map, groups).stream()
+        List<NodeEvent> past = fetchNewEvents(map, groups).stream()
                 .filter(each -> each.event().atMs() >= fromMs)
                 .toList();
-        int last = Math.min(past.size(), count == null ? most : count);
+        int last = Math.min(past.size(), count == null ? defaultCount : count);
         out.accept(past.subList(past.size() - last, past.size()));
         shell.console().flush();
         while (follow) {
-            shell.pause(STEP_MS);
-            out.accept(news(map, groups));
+            shell.sleep(POLL_INTERVAL_MS);
+            out.accept(fetchNewEvents(map, groups));
             shell.console().flush();
         }
     }
 
     /** Returns the events that have not been fetched yet, in chronological order. */
-    private List<Happened> news(ShardMap map, List<ShardMap.Group> groups) {
-        List<Happened> news = new ArrayList<>();
-        NodePollResult.all(shell.connection(), map, id -> known.getOrDefault(id, 0L), NodePollResult.QUICK_MS)
-                .forEach((place, look) -> {
-                    noteProblem(place, look);
-                    List<NodeSight.Event> events =
-                            look.sight() == null ? List.of() : look.sight().events();
+    private List<NodeEvent> fetchNewEvents(ShardMap map, List<ShardMap.Group> groups) {
+        List<NodeEvent> newEvents = new ArrayList<>();
+        NodePollResult.pollAll(
+                        shell.connection(),
+                        map,
+                        id -> lastEventNumbers.getOrDefault(id, 0L),
+                        NodePollResult.SHORT_TIMEOUT_MS)
+                .forEach((node, pollResult) -> {
+                    reportMissingEvents(node, pollResult);
+                    List<NodeSight.Event> events = pollResult.diagnostics() == null
+                            ? List.of()
+                            : pollResult.diagnostics().events();
                     for (NodeSight.Event event : events) {
-                        known.put(place.nodeId(), event.number());
-                        if (EventText.isOfFault(event)
+                        lastEventNumbers.put(node.nodeId(), event.number());
+                        if (EventFormatter.isFaultEvent(event)
                                 || groups.stream().anyMatch(group -> group.groupId() == event.groupId())) {
-                            news.add(new Happened(place.nodeId(), event));
+                            newEvents.add(new NodeEvent(node.nodeId(), event));
                         }
                     }
                 });
         ClusterDir dir = shell.connection().target().dir();
         if (dir != null) {
             map.nodes().stream()
-                    .filter(place ->
-                            groups.stream().anyMatch(group -> group.nodeIds().contains(place.nodeId())))
-                    .forEach(place -> addDone(place, dir, news));
+                    .filter(node ->
+                            groups.stream().anyMatch(group -> group.nodeIds().contains(node.nodeId())))
+                    .forEach(node -> addProcessStateChanges(node, dir, newEvents));
         }
-        news.sort(EventText.IN_TIME);
-        return news;
+        newEvents.sort(EventFormatter.CHRONOLOGICAL_ORDER);
+        return newEvents;
     }
 
     /**
      * Adds the node's process state changes from the local cluster directory. A node cannot report that it was killed
      * or paused, but the command that did so recorded it on this machine.
      */
-    private void addDone(ShardMap.Node place, ClusterDir dir, List<Happened> news) {
-        int id = place.nodeId();
-        long told = done.getOrDefault(id, 0L);
-        for (NodeRun.Change change : dir.run(place.name()).map(NodeRun::changes).orElse(List.of())) {
-            if (change.atMs() > told) {
+    private void addProcessStateChanges(ShardMap.Node node, ClusterDir dir, List<NodeEvent> newEvents) {
+        int id = node.nodeId();
+        long lastSeenMs = lastStateChangeMs.getOrDefault(id, 0L);
+        for (NodeRun.Change change : dir.run(node.name()).map(NodeRun::changes).orElse(List.of())) {
+            if (change.atMs() > lastSeenMs) {
                 String state = change.state().text();
-                news.add(new Happened(id, new NodeSight.Event(0, change.atMs(), "state", 0, 0, 0, 0, state)));
-                done.put(id, change.atMs());
+                newEvents.add(new NodeEvent(id, new NodeSight.Event(0, change.atMs(), "state", 0, 0, 0, 0, state)));
+                lastStateChangeMs.put(id, change.atMs());
             }
         }
     }
 
     /** Prints why a node provides no events, unless the same reason was printed last time. */
-    private void noteProblem(ShardMap.Node place, NodePollResult look) {
-        String problem = look.older()
+    private void reportMissingEvents(ShardMap.Node node, NodePollResult pollResult) {
+        String problem = pollResult.isOlderRelease()
                 ? " runs an older release, which does not remember events."
-                : look.sight() != null
+                : pollResult.diagnostics() != null
                         ? ""
-                        : look.isSilent() ? " does not respond." : " is down, and its events are gone.";
-        if (!problem.equals(problems.put(place.nodeId(), problem)) && !problem.isEmpty()) {
-            shell.note(place.name() + problem);
+                        : pollResult.isTimedOut() ? " does not respond." : " is down, and its events are gone.";
+        if (!problem.equals(reportedProblems.put(node.nodeId(), problem)) && !problem.isEmpty()) {
+            shell.printInfo(node.name() + problem);
         }
     }
 }

@@ -11,9 +11,9 @@ import kvctl.protocol.Way;
 /** Renders a request trace for a terminal, showing how long each step took. */
 final class TraceRenderer {
     /** The label for the part of the latency that the node's trace does not account for. */
-    static final String TRAVEL = "network and client";
+    static final String NETWORK_LABEL = "network and client";
 
-    private static final int BAR_MOST = 40;
+    private static final int MAX_BAR_WIDTH = 40;
 
     private final Console console;
     private final ShardMap map;
@@ -25,9 +25,9 @@ final class TraceRenderer {
      * @param durationUs microseconds since the previous step or, for a step after the response, since the response
      * @param isAfterResponse whether the step happened after the response was sent
      */
-    record Span(String kind, int nodeId, long us, boolean late) {
-        double ms() {
-            return us / 1_000.0;
+    record Span(String kind, int nodeId, long durationUs, boolean isAfterResponse) {
+        double durationMs() {
+            return durationUs / 1_000.0;
         }
     }
 
@@ -43,65 +43,76 @@ final class TraceRenderer {
      * @param nodeId the node that reported the trace
      * @param totalUs the latency measured by the client, or a negative value if no response arrived
      */
-    static List<Span> spans(Way way, int nodeId, long wholeUs) {
+    static List<Span> toSpans(Way trace, int nodeId, long totalUs) {
         // Cap the steps at the total: the client may have received the response before the node read its clock.
-        long mostUs = wholeUs < 0 ? Long.MAX_VALUE : wholeUs;
+        long maxUs = totalUs < 0 ? Long.MAX_VALUE : totalUs;
         long atUs = 0;
-        boolean answered = false;
+        boolean responded = false;
         List<Span> spans = new ArrayList<>();
-        for (Way.Step step : way.steps()) {
-            int who = step.nodeId() == 0 ? nodeId : step.nodeId();
-            long untilUs = answered ? step.atUs() : Math.min(step.atUs(), mostUs);
-            spans.add(new Span(step.kind(), who, Math.max(0, untilUs - atUs), answered));
-            atUs = answered ? atUs : Math.max(atUs, untilUs);
-            answered |= step.kind().equals("answered");
+        for (Way.Step step : trace.steps()) {
+            int stepNodeId = step.nodeId() == 0 ? nodeId : step.nodeId();
+            long untilUs = responded ? step.atUs() : Math.min(step.atUs(), maxUs);
+            spans.add(new Span(step.kind(), stepNodeId, Math.max(0, untilUs - atUs), responded));
+            atUs = responded ? atUs : Math.max(atUs, untilUs);
+            responded |= step.kind().equals("answered");
         }
-        if (wholeUs >= 0) {
-            spans.add(0, new Span("way", nodeId, wholeUs - atUs, false));
+        if (totalUs >= 0) {
+            spans.add(0, new Span("way", nodeId, totalUs - atUs, false));
         }
         return spans;
     }
 
-    List<String> draw(List<Span> spans, boolean writes) {
-        long wholeUs =
-                spans.stream().filter(span -> !span.late()).mapToLong(Span::us).sum();
-        boolean isWhole = !spans.isEmpty() && spans.get(0).kind().equals("way");
-        int names = 0;
-        int texts = 0;
+    List<String> render(List<Span> spans, boolean isWrite) {
+        long totalUs = spans.stream()
+                .filter(span -> !span.isAfterResponse())
+                .mapToLong(Span::durationUs)
+                .sum();
+        boolean hasTotal = !spans.isEmpty() && spans.get(0).kind().equals("way");
+        int nameWidth = 0;
+        int labelWidth = 0;
         for (Span span : spans) {
-            names = Math.max(names, map.nodeName(span.nodeId()).length());
-            texts = Math.max(texts, span.late() ? 0 : text(span.kind(), writes).length());
+            nameWidth = Math.max(nameWidth, map.nodeName(span.nodeId()).length());
+            labelWidth = Math.max(
+                    labelWidth,
+                    span.isAfterResponse()
+                            ? 0
+                            : describeStep(span.kind(), isWrite).length());
         }
-        int columns = console.columns();
-        int room = Math.max(0, Math.min(BAR_MOST, columns - names - texts - time(0).length() - 7));
+        int columns = console.widthOrDefault();
+        int maxBarWidth = Math.max(
+                0,
+                Math.min(
+                        MAX_BAR_WIDTH,
+                        columns - nameWidth - labelWidth - formatDuration(0).length() - 7));
         List<String> lines = new ArrayList<>();
         for (Span span : spans) {
             String name = map.nodeName(span.nodeId());
-            String text = text(span.kind(), writes);
-            String line = time(span.us()) + "  " + name + " ".repeat(names - name.length()) + "  " + text;
-            if (span.late()) {
-                lines.add(console.paint(Color.DIM, line + " (time since the answer)"));
+            String text = describeStep(span.kind(), isWrite);
+            String line = formatDuration(span.durationUs()) + "  " + name + " ".repeat(nameWidth - name.length()) + "  "
+                    + text;
+            if (span.isAfterResponse()) {
+                lines.add(console.colorize(Color.DIM, line + " (time since the answer)"));
             } else {
-                int bar = wholeUs == 0 ? 0 : (int) Math.round((double) span.us() * room / wholeUs);
-                String gap = bar == 0 ? "" : " ".repeat(texts - text.length() + 2);
-                lines.add(line + gap + (bar == 0 ? "" : console.paint(Color.CYAN, "#".repeat(bar))));
+                int bar = totalUs == 0 ? 0 : (int) Math.round((double) span.durationUs() * maxBarWidth / totalUs);
+                String gap = bar == 0 ? "" : " ".repeat(labelWidth - text.length() + 2);
+                lines.add(line + gap + (bar == 0 ? "" : console.colorize(Color.CYAN, "#".repeat(bar))));
             }
-            if (isWhole && span.kind().equals("answered")) {
-                lines.add(console.paint(Color.BOLD, time(wholeUs) + "  total"));
+            if (hasTotal && span.kind().equals("answered")) {
+                lines.add(console.colorize(Color.BOLD, formatDuration(totalUs) + "  total"));
             }
         }
         return lines;
     }
 
-    private static String time(long us) {
-        return String.format(Locale.ROOT, "%9.3f ms", us / 1_000.0);
+    private static String formatDuration(long durationUs) {
+        return String.format(Locale.ROOT, "%9.3f ms", durationUs / 1_000.0);
     }
 
-    private static String text(String kind, boolean writes) {
+    private static String describeStep(String kind, boolean isWrite) {
         return switch (kind) {
-            case "way" -> TRAVEL;
+            case "way" -> NETWORK_LABEL;
             case "taken" -> "receives the request";
-            case "sent" -> writes ? "sends the entry to its followers" : "asks its followers whether it still leads";
+            case "sent" -> isWrite ? "sends the entry to its followers" : "asks its followers whether it still leads";
             case "saved" -> "saves the entry";
             case "has" -> "confirms that it saved it, too";
             case "committed" -> "commits it: a majority has it";

@@ -4,15 +4,15 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.monitor.ClusterPoller;
 import kvctl.cli.core.monitor.ClusterSnapshot;
-import kvctl.cli.core.monitor.LiveCluster;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.shell.Runner;
+import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.protocol.ShardMap;
 import kvctl.text.UserException;
 import org.jline.terminal.Size;
@@ -32,37 +32,37 @@ import picocli.CommandLine.Command;
         footer = {"  Watch your cluster:", "    kvctl top", "  Watch the cluster called demo:", "    kvctl -c demo top"
         })
 public final class TopCommand implements Callable<Integer> {
-    private static final long REDRAW_MS = 200;
+    private static final long REDRAW_INTERVAL_MS = 200;
 
     /**
      * The cluster is shown as unresponsive if no snapshot has arrived for this long. Normally ten snapshots arrive in
      * this time.
      */
-    private static final long LOST_MS = 1_000;
+    private static final long UNRESPONSIVE_AFTER_MS = 1_000;
 
     private final Shell shell;
-    private final Runner commands;
+    private final CommandRunner commands;
 
     /** The latest cluster snapshot and the time at which it was received. */
-    private volatile Heard heard;
+    private volatile ReceivedSnapshot latest;
 
     /**
      * The id of the selected node. It is reset to 0 when that node is removed, so that a key press does not affect the
      * node that takes its place on the screen.
      */
-    private int chosen;
+    private int selectedNodeId;
 
     private boolean isInterrupted;
     private int firstGroup;
 
-    private record Heard(ClusterSnapshot moment, long atNs) {}
+    private record ReceivedSnapshot(ClusterSnapshot snapshot, long atNs) {}
 
     /**
      * Creates the {@code top} command.
      *
      * @param commands runs the commands that are triggered by key presses
      */
-    public TopCommand(Shell shell, Runner commands) {
+    public TopCommand(Shell shell, CommandRunner commands) {
         this.shell = shell;
         this.commands = commands;
     }
@@ -73,28 +73,30 @@ public final class TopCommand implements Callable<Integer> {
         Format format = shell.settings().format();
         if (format != Format.AUTO && format != Format.TABLE) {
             throw UserException.usage(
-                    "'top' draws on the terminal and has no " + format.word() + " output.", instead());
+                    "'top' draws on the terminal and has no " + format.optionValue() + " output.",
+                    alternativeCommandsHint());
         }
         if (!console.inIsTty() || !console.outIsTty()) {
-            throw needsTerminal();
+            throw terminalRequiredError();
         }
-        shell.connection().freshMap(); // Fails with a descriptive error if no node responds.
+        shell.connection().fetchMap(); // Fails with a descriptive error if no node responds.
         Target target = shell.connection().target();
         Settings settings = shell.settings().withCluster(target.name()).withFormat(Format.AUTO);
-        heard = null;
-        try (LiveCluster cluster = new LiveCluster(() -> Target.find(console.env(), settings));
-                Keystrokes keys = new Keystrokes(shell, commands, settings, kvctl(console.env(), target))) {
-            cluster.watch(moment -> heard = new Heard(moment, System.nanoTime()));
-            while (heard == null) {
-                shell.pause(REDRAW_MS / 10);
+        latest = null;
+        try (ClusterPoller cluster = new ClusterPoller(() -> Target.resolve(console.env(), settings));
+                KeyCommandRunner runner =
+                        new KeyCommandRunner(shell, commands, settings, commandPrefix(console.env(), target))) {
+            cluster.setListener(snapshot -> latest = new ReceivedSnapshot(snapshot, System.nanoTime()));
+            while (latest == null) {
+                shell.sleep(REDRAW_INTERVAL_MS / 10);
             }
-            chosen = heard.moment().map().nodes().get(0).nodeId();
+            selectedNodeId = latest.snapshot().map().nodes().get(0).nodeId();
             isInterrupted = false;
-            try (FullScreen screen = FullScreen.open(console)) {
+            try (FullScreenTerminal screen = FullScreenTerminal.open(console)) {
                 if (screen == null) {
-                    throw needsTerminal();
+                    throw terminalRequiredError();
                 }
-                show(screen, keys);
+                runDisplayLoop(screen, runner);
             }
         }
         if (isInterrupted) {
@@ -104,11 +106,11 @@ public final class TopCommand implements Callable<Integer> {
         return 0;
     }
 
-    private static UserException needsTerminal() {
-        return UserException.usage("'top' needs a terminal that can be drawn on.", instead());
+    private static UserException terminalRequiredError() {
+        return UserException.usage("'top' needs a terminal that can be drawn on.", alternativeCommandsHint());
     }
 
-    private static String instead() {
+    private static String alternativeCommandsHint() {
         return "kvctl status; kvctl timeline --follow";
     }
 
@@ -116,72 +118,76 @@ public final class TopCommand implements Callable<Integer> {
      * Returns the start of a command that addresses the same cluster from another shell: {@code "kvctl"} for the
      * default cluster, and otherwise {@code "kvctl -c NAME"}.
      */
-    private static String kvctl(Map<String, String> env, Target target) {
+    private static String commandPrefix(Map<String, String> env, Target target) {
         try {
-            if (Target.find(env, Settings.of(env)).name().equals(target.name())) {
+            if (Target.resolve(env, Settings.fromEnvironment(env)).name().equals(target.name())) {
                 return "kvctl";
             }
         } catch (UserException e) {
             // There is no default cluster, so the command has to name the cluster.
         }
-        return "kvctl -c " + Words.quoted(target.name());
+        return "kvctl -c " + CliText.quote(target.name());
     }
 
-    private void show(FullScreen screen, Keystrokes keys) throws IOException {
-        WriteRates pace = new WriteRates();
+    private void runDisplayLoop(FullScreenTerminal screen, KeyCommandRunner runner) throws IOException {
+        WriteRates rates = new WriteRates();
         while (!shell.isCancelled()) {
-            Heard last = heard;
-            ClusterSnapshot now = last.moment();
-            pace.note(now);
-            List<ShardMap.Node> nodes = now.map().nodes();
-            if (at(nodes) < 0) {
-                chosen = 0;
+            ReceivedSnapshot last = latest;
+            ClusterSnapshot snapshot = last.snapshot();
+            rates.recordSnapshot(snapshot);
+            List<ShardMap.Node> nodes = snapshot.map().nodes();
+            if (selectedNodeIndex(nodes) < 0) {
+                selectedNodeId = 0;
             }
-            boolean isLost = (System.nanoTime() - last.atNs()) / 1_000_000 > LOST_MS;
+            boolean isStale = (System.nanoTime() - last.atNs()) / 1_000_000 > UNRESPONSIVE_AFTER_MS;
             Size size = screen.size();
-            TopDrawing.Look look = new TopDrawing.Look(chosen, firstGroup, keys.deeds(), isLost);
-            screen.draw(size, TopDrawing.draw(shell.console(), now, pace, look, size.getColumns(), size.getRows()));
-            if (!press(screen.key(REDRAW_MS), keys, now)) {
+            TopRenderer.ViewState state =
+                    new TopRenderer.ViewState(selectedNodeId, firstGroup, runner.recentCommands(), isStale);
+            screen.draw(
+                    size,
+                    TopRenderer.render(shell.console(), snapshot, rates, state, size.getColumns(), size.getRows()));
+            if (!handleKey(screen.readKey(REDRAW_INTERVAL_MS), runner, snapshot)) {
                 return;
             }
         }
     }
 
     /** Pauses, resumes, kills, starts or isolates the selected node, depending on the key. */
-    private void change(String key, Keystrokes keys, ClusterSnapshot now) {
-        if (chosen == 0) {
+    private void handleNodeKey(String key, KeyCommandRunner runner, ClusterSnapshot snapshot) {
+        if (selectedNodeId == 0) {
             return;
         }
-        String node = now.map().nodeName(chosen);
+        String node = snapshot.map().nodeName(selectedNodeId);
         switch (key) {
-            case "p" -> keys.run(now.node(chosen).state().equals("paused") ? "resume" : "pause", node);
-            case "k" -> keys.run("kill", node);
+            case "p" ->
+                runner.submit(snapshot.node(selectedNodeId).state().equals("paused") ? "resume" : "pause", node);
+            case "k" -> runner.submit("kill", node);
             // There is no need to wait, because the screen shows when the node is up again.
-            case "s" -> keys.run("start", node, "--wait", "0");
-            default -> keys.run("isolate", node);
+            case "s" -> runner.submit("start", node, "--wait", "0");
+            default -> runner.submit("isolate", node);
         }
     }
 
     /** Returns the index of the selected node in the list, or -1 if it is not in the list. */
-    private int at(List<ShardMap.Node> nodes) {
-        return nodes.stream().map(ShardMap.Node::nodeId).toList().indexOf(chosen);
+    private int selectedNodeIndex(List<ShardMap.Node> nodes) {
+        return nodes.stream().map(ShardMap.Node::nodeId).toList().indexOf(selectedNodeId);
     }
 
-    private void choose(List<ShardMap.Node> nodes, int by) {
-        int next = Math.max(0, Math.min(at(nodes) + by, nodes.size() - 1));
-        chosen = nodes.get(next).nodeId();
+    private void moveSelection(List<ShardMap.Node> nodes, int delta) {
+        int next = Math.max(0, Math.min(selectedNodeIndex(nodes) + delta, nodes.size() - 1));
+        selectedNodeId = nodes.get(next).nodeId();
     }
 
     /** Handles a key press. Returns false if {@code top} should exit. */
-    private boolean press(String key, Keystrokes keys, ClusterSnapshot now) {
+    private boolean handleKey(String key, KeyCommandRunner runner, ClusterSnapshot snapshot) {
         switch (key) {
-            case "up" -> choose(now.map().nodes(), -1);
-            case "down" -> choose(now.map().nodes(), 1);
+            case "up" -> moveSelection(snapshot.map().nodes(), -1);
+            case "down" -> moveSelection(snapshot.map().nodes(), 1);
             case "left" -> firstGroup = Math.max(0, firstGroup - 1);
             case "right" ->
-                firstGroup = Math.min(firstGroup + 1, now.map().groups().size() - 1);
-            case "p", "k", "s", "c" -> change(key, keys, now);
-            case "h" -> keys.run("heal");
+                firstGroup = Math.min(firstGroup + 1, snapshot.map().groups().size() - 1);
+            case "p", "k", "s", "c" -> handleNodeKey(key, runner, snapshot);
+            case "h" -> runner.submit("heal");
             case "ctrl-c", "q", "esc", "end" -> {
                 isInterrupted = key.equals("ctrl-c");
                 return false;

@@ -12,49 +12,52 @@ import kvctl.protocol.ShardMap;
  * recent commit indexes, to tell lagging followers from entries in flight.
  */
 public final class WriteRates {
-    private static final long OVER_MS = 2_000;
+    private static final long WINDOW_MS = 2_000;
 
     /** The time within which a healthy follower is expected to receive the leader's entries. */
-    private static final long ON_ITS_WAY_MS = 300;
+    private static final long REPLICATION_GRACE_MS = 300;
 
-    private final Map<Integer, ArrayDeque<Count>> counts = new HashMap<>();
+    private final Map<Integer, ArrayDeque<Sample>> samplesByGroup = new HashMap<>();
 
-    private record Count(int leader, long atMs, long writes, long committed) {}
+    private record Sample(int leader, long atMs, long writes, long commitIndex) {}
 
-    void note(ClusterSnapshot now) {
-        for (ShardMap.Group group : now.map().groups()) {
-            ArrayDeque<Count> known = counts.computeIfAbsent(group.groupId(), id -> new ArrayDeque<>());
-            int leader = now.leader(group.groupId());
-            if (known.isEmpty() || known.getLast().leader() != leader) {
-                known.clear();
+    void recordSnapshot(ClusterSnapshot snapshot) {
+        for (ShardMap.Group group : snapshot.map().groups()) {
+            ArrayDeque<Sample> samples = samplesByGroup.computeIfAbsent(group.groupId(), id -> new ArrayDeque<>());
+            int leader = snapshot.leaderId(group.groupId());
+            if (samples.isEmpty() || samples.getLast().leader() != leader) {
+                samples.clear();
             }
             if (leader != 0) {
-                NodeSight.Replica replica = now.node(leader).replica(group.groupId());
-                long atMs = now.node(leader).sight().nowMs();
-                known.add(new Count(leader, atMs, replica.writes(), replica.commitIndex()));
-                known.removeIf(each -> each.atMs() > atMs || each.atMs() < atMs - OVER_MS);
+                NodeSight.Replica replica = snapshot.node(leader).replica(group.groupId());
+                long atMs = snapshot.node(leader).diagnostics().nowMs();
+                samples.add(new Sample(leader, atMs, replica.writes(), replica.commitIndex()));
+                samples.removeIf(each -> each.atMs() > atMs || each.atMs() < atMs - WINDOW_MS);
             }
         }
     }
 
     /** Returns a group's writes per second, or 0 if the group has no leader. */
-    long writes(int groupId) {
-        ArrayDeque<Count> known = counts.getOrDefault(groupId, new ArrayDeque<>());
-        long ms =
-                known.isEmpty() ? 0 : known.getLast().atMs() - known.getFirst().atMs();
-        return ms == 0 ? 0 : (known.getLast().writes() - known.getFirst().writes()) * 1_000 / ms;
+    long writesPerSecond(int groupId) {
+        ArrayDeque<Sample> samples = samplesByGroup.getOrDefault(groupId, new ArrayDeque<>());
+        long elapsedMs = samples.isEmpty()
+                ? 0
+                : samples.getLast().atMs() - samples.getFirst().atMs();
+        return elapsedMs == 0
+                ? 0
+                : (samples.getLast().writes() - samples.getFirst().writes()) * 1_000 / elapsedMs;
     }
 
     /**
      * Returns the highest log index that every follower should have by now, because it was committed at least
-     * {@link #ON_ITS_WAY_MS} ms ago.
+     * {@link #REPLICATION_GRACE_MS} ms ago.
      */
-    long settled(int groupId) {
-        ArrayDeque<Count> known = counts.getOrDefault(groupId, new ArrayDeque<>());
-        long settled = 0;
-        for (Count each : known) {
-            settled = each.atMs() <= known.getLast().atMs() - ON_ITS_WAY_MS ? each.committed() : settled;
+    long expectedFollowerIndex(int groupId) {
+        ArrayDeque<Sample> samples = samplesByGroup.getOrDefault(groupId, new ArrayDeque<>());
+        long index = 0;
+        for (Sample each : samples) {
+            index = each.atMs() <= samples.getLast().atMs() - REPLICATION_GRACE_MS ? each.commitIndex() : index;
         }
-        return settled;
+        return index;
     }
 }

@@ -7,12 +7,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Rows;
-import kvctl.cli.core.shell.Runner;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -39,13 +39,14 @@ import picocli.CommandLine.Option;
             "    ssh -L 8080:127.0.0.1:8080 server"
         })
 public final class UiCommand implements Callable<Integer> {
-    private static final int PORT_MOST = 65_535;
-    private static final Pattern ADDRESS = Pattern.compile("(?:\\[([0-9a-fA-F:]+)]|([\\w.-]+))(?::(\\d{1,5}))?");
+    private static final int MAX_PORT = 65_535;
+    private static final Pattern HOST_PORT_PATTERN =
+            Pattern.compile("(?:\\[([0-9a-fA-F:]+)]|([\\w.-]+))(?::(\\d{1,5}))?");
 
     private final Shell shell;
-    private final Runner commands;
-    private Page page;
-    private String served;
+    private final CommandRunner commands;
+    private WebUi webUi;
+    private String servedClusterName;
 
     @Option(
             names = "--port",
@@ -72,43 +73,44 @@ public final class UiCommand implements Callable<Integer> {
      *
      * @param commands runs the commands that are clicked or typed in the web UI
      */
-    public UiCommand(Shell shell, Runner commands) {
+    public UiCommand(Shell shell, CommandRunner commands) {
         this.shell = shell;
         this.commands = commands;
     }
 
     @Override
     public Integer call() {
-        if (port < 0 || port > PORT_MOST) {
+        if (port < 0 || port > MAX_PORT) {
             throw UserException.usage("--port must be 1 to 65535, not " + port + ".", null);
         }
-        InetSocketAddress guests = share == null ? null : shared();
+        InetSocketAddress shareAddress = share == null ? null : parseShareAddress();
         if (simulated) {
-            return simulate(guests);
+            return serveSimulation(shareAddress);
         }
         shell.connection().map(); // Fails with a helpful error if the cluster is unreachable.
         Target target = shell.connection().target();
-        if (page == null
-                || port != 0 && port != page.own().port()
-                || !target.name().equals(served)) {
-            close();
+        if (webUi == null
+                || port != 0 && port != webUi.ownerServer().port()
+                || !target.name().equals(servedClusterName)) {
+            closeWebUi();
             Settings settings = shell.settings().withCluster(target.name()).withFormat(Format.AUTO);
-            String kvctl = shell.settings().cluster() == null ? "kvctl" : "kvctl -c " + Words.quoted(target.name());
-            page = new Page(commands, settings, shell.console().env(), kvctl, port);
-            served = target.name();
+            String commandPrefix =
+                    shell.settings().cluster() == null ? "kvctl" : "kvctl -c " + CliText.quote(target.name());
+            webUi = new WebUi(commands, settings, shell.console().env(), commandPrefix, port);
+            servedClusterName = target.name();
         }
         try {
-            print(page.own().address(), guests == null ? null : page.share(guests));
+            printUrls(webUi.ownerServer().url(), shareAddress == null ? null : webUi.shareReadOnly(shareAddress));
             if (!shell.isRepl()) {
                 if (shell.console().outIsTty()) {
-                    shell.note("Open " + (guests == null ? "this" : "the first")
+                    shell.printInfo("Open " + (shareAddress == null ? "this" : "the first")
                             + " address in a browser. Ctrl-C ends the page.");
                 }
-                shell.pause(Long.MAX_VALUE);
+                shell.sleep(Long.MAX_VALUE);
             }
         } finally {
             if (!shell.isRepl()) {
-                close();
+                closeWebUi();
             }
         }
         return 0;
@@ -118,14 +120,14 @@ public final class UiCommand implements Callable<Integer> {
      * Serves the in-browser simulation until interrupted. Each browser simulates its own cluster, so spectators get the
      * same UI as the owner.
      */
-    private int simulate(InetSocketAddress guests) {
-        InetSocketAddress address = guests == null ? new InetSocketAddress("127.0.0.1", port) : guests;
-        try (PageServer server = PageServer.simulated(address)) {
-            print(server.address(), null);
+    private int serveSimulation(InetSocketAddress shareAddress) {
+        InetSocketAddress address = shareAddress == null ? new InetSocketAddress("127.0.0.1", port) : shareAddress;
+        try (WebUiServer server = WebUiServer.startForSimulation(address)) {
+            printUrls(server.url(), null);
             if (shell.console().outIsTty()) {
-                shell.note("Open this address in a browser. Ctrl-C ends the server.");
+                shell.printInfo("Open this address in a browser. Ctrl-C ends the server.");
             }
-            shell.pause(Long.MAX_VALUE);
+            shell.sleep(Long.MAX_VALUE);
             return 0;
         } catch (IOException e) {
             throw new UserException(
@@ -133,12 +135,12 @@ public final class UiCommand implements Callable<Integer> {
         }
     }
 
-    private InetSocketAddress shared() {
-        Matcher parts = ADDRESS.matcher(share);
-        int wanted = !parts.matches() ? -1 : parts.group(3) == null ? 0 : Integer.parseInt(parts.group(3));
-        InetSocketAddress address = wanted < 0 || wanted > PORT_MOST
+    private InetSocketAddress parseShareAddress() {
+        Matcher parts = HOST_PORT_PATTERN.matcher(share);
+        int sharePort = !parts.matches() ? -1 : parts.group(3) == null ? 0 : Integer.parseInt(parts.group(3));
+        InetSocketAddress address = sharePort < 0 || sharePort > MAX_PORT
                 ? null
-                : new InetSocketAddress(parts.group(1) == null ? parts.group(2) : parts.group(1), wanted);
+                : new InetSocketAddress(parts.group(1) == null ? parts.group(2) : parts.group(1), sharePort);
         if (address == null || address.isUnresolved() || address.getAddress().isAnyLocalAddress()) {
             throw UserException.usage(
                     "--share needs the name or address by which others reach this machine, not '" + share + "'.",
@@ -152,29 +154,30 @@ public final class UiCommand implements Callable<Integer> {
      *
      * @param spectatorUrl the read-only URL, or null if the UI is not shared
      */
-    private void print(String address, String shared) {
+    private void printUrls(String url, String spectatorUrl) {
         if (shell.settings().format() == Format.AUTO) {
-            shell.console().line(address);
-            if (shared != null) {
+            shell.console().println(url);
+            if (spectatorUrl != null) {
                 shell.console()
-                        .line(shared + (shell.console().outIsTty() ? "  (for others: they can only watch)" : ""));
+                        .println(spectatorUrl
+                                + (shell.console().outIsTty() ? "  (for others: they can only watch)" : ""));
             }
-        } else if (shared == null) {
-            try (Rows rows = shell.row("ui", Column.text("address"))) {
-                rows.row(address);
+        } else if (spectatorUrl == null) {
+            try (RowWriter rows = shell.openSingleRow("ui", Column.text("address"))) {
+                rows.writeRow(url);
             }
         } else {
-            try (Rows rows = shell.row("ui", Column.text("address"), Column.text("shared"))) {
-                rows.row(address, shared);
+            try (RowWriter rows = shell.openSingleRow("ui", Column.text("address"), Column.text("shared"))) {
+                rows.writeRow(url, spectatorUrl);
             }
         }
         shell.console().flush();
     }
 
-    private void close() {
-        if (page != null) {
-            page.close();
-            page = null;
+    private void closeWebUi() {
+        if (webUi != null) {
+            webUi.close();
+            webUi = null;
         }
     }
 }

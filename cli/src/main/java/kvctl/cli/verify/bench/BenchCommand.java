@@ -58,18 +58,18 @@ import picocli.CommandLine.Mixin;
             "    kvctl bench compare before.json after.json"
         })
 public final class BenchCommand implements Callable<Integer> {
-    private static final long STEP_MS = 100;
-    private static final long STATUS_MS = 500;
+    private static final long POLL_INTERVAL_MS = 100;
+    private static final long STATUS_TIMEOUT_MS = 500;
     private static final long SECOND_NS = TimeUnit.SECONDS.toNanos(1);
 
     /**
      * Extra time to wait for in-flight requests after the load stops. Requests time out on their own before it has
      * passed.
      */
-    private static final long GRACE_MS = 5_000;
+    private static final long DRAIN_TIMEOUT_MS = 5_000;
 
     private final Shell shell;
-    private final Supplier<SystemUnderTest> subject;
+    private final Supplier<SystemUnderTest> clusterFactory;
 
     @Mixin
     private final BenchOptions options = new BenchOptions();
@@ -85,70 +85,71 @@ public final class BenchCommand implements Callable<Integer> {
      *
      * @param clusterFactory connects to the cluster to measure
      */
-    public BenchCommand(Shell shell, Supplier<SystemUnderTest> subject) {
+    public BenchCommand(Shell shell, Supplier<SystemUnderTest> clusterFactory) {
         this.shell = shell;
-        this.subject = subject;
+        this.clusterFactory = clusterFactory;
     }
 
     @Override
     public Integer call() throws InterruptedException {
-        Plan plan = options.plan();
-        ResultFile.tryOut(options.report);
-        return bench(plan, new Report(shell, read.of(shell), ack.of(shell)));
+        BenchPlan plan = options.toPlan();
+        ResultFile.checkWritable(options.report);
+        return runBenchmark(plan, new BenchResultWriter(shell, read.resolve(shell), ack.resolve(shell)));
     }
 
-    private int bench(Plan plan, Report report) throws InterruptedException {
-        List<KvClient> open = new ArrayList<>();
+    private int runBenchmark(BenchPlan plan, BenchResultWriter report) throws InterruptedException {
+        List<KvClient> connections = new ArrayList<>();
         try (StopSignal stop = new StopSignal(shell);
-                SystemUnderTest cluster = subject.get()) {
-            KeySpace keys = KeySpace.of(plan.data(), cluster.map().shardGroups().length);
+                SystemUnderTest cluster = clusterFactory.get()) {
+            KeySpace keys = KeySpace.of(plan.dataset(), cluster.map().shardGroups().length);
             for (int i = 0; i < plan.connections(); i++) {
-                open.add(cluster.connect().with(read.of(shell)).with(ack.of(shell)));
+                connections.add(cluster.connect().with(read.resolve(shell)).with(ack.resolve(shell)));
             }
-            warmUp(plan, keys, open, stop);
-            TimeSeries course =
+            warmUp(plan, keys, connections, stop);
+            TimeSeries timeSeries =
                     options.report == null ? null : new TimeSeries(shell.time().nowNs());
-            try (ClusterMonitor lookout = course == null ? null : new ClusterMonitor(cluster)) {
-                Load load = Load.start(plan, keys, open, shell.time(), course);
+            try (ClusterMonitor monitor = timeSeries == null ? null : new ClusterMonitor(cluster)) {
+                LoadGenerator load = LoadGenerator.start(plan, keys, connections, shell.time(), timeSeries);
                 // In an open-loop run, requests scheduled just before the end may still be waiting for a free client.
-                long waitMs = plan.isOpen() && plan.durationMs() > 0 ? GRACE_MS : 0;
-                run(load, plan.durationMs() + waitMs, stop, true);
-                BenchResult figures = load.statistics().figures(shell.time().nowNs());
-                NodeStatus node = node(open.get(0), cluster.map());
-                report.write(plan, figures, cluster.map(), node);
-                boolean written = course == null
-                        || writePage(
-                                report.words(plan, cluster.map(), node),
-                                figures,
-                                course,
-                                lookout.end(course.beginNs()));
-                int code = end(plan, load.statistics(), figures, stop);
+                long waitMs = plan.isOpenLoop() && plan.durationMs() > 0 ? DRAIN_TIMEOUT_MS : 0;
+                runLoad(load, plan.durationMs() + waitMs, stop, true);
+                BenchResult result = load.statistics().snapshot(shell.time().nowNs());
+                NodeStatus node = fetchAnyNodeStatus(connections.get(0), cluster.map());
+                report.write(plan, result, cluster.map(), node);
+                boolean written = timeSeries == null
+                        || writeHtmlReport(
+                                report.describeSettings(plan, cluster.map(), node),
+                                result,
+                                timeSeries,
+                                monitor.finish(timeSeries.startNs()));
+                int code = reportOutcome(plan, load.statistics(), result, stop);
                 return code == 0 && !written ? ExitCode.OUTPUT.code() : code;
             }
         } finally {
-            open.forEach(KvClient::close);
+            connections.forEach(KvClient::close);
         }
     }
 
-    private void warmUp(Plan plan, KeySpace keys, List<KvClient> open, StopSignal stop) throws InterruptedException {
+    private void warmUp(BenchPlan plan, KeySpace keys, List<KvClient> connections, StopSignal stop)
+            throws InterruptedException {
         if (plan.workload().ycsb() != null) {
             if (shell.console().errIsTty()) {
-                shell.note("Storing " + plan.data().keys() + " keys first.");
+                shell.printInfo("Storing " + plan.dataset().keys() + " keys first.");
             }
-            Load load = Load.start(plan.filling(), keys, open, shell.time(), null);
-            run(load, 0, stop, true);
-            if (load.statistics().lastFailure() != null && !stop.isAsked()) {
-                tellFailures("while storing the keys: ", load.statistics());
+            LoadGenerator load = LoadGenerator.start(plan.toFillPlan(), keys, connections, shell.time(), null);
+            runLoad(load, 0, stop, true);
+            if (load.statistics().lastFailure() != null && !stop.isStopRequested()) {
+                printFailures("while storing the keys: ", load.statistics());
                 throw load.statistics().lastFailure();
             }
         }
-        if (plan.warmupMs() > 0 && !stop.isAsked()) {
-            Load load = Load.start(plan.warmingUp(), keys, open, shell.time(), null);
-            run(load, plan.warmupMs(), stop, false);
-            tellFailures("during warm-up: ", load.statistics());
+        if (plan.warmupMs() > 0 && !stop.isStopRequested()) {
+            LoadGenerator load = LoadGenerator.start(plan.toWarmupPlan(), keys, connections, shell.time(), null);
+            runLoad(load, plan.warmupMs(), stop, false);
+            printFailures("during warm-up: ", load.statistics());
         }
-        if (stop.isAsked()) {
-            ExitCode code = stop.code() == ExitCode.TERMINATED.code() ? ExitCode.TERMINATED : ExitCode.INTERRUPTED;
+        if (stop.isStopRequested()) {
+            ExitCode code = stop.exitCode() == ExitCode.TERMINATED.code() ? ExitCode.TERMINATED : ExitCode.INTERRUPTED;
             throw new UserException(code, "Interrupted before the measurement began.", null);
         }
     }
@@ -158,21 +159,22 @@ public final class BenchCommand implements Callable<Integer> {
      *
      * @return false if the file could not be written
      */
-    private boolean writePage(List<String> settings, BenchResult figures, TimeSeries course, Timeline timeline) {
-        course.close();
-        List<Incident> incidents = Incident.of(timeline, course);
-        course.smooth();
-        BenchPage page = new BenchPage(settings, figures, course, incidents);
-        return ResultFile.write(shell, "The report", options.report, file -> Files.writeString(file, page.text()));
+    private boolean writeHtmlReport(
+            List<String> settings, BenchResult result, TimeSeries timeSeries, Timeline timeline) {
+        timeSeries.close();
+        List<BenchIncident> incidents = BenchIncident.fromTimeline(timeline, timeSeries);
+        timeSeries.mergeSparseBuckets();
+        BenchPage page = new BenchPage(settings, result, timeSeries, incidents);
+        return ResultFile.write(shell, "The report", options.report, file -> Files.writeString(file, page.render()));
     }
 
     /** Returns the status of the first node that responds, or null if none does. */
-    private NodeStatus node(KvClient client, ShardMap map) {
+    private NodeStatus fetchAnyNodeStatus(KvClient client, ShardMap map) {
         for (ShardMap.Node node : map.nodes()) {
             try {
-                CompletableFuture<NodeStatus> asked = client.statusAsync(node.nodeId(), STATUS_MS);
-                shell.time().join(asked);
-                return client.await(asked);
+                CompletableFuture<NodeStatus> status = client.statusAsync(node.nodeId(), STATUS_TIMEOUT_MS);
+                shell.time().join(status);
+                return client.await(status);
             } catch (KvException e) {
                 // Try the next node.
             }
@@ -186,65 +188,67 @@ public final class BenchCommand implements Callable<Integer> {
      *
      * @param durationMs how long to run, or 0 to run until all requests have completed
      */
-    private void run(Load load, long ms, StopSignal stop, boolean tell) throws InterruptedException {
-        long beginNs = shell.time().nowNs();
+    private void runLoad(LoadGenerator load, long durationMs, StopSignal stop, boolean showProgress)
+            throws InterruptedException {
+        long startNs = shell.time().nowNs();
         long seconds = 0;
-        BenchResult before = null;
-        long waitMs = ms == 0 ? STEP_MS : Math.min(ms, STEP_MS);
-        while (waitMs > 0 && !stop.isAsked() && !load.await(waitMs)) {
+        BenchResult previous = null;
+        long waitMs = durationMs == 0 ? POLL_INTERVAL_MS : Math.min(durationMs, POLL_INTERVAL_MS);
+        while (waitMs > 0 && !stop.isStopRequested() && !load.await(waitMs)) {
             long nowNs = shell.time().nowNs();
-            if (tell && nowNs - beginNs >= (seconds + 1) * SECOND_NS) {
-                BenchResult now = load.statistics().figures(nowNs);
-                seconds = (nowNs - beginNs) / SECOND_NS;
-                tell(seconds, before, now);
-                before = now;
+            if (showProgress && nowNs - startNs >= (seconds + 1) * SECOND_NS) {
+                BenchResult current = load.statistics().snapshot(nowNs);
+                seconds = (nowNs - startNs) / SECOND_NS;
+                printProgress(seconds, previous, current);
+                previous = current;
             }
-            long leftMs = ms - (nowNs - beginNs) / 1_000_000;
-            waitMs = ms == 0 ? STEP_MS : Math.min(leftMs, STEP_MS);
+            long remainingMs = durationMs - (nowNs - startNs) / 1_000_000;
+            waitMs = durationMs == 0 ? POLL_INTERVAL_MS : Math.min(remainingMs, POLL_INTERVAL_MS);
         }
         load.stop();
-        load.await(shell.settings().requestMs() + GRACE_MS);
+        load.await(shell.settings().requestTimeoutMs() + DRAIN_TIMEOUT_MS);
     }
 
-    private void tell(long second, BenchResult before, BenchResult now) {
+    private void printProgress(long second, BenchResult previous, BenchResult current) {
         if (!shell.console().errIsTty()) {
             return;
         }
-        long count = now.all().count() - (before == null ? 0 : before.all().count());
-        long sinceNs = now.durationNs() - (before == null ? 0 : before.durationNs());
-        shell.note(String.format(
+        long count =
+                current.all().count() - (previous == null ? 0 : previous.all().count());
+        long sinceNs = current.durationNs() - (previous == null ? 0 : previous.durationNs());
+        shell.printInfo(String.format(
                 java.util.Locale.ROOT,
                 "%4d s  %8d ops/s  errors %d  unknown %d  longest gap %s",
                 second,
                 Math.round(count * 1e9 / Math.max(1, sinceNs)),
-                now.errors(),
-                now.unknown(),
-                Durations.format(now.longestGapMs())));
+                current.errors(),
+                current.unknown(),
+                Durations.format(current.longestGapMs())));
     }
 
-    private void tellFailures(String when, Statistics statistics) {
-        String failures = statistics.failures();
+    private void printFailures(String prefix, BenchStatistics statistics) {
+        String failures = statistics.summarizeFailures();
         if (failures != null) {
-            shell.note(when + failures);
+            shell.printInfo(prefix + failures);
         }
     }
 
-    private int end(Plan plan, Statistics statistics, BenchResult figures, StopSignal stop) {
-        if (figures.unsent() > 0 && !stop.isAsked()) {
-            shell.note(figures.unsent() + " requests were never sent: the cluster is slower than --rate.");
+    private int reportOutcome(BenchPlan plan, BenchStatistics statistics, BenchResult result, StopSignal stop) {
+        if (result.unsent() > 0 && !stop.isStopRequested()) {
+            shell.printInfo(result.unsent() + " requests were never sent: the cluster is slower than --rate.");
         }
         boolean failed = plan.fill()
-                ? figures.errors() + figures.unknown() > 0
-                : figures.all().count() == 0;
-        boolean ends = failed && !stop.isAsked() && statistics.lastFailure() != null;
-        if (plan.fill() || !ends) {
+                ? result.errors() + result.unknown() > 0
+                : result.all().count() == 0;
+        boolean isFatal = failed && !stop.isStopRequested() && statistics.lastFailure() != null;
+        if (plan.fill() || !isFatal) {
             // If nothing succeeded, the exception thrown below is enough. A fill may have failed for only some
             // keys, so it always prints the counts.
-            tellFailures("failed: ", statistics);
+            printFailures("failed: ", statistics);
         }
-        if (ends) {
+        if (isFatal) {
             throw statistics.lastFailure();
         }
-        return stop.code();
+        return stop.exitCode();
     }
 }

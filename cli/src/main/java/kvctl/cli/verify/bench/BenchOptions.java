@@ -6,18 +6,18 @@ import kvctl.text.Durations;
 import kvctl.text.UserException;
 import picocli.CommandLine.Option;
 
-/** The command-line options of {@code kvctl bench}, which are validated and converted to a {@link Plan}. */
+/** The command-line options of {@code kvctl bench}, which are validated and converted to a {@link BenchPlan}. */
 final class BenchOptions {
-    private static final int CLIENTS = 16;
+    private static final int DEFAULT_CLIENTS = 16;
 
     /**
      * The default number of clients with {@code --rate}. It only needs to be large enough to sustain the rate while the
      * cluster is not responding.
      */
-    private static final int CLIENTS_AT_RATE = 1_000;
+    private static final int DEFAULT_OPEN_LOOP_CLIENTS = 1_000;
 
-    private static final int KEYS = 1_000;
-    private static final int VALUE_BYTES = 100;
+    private static final int DEFAULT_KEYS = 1_000;
+    private static final int DEFAULT_VALUE_BYTES = 100;
 
     /** The size of a YCSB record, which has ten fields of 100 bytes each. */
     private static final int YCSB_VALUE_BYTES = 1_000;
@@ -62,7 +62,7 @@ final class BenchOptions {
             description = "Which keys are requested most: uniform (all equally; the default), latest (the newest; the "
                     + "default of --ycsb D), or zipf (a few random ones: zipfian 0.99, scrambled; the "
                     + "default of the other --ycsb workloads).")
-    private String choice;
+    private String distribution;
 
     @Option(
             names = "--keys",
@@ -132,7 +132,7 @@ final class BenchOptions {
      *
      * @throws UserException a usage error, if an option is invalid or two options conflict
      */
-    Plan plan() {
+    BenchPlan toPlan() {
         if (requests != null && duration != null) {
             throw UserException.usage("Give either --ops or --duration, not both.", null);
         }
@@ -142,51 +142,51 @@ final class BenchOptions {
         if (fill && (requests != null || duration != null || mix != null || warmup != null)) {
             throw UserException.usage("--fill can't be combined with --mix, --ops, --duration or --warmup.", null);
         }
-        if (fill && (ycsb != null || choice != null)) {
+        if (fill && (ycsb != null || distribution != null)) {
             throw UserException.usage("--fill can't be combined with --ycsb or --dist.", null);
         }
         if (rate != null) {
-            Plan.within("--rate", rate, 1, Plan.RATE_MAX);
+            BenchPlan.checkRange("--rate", rate, 1, BenchPlan.MAX_RATE);
         }
-        int atOnce = clients != null ? clients : rate != null ? CLIENTS_AT_RATE : CLIENTS;
-        Plan.Data data = data();
-        return new Plan(
-                atOnce,
-                connections != null ? connections : connections(atOnce),
+        int concurrency = clients != null ? clients : rate != null ? DEFAULT_OPEN_LOOP_CLIENTS : DEFAULT_CLIENTS;
+        BenchPlan.Dataset dataset = buildDataset();
+        return new BenchPlan(
+                concurrency,
+                connections != null ? connections : defaultConnectionCount(concurrency),
                 rate == null ? 0 : rate,
-                fill ? data.keys() : requests == null ? 0 : requests,
+                fill ? dataset.keys() : requests == null ? 0 : requests,
                 fill || requests != null ? 0 : Durations.parseMs(duration == null ? "10s" : duration),
                 fill ? 0 : Durations.parseMs(warmup == null ? "1s" : warmup),
                 fill,
-                workload(data),
-                data);
+                buildWorkload(dataset),
+                dataset);
     }
 
-    private Plan.Data data() {
-        int bytes = valueBytes != null ? valueBytes : ycsb == null ? VALUE_BYTES : YCSB_VALUE_BYTES;
-        List<Integer> only = shards == null ? List.of() : Plan.shards(shards);
-        return new Plan.Data(keys(), keyBytes, bytes, seed, prefix, only);
+    private BenchPlan.Dataset buildDataset() {
+        int bytes = valueBytes != null ? valueBytes : ycsb == null ? DEFAULT_VALUE_BYTES : YCSB_VALUE_BYTES;
+        List<Integer> selectedShards = shards == null ? List.of() : BenchPlan.parseShards(shards);
+        return new BenchPlan.Dataset(resolveKeyCount(), keyBytes, bytes, seed, prefix, selectedShards);
     }
 
-    private int keys() {
+    private int resolveKeyCount() {
         if (keys == null) {
-            return KEYS;
+            return DEFAULT_KEYS;
         }
         if (!keys.equalsIgnoreCase("random")) {
-            long number = number();
-            Plan.within("--keys", number, 1, Plan.KEYS_MAX);
+            long number = parseKeyCount();
+            BenchPlan.checkRange("--keys", number, 1, BenchPlan.MAX_KEYS);
             return (int) number;
         }
-        if (fill || ycsb != null || choice != null) {
+        if (fill || ycsb != null || distribution != null) {
             String other = fill ? "--fill" : ycsb != null ? "--ycsb" : "--dist";
             throw UserException.usage(
                     "--keys random makes its own keys, but " + other + " needs a number of them.",
                     other + " with --keys 100000, for example");
         }
-        return Plan.Data.RANDOM;
+        return BenchPlan.Dataset.RANDOM_KEYS;
     }
 
-    private long number() {
+    private long parseKeyCount() {
         try {
             return Long.parseLong(keys);
         } catch (NumberFormatException e) {
@@ -199,24 +199,27 @@ final class BenchOptions {
         }
     }
 
-    private Workload workload(Plan.Data data) {
+    private Workload buildWorkload(BenchPlan.Dataset dataset) {
         if (ycsb != null && mix != null) {
             throw UserException.usage("Give either --ycsb or --mix: a YCSB workload has its own mix.", null);
         }
-        Workload sent = ycsb != null ? Workload.ycsb(ycsb) : Workload.mix(fill ? "0/100" : mix == null ? "50/50" : mix);
-        if (data.keys() == Plan.Data.RANDOM) {
-            if (sent.reads() == 100) {
+        Workload workload =
+                ycsb != null ? Workload.forYcsb(ycsb) : Workload.parseMix(fill ? "0/100" : mix == null ? "50/50" : mix);
+        if (dataset.keys() == BenchPlan.Dataset.RANDOM_KEYS) {
+            if (workload.readPercent() == 100) {
                 throw UserException.usage(
                         "--keys random reads only what the bench has written, but --mix " + mix + " writes nothing.",
                         "kvctl bench --fill --keys 100000, then --mix " + mix + " --keys 100000");
             }
-            return sent.inserting();
+            return workload.withInserts();
         }
-        return choice == null ? sent : sent.with(Workload.Choice.of(choice));
+        return distribution == null
+                ? workload
+                : workload.withDistribution(Workload.KeyDistribution.parse(distribution));
     }
 
-    private static int connections(int clients) {
-        int needed = (clients + Plan.CLIENTS_PER_CONNECTION_MAX - 1) / Plan.CLIENTS_PER_CONNECTION_MAX;
-        return Math.max(1, Math.min(Plan.CONNECTIONS_MAX, needed));
+    private static int defaultConnectionCount(int clients) {
+        int needed = (clients + BenchPlan.MAX_CLIENTS_PER_CONNECTION - 1) / BenchPlan.MAX_CLIENTS_PER_CONNECTION;
+        return Math.max(1, Math.min(BenchPlan.MAX_CONNECTIONS, needed));
     }
 }

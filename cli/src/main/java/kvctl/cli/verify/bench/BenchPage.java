@@ -6,9 +6,9 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
+import kvctl.cli.core.output.HtmlTemplate;
+import kvctl.cli.core.output.HtmlText;
 import kvctl.cli.core.output.Json;
-import kvctl.cli.core.output.PageTemplate;
-import kvctl.cli.core.output.PageText;
 
 /**
  * Renders benchmark results as a self-contained HTML report with summary metrics, charts annotated with cluster events,
@@ -16,12 +16,12 @@ import kvctl.cli.core.output.PageText;
  */
 final class BenchPage {
     /** Limit on the incidents in the report. With more, their markers in the chart would be indistinguishable. */
-    private static final int INCIDENTS_MAX = 99;
+    private static final int MAX_INCIDENTS = 99;
 
     private final List<String> settings;
-    private final BenchResult figures;
-    private final TimeSeries course;
-    private final List<Incident> incidents;
+    private final BenchResult result;
+    private final TimeSeries timeSeries;
+    private final List<BenchIncident> incidents;
 
     /**
      * Creates the HTML report for one benchmark run.
@@ -29,57 +29,57 @@ final class BenchPage {
      * @param settings short descriptions of the benchmark's settings
      * @param incidents the faults, elections and shard migrations in chronological order
      */
-    BenchPage(List<String> settings, BenchResult figures, TimeSeries course, List<Incident> incidents) {
+    BenchPage(List<String> settings, BenchResult result, TimeSeries timeSeries, List<BenchIncident> incidents) {
         this.settings = settings;
-        this.figures = figures;
-        this.course = course;
-        this.incidents = incidents.subList(0, Math.min(INCIDENTS_MAX, incidents.size()));
+        this.result = result;
+        this.timeSeries = timeSeries;
+        this.incidents = incidents.subList(0, Math.min(MAX_INCIDENTS, incidents.size()));
     }
 
-    String text() throws IOException {
-        return PageTemplate.of(BenchPage.class, "report.html")
-                .filled(Map.of(
+    String render() throws IOException {
+        return HtmlTemplate.load(BenchPage.class, "report.html")
+                .render(Map.of(
                         "settings",
                         settings.stream()
-                                .map(each -> "<li>" + PageText.html(PageText.shown(each, 200)))
+                                .map(each -> "<li>" + HtmlText.escapeHtml(HtmlText.formatValue(each, 200)))
                                 .collect(Collectors.joining("\n")),
                         "figures",
-                        figures(),
+                        renderSummary(),
                         "incidents",
-                        incidents(),
+                        renderIncidents(),
                         "percentiles",
-                        percentiles(),
+                        renderPercentiles(),
                         "data",
-                        data()));
+                        encodeChartData()));
     }
 
-    private String figures() {
+    private String renderSummary() {
         StringBuilder out = new StringBuilder();
-        BenchResult.Latency all = figures.all();
-        figure(out, "throughput", number(figures.perSecond(all.count())), "answers per second");
-        figure(out, "p50", time(all.p50Us()), "half of the requests were faster");
-        figure(out, "p99", time(all.p99Us()), "99 of 100 requests were faster");
-        figure(out, "longest", time(all.maxUs()), "");
-        figure(out, "longest gap", time(figures.longestGapMs() * 1_000), "without any answer");
-        figure(out, "failed", number(figures.errors()), "had no effect");
-        figure(out, "unknown", number(figures.unknown()), "no answer");
-        if (figures.unsent() > 0) {
-            figure(out, "never sent", number(figures.unsent()), "the cluster was too slow");
+        BenchResult.LatencySummary all = result.all();
+        appendMetric(out, "throughput", formatNumber(result.ratePerSecond(all.count())), "answers per second");
+        appendMetric(out, "p50", formatDuration(all.p50Us()), "half of the requests were faster");
+        appendMetric(out, "p99", formatDuration(all.p99Us()), "99 of 100 requests were faster");
+        appendMetric(out, "longest", formatDuration(all.maxUs()), "");
+        appendMetric(out, "longest gap", formatDuration(result.longestGapMs() * 1_000), "without any answer");
+        appendMetric(out, "failed", formatNumber(result.errors()), "had no effect");
+        appendMetric(out, "unknown", formatNumber(result.unknown()), "no answer");
+        if (result.unsent() > 0) {
+            appendMetric(out, "never sent", formatNumber(result.unsent()), "the cluster was too slow");
         }
         return out.toString();
     }
 
-    private static void figure(StringBuilder out, String name, String value, String note) {
+    private static void appendMetric(StringBuilder out, String name, String value, String note) {
         out.append("<div><dt>").append(name).append("</dt><dd>").append(value);
         out.append(note.isEmpty() ? "" : "<small>" + note + "</small>").append("</dd></div>\n");
     }
 
-    private static String number(long number) {
+    private static String formatNumber(long number) {
         return String.format(Locale.ROOT, "%,d", number);
     }
 
     /** Formats a duration given in microseconds as milliseconds or seconds, with up to three significant digits. */
-    private static String time(Long us) {
+    private static String formatDuration(Long us) {
         if (us == null) {
             return "–";
         }
@@ -88,86 +88,86 @@ final class BenchPage {
         return String.format(Locale.ROOT, "%." + digits + "f ", size) + (us >= 999_500 ? "s" : "ms");
     }
 
-    private String incidents() {
+    private String renderIncidents() {
         if (incidents.isEmpty()) {
             return "<p>There was no fault, no election and no move of a shard.</p>\n";
         }
         StringBuilder out = new StringBuilder("<div class=\"scroll\"><table>\n<thead><tr><th><th>at<th>what happened");
         out.append("<th>delayed writes for</tr></thead>\n<tbody>\n");
         for (int i = 0; i < incidents.size(); i++) {
-            Incident incident = incidents.get(i);
-            TimeSeries.Wait write = incident.write();
+            BenchIncident incident = incidents.get(i);
+            TimeSeries.RequestSample write = incident.slowestWrite();
             out.append("<tr><td><b class=\"").append(incident.kind().name().toLowerCase(Locale.ROOT));
             out.append("\">").append(i + 1).append("</b><td>");
-            out.append(String.format(Locale.ROOT, "%.1f s", (incident.fromNs() - course.beginNs()) / 1e9));
-            out.append("<td>").append(PageText.html(PageText.shown(incident.text(), 300)));
+            out.append(String.format(Locale.ROOT, "%.1f s", (incident.fromNs() - timeSeries.startNs()) / 1e9));
+            out.append("<td>").append(HtmlText.escapeHtml(HtmlText.formatValue(incident.text(), 300)));
             out.append("<td>")
-                    .append(write == null ? "no write at that time" : time(write.ns() / 1_000))
+                    .append(write == null ? "no write at that time" : formatDuration(write.latencyNs() / 1_000))
                     .append("</tr>\n");
         }
-        Long usual = figures.ops().get(Workload.Op.WRITE).p50Us();
+        Long medianUs = result.ops().get(Workload.OperationType.WRITE).p50Us();
         return out.append("</tbody></table></div>\n<p class=\"note\">Delayed: the longest write that was waiting at "
                         + "that time; for ")
                 .append("an election or a move, only writes to the shards concerned.")
-                .append(usual == null ? "" : " Half of all writes take less than " + time(usual) + ".")
+                .append(medianUs == null ? "" : " Half of all writes take less than " + formatDuration(medianUs) + ".")
                 .append("</p>\n")
                 .toString();
     }
 
-    private String percentiles() {
+    private String renderPercentiles() {
         StringBuilder out = new StringBuilder();
-        figures.ops().forEach((op, latency) -> row(out, op.word() + "s", latency));
-        row(out, "all", figures.all());
+        result.ops().forEach((op, latency) -> appendLatencyRow(out, op.label() + "s", latency));
+        appendLatencyRow(out, "all", result.all());
         return out.toString();
     }
 
-    private void row(StringBuilder out, String name, BenchResult.Latency latency) {
+    private void appendLatencyRow(StringBuilder out, String name, BenchResult.LatencySummary latency) {
         if (latency.count() == 0) {
             return;
         }
-        out.append("<tr><td>").append(name).append("<td>").append(number(latency.count()));
-        out.append("<td>").append(number(figures.perSecond(latency.count())));
+        out.append("<tr><td>").append(name).append("<td>").append(formatNumber(latency.count()));
+        out.append("<td>").append(formatNumber(result.ratePerSecond(latency.count())));
         for (Long us : List.of(latency.p50Us(), latency.p90Us(), latency.p99Us(), latency.p999Us(), latency.maxUs())) {
-            out.append("<td>").append(time(us));
+            out.append("<td>").append(formatDuration(us));
         }
         out.append("</tr>\n");
     }
 
     /** Returns the JSON data from which the report's script draws the charts. */
-    private String data() {
-        List<TimeSeries.Stretch> stretches = course.stretches();
-        long stretchNs = course.stretchNs();
+    private String encodeChartData() {
+        List<TimeSeries.Bucket> buckets = timeSeries.buckets();
+        long bucketNs = timeSeries.bucketNs();
         Json json = new Json().open('{').name("from").number(0);
-        json.name("to").number(Math.max(1, stretches.size()) * stretchNs);
-        json.name("stretch").number(stretchNs);
-        curve(json, "answered", stretches, stretch -> stretch.answered);
-        curve(json, "failed", stretches, stretch -> stretch.failed);
-        curve(json, "p50", stretches, stretch -> percentile(stretch, 50));
-        curve(json, "p99", stretches, stretch -> percentile(stretch, 99));
-        curve(json, "max", stretches, stretch -> percentile(stretch, 100));
+        json.name("to").number(Math.max(1, buckets.size()) * bucketNs);
+        json.name("stretch").number(bucketNs);
+        writeSeries(json, "answered", buckets, bucket -> bucket.successCount);
+        writeSeries(json, "failed", buckets, bucket -> bucket.failureCount);
+        writeSeries(json, "p50", buckets, bucket -> percentileNs(bucket, 50));
+        writeSeries(json, "p99", buckets, bucket -> percentileNs(bucket, 99));
+        writeSeries(json, "max", buckets, bucket -> percentileNs(bucket, 100));
         json.name("incidents").open('[');
-        for (Incident incident : incidents) {
+        for (BenchIncident incident : incidents) {
             json.open('[').text(incident.kind().name().toLowerCase(Locale.ROOT));
-            json.text(PageText.shown(incident.text(), 300));
-            json.number(incident.fromNs() - course.beginNs()).number(incident.toNs() - course.beginNs());
-            TimeSeries.Wait write = incident.write();
-            json.number(write == null ? 0 : write.fromNs() - course.beginNs());
-            json.number(write == null ? 0 : write.toNs() - course.beginNs()).close(']');
+            json.text(HtmlText.formatValue(incident.text(), 300));
+            json.number(incident.fromNs() - timeSeries.startNs()).number(incident.toNs() - timeSeries.startNs());
+            TimeSeries.RequestSample write = incident.slowestWrite();
+            json.number(write == null ? 0 : write.fromNs() - timeSeries.startNs());
+            json.number(write == null ? 0 : write.toNs() - timeSeries.startNs()).close(']');
         }
-        return PageText.data(json.close(']').close('}'));
+        return HtmlText.toEmbeddedJson(json.close(']').close('}'));
     }
 
-    private static void curve(
-            Json json, String name, List<TimeSeries.Stretch> stretches, ToLongFunction<TimeSeries.Stretch> value) {
+    private static void writeSeries(
+            Json json, String name, List<TimeSeries.Bucket> buckets, ToLongFunction<TimeSeries.Bucket> value) {
         json.name(name).open('[');
-        stretches.forEach(stretch -> json.number(value.applyAsLong(stretch)));
+        buckets.forEach(bucket -> json.number(value.applyAsLong(bucket)));
         json.close(']');
     }
 
     /** Returns a latency percentile of a time bucket in nanoseconds, or 0 if the bucket has no latency samples. */
-    private static long percentile(TimeSeries.Stretch stretch, double percent) {
-        return stretch.latency.getTotalCount() == 0
+    private static long percentileNs(TimeSeries.Bucket bucket, double percent) {
+        return bucket.latency.getTotalCount() == 0
                 ? 0
-                : Math.max(1, stretch.latency.getValueAtPercentile(percent)) * 1_000;
+                : Math.max(1, bucket.latency.getValueAtPercentile(percent)) * 1_000;
     }
 }

@@ -18,8 +18,8 @@ import org.HdrHistogram.Histogram;
  */
 public record BenchResult(
         long durationNs,
-        Latency all,
-        Map<Workload.Op, Latency> ops,
+        LatencySummary all,
+        Map<Workload.OperationType, LatencySummary> ops,
         long notFound,
         long errors,
         long unknown,
@@ -29,13 +29,13 @@ public record BenchResult(
      * A request count and latency percentiles in microseconds, accurate to 0.1%. The percentiles are null if no request
      * succeeded.
      */
-    record Latency(long count, Long p50Us, Long p90Us, Long p99Us, Long p999Us, Long maxUs) {
-        static Latency of(Histogram histogram) {
+    record LatencySummary(long count, Long p50Us, Long p90Us, Long p99Us, Long p999Us, Long maxUs) {
+        static LatencySummary of(Histogram histogram) {
             long count = histogram.getTotalCount();
             if (count == 0) {
-                return new Latency(0, null, null, null, null, null);
+                return new LatencySummary(0, null, null, null, null, null);
             }
-            return new Latency(
+            return new LatencySummary(
                     count,
                     histogram.getValueAtPercentile(50),
                     histogram.getValueAtPercentile(90),
@@ -45,7 +45,7 @@ public record BenchResult(
         }
     }
 
-    long perSecond(long count) {
+    long ratePerSecond(long count) {
         return durationNs == 0 ? 0 : Math.round(count * 1e9 / durationNs);
     }
 

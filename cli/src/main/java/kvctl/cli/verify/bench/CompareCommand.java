@@ -9,7 +9,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -29,9 +29,9 @@ import picocli.CommandLine.Parameters;
             "    kvctl bench compare *.json -o csv"
         })
 final class CompareCommand implements Callable<Integer> {
-    private static final String KIND = "bench-compare";
+    private static final String OUTPUT_KIND = "bench-compare";
 
-    private static final Set<String> SETTINGS = Set.of(
+    private static final Set<String> NUMERIC_SETTINGS = Set.of(
             "warmup_ms",
             "clients",
             "connections",
@@ -48,7 +48,7 @@ final class CompareCommand implements Callable<Integer> {
      * The implicit values of settings that older releases did not write to their results. Any other missing setting is
      * unknown.
      */
-    private static final Map<String, String> BEFORE = Map.of("dist", "uniform", "ycsb", "", "rate", "");
+    private static final Map<String, String> LEGACY_DEFAULTS = Map.of("dist", "uniform", "ycsb", "", "rate", "");
 
     private final Shell shell;
 
@@ -68,25 +68,25 @@ final class CompareCommand implements Callable<Integer> {
         List<SavedResult> results = files.stream().map(SavedResult::read).toList();
         Set<String> names = new LinkedHashSet<>();
         results.forEach(result -> names.addAll(result.fields().keySet()));
-        List<String> figures = names.stream()
+        List<String> metrics = names.stream()
                 .filter(name -> !isSetting(name, results))
                 .filter(name -> results.stream()
-                        .anyMatch(result -> tells(result.fields().get(name), name)))
+                        .anyMatch(result -> isWorthShowing(result.fields().get(name), name)))
                 .toList();
         List<String> settings = names.stream()
-                .filter(name -> isSetting(name, results) && differs(name, results))
+                .filter(name -> isSetting(name, results) && differsBetweenRuns(name, results))
                 .toList();
-        if (shell.writesTable()) {
-            table("figure", figures, results);
-            shell.console().line("");
+        if (shell.isTableOutput()) {
+            printTable("figure", metrics, results);
+            shell.console().println("");
             if (settings.isEmpty()) {
-                shell.console().line("Their settings are the same.");
+                shell.console().println("Their settings are the same.");
             } else {
-                shell.console().line("Their settings differ:");
-                table("setting", settings, results);
+                shell.console().println("Their settings differ:");
+                printTable("setting", settings, results);
             }
         } else {
-            rows(figures, settings, results);
+            printMachineReadable(metrics, settings, results);
         }
         return 0;
     }
@@ -95,40 +95,40 @@ final class CompareCommand implements Callable<Integer> {
      * Returns true if a metric's value deserves a row in the comparison. Zero is omitted (for example, no scans),
      * except for the counts of errors and unknown outcomes.
      */
-    private static boolean tells(Object value, String name) {
+    private static boolean isWorthShowing(Object value, String name) {
         return value != null && (!value.equals(0L) || name.equals("errors") || name.equals("unknown"));
     }
 
     private static boolean isSetting(String name, List<SavedResult> results) {
-        return SETTINGS.contains(name)
+        return NUMERIC_SETTINGS.contains(name)
                 || results.stream().anyMatch(result -> result.fields().get(name) instanceof String);
     }
 
-    private static boolean differs(String name, List<SavedResult> results) {
+    private static boolean differsBetweenRuns(String name, List<SavedResult> results) {
         return results.stream()
-                        .filter(result -> result.fields().containsKey(name) || BEFORE.containsKey(name))
-                        .map(result -> Objects.toString(value(name, result), ""))
+                        .filter(result -> result.fields().containsKey(name) || LEGACY_DEFAULTS.containsKey(name))
+                        .map(result -> Objects.toString(fieldValue(name, result), ""))
                         .distinct()
                         .count()
                 > 1;
     }
 
-    private static Object value(String name, SavedResult result) {
-        return result.fields().getOrDefault(name, BEFORE.get(name));
+    private static Object fieldValue(String name, SavedResult result) {
+        return result.fields().getOrDefault(name, LEGACY_DEFAULTS.get(name));
     }
 
-    private void table(String kind, List<String> names, List<SavedResult> results) {
-        boolean figures = kind.equals("figure");
+    private void printTable(String kind, List<String> names, List<SavedResult> results) {
+        boolean showRatios = kind.equals("figure");
         List<Column> columns = new ArrayList<>(List.of(Column.text(kind)));
         for (int i = 0; i < results.size(); i++) {
-            columns.add(Column.number("run_" + (i + 1)).as(shortName(results, i)));
-            if (figures && i > 0) {
+            columns.add(Column.number("run_" + (i + 1)).withHeading(columnHeading(results, i)));
+            if (showRatios && i > 0) {
                 columns.add(Column.number("ratio"));
             }
         }
-        try (Rows rows = shell.rows(KIND, columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.openRows(OUTPUT_KIND, columns.toArray(Column[]::new))) {
             for (String name : names) {
-                rows.row(cells(List.of(name), results, figures));
+                rows.writeRow(buildRow(List.of(name), results, showRatios));
             }
         }
     }
@@ -137,15 +137,15 @@ final class CompareCommand implements Callable<Integer> {
      * Returns the column heading for a result: its file name, or its full path if another result has the same file
      * name.
      */
-    private static String shortName(List<SavedResult> results, int index) {
+    private static String columnHeading(List<SavedResult> results, int index) {
         List<String> names = results.stream()
                 .map(result -> String.valueOf(Path.of(result.file()).getFileName()))
                 .toList();
-        boolean alone = names.stream().filter(names.get(index)::equals).count() == 1;
-        return alone ? names.get(index) : results.get(index).file();
+        boolean isUnique = names.stream().filter(names.get(index)::equals).count() == 1;
+        return isUnique ? names.get(index) : results.get(index).file();
     }
 
-    private void rows(List<String> figures, List<String> settings, List<SavedResult> results) {
+    private void printMachineReadable(List<String> metrics, List<String> settings, List<SavedResult> results) {
         List<Column> columns = new ArrayList<>(List.of(Column.text("kind"), Column.text("name")));
         List<Object> files = new ArrayList<>(List.of("file", "file"));
         for (int i = 0; i < results.size(); i++) {
@@ -156,10 +156,10 @@ final class CompareCommand implements Callable<Integer> {
                 files.add(null);
             }
         }
-        try (Rows rows = shell.rows(KIND, columns.toArray(Column[]::new))) {
-            rows.row(files.toArray());
-            figures.forEach(name -> rows.row(cells(List.of("figure", name), results, true)));
-            settings.forEach(name -> rows.row(cells(List.of("setting", name), results, true)));
+        try (RowWriter rows = shell.openRows(OUTPUT_KIND, columns.toArray(Column[]::new))) {
+            rows.writeRow(files.toArray());
+            metrics.forEach(name -> rows.writeRow(buildRow(List.of("figure", name), results, true)));
+            settings.forEach(name -> rows.writeRow(buildRow(List.of("setting", name), results, true)));
         }
     }
 
@@ -169,19 +169,19 @@ final class CompareCommand implements Callable<Integer> {
      *
      * @param leadingCells the first cells of the row, the last of which is the field's name
      */
-    private static Object[] cells(List<String> first, List<SavedResult> results, boolean ratios) {
-        String name = first.get(first.size() - 1);
-        List<Object> cells = new ArrayList<>(first);
+    private static Object[] buildRow(List<String> leadingCells, List<SavedResult> results, boolean showRatios) {
+        String name = leadingCells.get(leadingCells.size() - 1);
+        List<Object> cells = new ArrayList<>(leadingCells);
         for (int i = 0; i < results.size(); i++) {
-            cells.add(value(name, results.get(i)));
-            if (ratios && i > 0) {
-                cells.add(ratio(value(name, results.get(0)), value(name, results.get(i))));
+            cells.add(fieldValue(name, results.get(i)));
+            if (showRatios && i > 0) {
+                cells.add(computeRatio(fieldValue(name, results.get(0)), fieldValue(name, results.get(i))));
             }
         }
         return cells.toArray();
     }
 
-    private static Double ratio(Object reference, Object value) {
+    private static Double computeRatio(Object reference, Object value) {
         return reference instanceof Long from && value instanceof Long to && from != 0
                 ? Math.round(1_000.0 * to / from) / 1_000.0
                 : null;

@@ -15,25 +15,25 @@ import kvctl.text.UserException;
  * range. This class is thread-safe.
  */
 final class KeySpace {
-    private final Plan.Data data;
+    private final BenchPlan.Dataset dataset;
     private final byte[] prefix;
-    private final long digitsEnd;
-    private final boolean[] wanted;
+    private final long suffixLimit;
+    private final boolean[] selectedShards;
 
     /** The sequential keys generated so far, in index order. Random keys are not cached. */
     private final List<byte[]> keys = new ArrayList<>();
 
-    private final TreeSet<Integer> underWay = new TreeSet<>();
-    private Zipf newest = Zipf.of(1);
-    private long digits;
+    private final TreeSet<Integer> pendingInserts = new TreeSet<>();
+    private ZipfDistribution recencyDistribution = ZipfDistribution.of(1);
+    private long nextSuffix;
     private int count;
 
-    private KeySpace(Plan.Data data, boolean[] wanted) {
-        this.data = data;
-        this.prefix = data.prefixBytes();
-        this.digitsEnd = (long) Math.pow(10, Math.min(data.keyBytes() - prefix.length, 18));
-        this.wanted = wanted;
-        this.count = data.keys();
+    private KeySpace(BenchPlan.Dataset dataset, boolean[] selectedShards) {
+        this.dataset = dataset;
+        this.prefix = dataset.prefixBytes();
+        this.suffixLimit = (long) Math.pow(10, Math.min(dataset.keyBytes() - prefix.length, 18));
+        this.selectedShards = selectedShards;
+        this.count = dataset.keys();
     }
 
     /**
@@ -42,50 +42,50 @@ final class KeySpace {
      * @param shardCount the number of shards in the cluster
      * @throws UserException a usage error, if a selected shard does not exist or the key length allows too few keys
      */
-    static KeySpace of(Plan.Data data, int shardCount) {
-        KeySpace space = new KeySpace(data, wanted(data, shardCount));
-        while (space.keys.size() < data.keys()) {
-            if (!space.grow()) {
+    static KeySpace of(BenchPlan.Dataset dataset, int shardCount) {
+        KeySpace space = new KeySpace(dataset, selectShards(dataset, shardCount));
+        while (space.keys.size() < dataset.keys()) {
+            if (!space.generateNextKey()) {
                 throw UserException.usage(
-                        "--key-size " + data.keyBytes() + " allows only " + space.keys.size() + " keys, not "
-                                + data.keys() + ".",
+                        "--key-size " + dataset.keyBytes() + " allows only " + space.keys.size() + " keys, not "
+                                + dataset.keys() + ".",
                         "use a larger --key-size, or fewer --keys");
             }
         }
         return space;
     }
 
-    private static boolean[] wanted(Plan.Data data, int shardCount) {
-        boolean[] wanted = new boolean[shardCount];
-        for (int shard : data.shards()) {
+    private static boolean[] selectShards(BenchPlan.Dataset dataset, int shardCount) {
+        boolean[] selectedShards = new boolean[shardCount];
+        for (int shard : dataset.shards()) {
             if (shard >= shardCount) {
                 throw UserException.usage(
                         "There is no shard " + shard + "; shards are 0 to " + (shardCount - 1) + ".", null);
             }
-            wanted[shard] = true;
+            selectedShards[shard] = true;
         }
-        if (data.shards().isEmpty()) {
-            Arrays.fill(wanted, true);
+        if (dataset.shards().isEmpty()) {
+            Arrays.fill(selectedShards, true);
         }
-        int only = Shards.forPrefix(data.prefixBytes(), shardCount);
-        if (only >= 0 && !wanted[only]) {
+        int prefixShard = Shards.forPrefix(dataset.prefixBytes(), shardCount);
+        if (prefixShard >= 0 && !selectedShards[prefixShard]) {
             // Without this check, the search for keys in the selected shards would never finish.
             throw UserException.usage(
-                    "All keys with --prefix '" + data.prefix() + "' belong to shard " + only + ", none to "
-                            + data.shards().stream().map(String::valueOf).collect(Collectors.joining(", ")) + ".",
+                    "All keys with --prefix '" + dataset.prefix() + "' belong to shard " + prefixShard + ", none to "
+                            + dataset.shards().stream().map(String::valueOf).collect(Collectors.joining(", ")) + ".",
                     null);
         }
-        return wanted;
+        return selectedShards;
     }
 
     /**
      * Generates the next sequential key that belongs to a selected shard. Returns false if all digit combinations are
      * used up.
      */
-    private boolean grow() {
-        while (digits < digitsEnd) {
-            byte[] key = key(digits++);
-            if (wanted[shard(key)]) {
+    private boolean generateNextKey() {
+        while (nextSuffix < suffixLimit) {
+            byte[] key = formatKey(nextSuffix++);
+            if (selectedShards[shardOf(key)]) {
                 keys.add(key);
                 return true;
             }
@@ -93,9 +93,9 @@ final class KeySpace {
         return false;
     }
 
-    private byte[] key(long number) {
-        byte[] key = Arrays.copyOf(prefix, data.keyBytes());
-        long rest = number;
+    private byte[] formatKey(long suffix) {
+        byte[] key = Arrays.copyOf(prefix, dataset.keyBytes());
+        long rest = suffix;
         for (int i = key.length - 1; i >= prefix.length; i--) {
             key[i] = (byte) ('0' + rest % 10);
             rest /= 10;
@@ -107,67 +107,70 @@ final class KeySpace {
      * Returns the key at an index. If the key length allows no more distinct keys, the index wraps around to the
      * existing ones.
      */
-    synchronized byte[] get(int number) {
-        if (data.keys() == Plan.Data.RANDOM) {
-            return byChance(number);
+    synchronized byte[] keyAt(int index) {
+        if (dataset.keys() == BenchPlan.Dataset.RANDOM_KEYS) {
+            return randomKeyAt(index);
         }
-        while (keys.size() <= number && grow()) {}
-        return keys.get(number % keys.size());
+        while (keys.size() <= index && generateNextKey()) {}
+        return keys.get(index % keys.size());
     }
 
-    private byte[] byChance(int number) {
-        SplittableRandom random = new SplittableRandom(mixed(data.seed()) + number);
-        byte[] key = key(random.nextLong(digitsEnd));
-        for (int tries = 0; !wanted[shard(key)] && tries < Shards.SLOT_COUNT; tries++) {
-            key = key(random.nextLong(digitsEnd));
+    private byte[] randomKeyAt(int index) {
+        SplittableRandom random = new SplittableRandom(scramble(dataset.seed()) + index);
+        byte[] key = formatKey(random.nextLong(suffixLimit));
+        for (int tries = 0; !selectedShards[shardOf(key)] && tries < Shards.SLOT_COUNT; tries++) {
+            key = formatKey(random.nextLong(suffixLimit));
         }
         return key;
     }
 
-    int shard(byte[] key) {
-        return Shards.forKey(key, wanted.length);
+    int shardOf(byte[] key) {
+        return Shards.forKey(key, selectedShards.length);
     }
 
     /**
      * Returns the number of keys available for reading, which are those below the first insert that is still in flight.
      */
-    synchronized int count() {
-        return underWay.isEmpty() ? count : underWay.first();
+    synchronized int availableKeyCount() {
+        return pendingInserts.isEmpty() ? count : pendingInserts.first();
     }
 
-    /** Allocates the index of a new key. The key becomes available for reading after {@link #inserted} is called. */
-    synchronized int insert() {
-        underWay.add(count);
+    /** Allocates the index of a new key. The key becomes available for reading after {@link #completeInsert} is called. */
+    synchronized int startInsert() {
+        pendingInserts.add(count);
         return count++;
     }
 
-    synchronized void inserted(int number) {
-        underWay.remove(number);
+    synchronized void completeInsert(int index) {
+        pendingInserts.remove(index);
     }
 
     /** Picks the index of an existing key according to the given distribution. Returns 0 if there are no keys yet. */
-    int choose(Workload.Choice choice, SplittableRandom random) {
-        int there = Math.max(1, count());
-        return switch (choice) {
-            case UNIFORM -> random.nextInt(there);
+    int chooseIndex(Workload.KeyDistribution distribution, SplittableRandom random) {
+        int keyCount = Math.max(1, availableKeyCount());
+        return switch (distribution) {
+            case UNIFORM -> random.nextInt(keyCount);
             // Hash over the initial keys only; otherwise every insert would change which keys are popular.
             case ZIPF ->
-                (int) Math.floorMod(mixed(Zipf.HUGE.rank(random.nextDouble())), (long) Math.max(1, data.keys()));
-            case LATEST -> (int) Math.max(0, there - 1 - newest(there).rank(random.nextDouble()));
+                (int) Math.floorMod(scramble(ZipfDistribution.HUGE.sampleRank(random.nextDouble())), (long)
+                        Math.max(1, dataset.keys()));
+            case LATEST ->
+                (int) Math.max(
+                        0, keyCount - 1 - recencyDistributionFor(keyCount).sampleRank(random.nextDouble()));
         };
     }
 
-    private synchronized Zipf newest(int there) {
-        if (newest.count() < there) {
-            newest = newest.upTo(there);
+    private synchronized ZipfDistribution recencyDistributionFor(int keyCount) {
+        if (recencyDistribution.count() < keyCount) {
+            recencyDistribution = recencyDistribution.extendTo(keyCount);
         }
-        return newest;
+        return recencyDistribution;
     }
 
     /** Hashes a number so that consecutive inputs produce unrelated outputs. */
-    private static long mixed(long number) {
-        long mixed = (number + 1) * 0x9e3779b97f4a7c15L;
-        mixed = (mixed ^ mixed >>> 32) * 0xd6e8feb86659fd93L;
-        return mixed ^ mixed >>> 32;
+    private static long scramble(long value) {
+        long hash = (value + 1) * 0x9e3779b97f4a7c15L;
+        hash = (hash ^ hash >>> 32) * 0xd6e8feb86659fd93L;
+        return hash ^ hash >>> 32;
     }
 }

@@ -21,7 +21,7 @@ import kvctl.text.UserException;
  */
 record SavedResult(String file, Map<String, Object> fields) {
     private static final String SCHEMA = "kvctl/bench/1";
-    private static final String HOW = "kvctl bench -o json > FILE saves a result";
+    private static final String SAVE_HINT = "kvctl bench -o json > FILE saves a result";
     private static final JsonFactory JSON = JsonFactory.builder()
             .enable(JsonReadFeature.ALLOW_UNESCAPED_CONTROL_CHARS)
             .enable(JsonReadFeature.ALLOW_BACKSLASH_ESCAPING_ANY_CHARACTER)
@@ -33,10 +33,10 @@ record SavedResult(String file, Map<String, Object> fields) {
      * @throws UserException a usage error, if the file does not contain exactly one benchmark result
      */
     static SavedResult read(Path file) {
-        String text = text(file);
+        String text = readFile(file);
         Map<String, Object> fields = new LinkedHashMap<>();
-        boolean isWhole = false;
-        boolean isAll = false;
+        boolean isComplete = false;
+        boolean atEndOfFile = false;
         try (JsonParser json = JSON.createParser(text)) {
             if (json.nextToken() == JsonToken.START_OBJECT) {
                 while (json.nextToken() == JsonToken.FIELD_NAME) {
@@ -48,29 +48,29 @@ record SavedResult(String file, Map<String, Object> fields) {
                         default -> fields.put(name, json.getText());
                     }
                 }
-                isWhole = true;
-                isAll = json.nextToken() == null;
+                isComplete = true;
+                atEndOfFile = json.nextToken() == null;
             }
         } catch (IOException e) {
             // The checks below use the fields parsed so far to report what kind of file this is.
         }
         Object schema = fields.get("schema");
         if (text.isBlank()) {
-            throw UserException.usage(file + " is empty.", HOW);
+            throw UserException.usage(file + " is empty.", SAVE_HINT);
         } else if ("kvctl/error/1".equals(schema)) {
-            throw UserException.usage(file + " contains no result, but an error: " + fields.get("message"), HOW);
+            throw UserException.usage(file + " contains no result, but an error: " + fields.get("message"), SAVE_HINT);
         } else if (schema instanceof String other && !other.equals(SCHEMA)) {
-            throw UserException.usage(file + " is not a result of 'bench': it says '" + other + "'.", HOW);
-        } else if (schema == null || !isWhole) {
-            throw UserException.usage(file + " is not a JSON result of 'bench'.", HOW);
-        } else if (!isAll) {
+            throw UserException.usage(file + " is not a result of 'bench': it says '" + other + "'.", SAVE_HINT);
+        } else if (schema == null || !isComplete) {
+            throw UserException.usage(file + " is not a JSON result of 'bench'.", SAVE_HINT);
+        } else if (!atEndOfFile) {
             throw UserException.usage(file + " contains more than one result.", "save each one in its own file");
         }
         fields.remove("schema");
         return new SavedResult(file.toString(), fields);
     }
 
-    private static String text(Path file) {
+    private static String readFile(Path file) {
         try {
             return TextDecoder.readFile(file);
         } catch (NoSuchFileException e) {

@@ -18,22 +18,22 @@ import org.HdrHistogram.Histogram;
  * thread-safe.
  */
 final class TimeSeries {
-    static final int STRETCHES_MAX = 600;
+    static final int MAX_BUCKETS = 600;
 
-    private static final int STRETCHES_MIN = 40;
-    private static final int ANSWERS_MIN = 20;
-    private static final long STRETCH_NS = 100_000_000;
+    private static final int MIN_BUCKETS = 40;
+    private static final int MIN_RESPONSES_PER_BUCKET = 20;
+    private static final long INITIAL_BUCKET_NS = 100_000_000;
 
     /** Limit on the number of shards for which one time bucket tracks the slowest write. */
-    private static final int SHARDS_MAX = 256;
+    private static final int MAX_TRACKED_SHARDS = 256;
 
-    private final long beginNs;
-    private final List<Stretch> stretches = new ArrayList<>();
-    private long stretchNs = STRETCH_NS;
+    private final long startNs;
+    private final List<Bucket> buckets = new ArrayList<>();
+    private long bucketNs = INITIAL_BUCKET_NS;
     private boolean closed;
 
-    TimeSeries(long beginNs) {
-        this.beginNs = beginNs;
+    TimeSeries(long startNs) {
+        this.startNs = startNs;
     }
 
     /**
@@ -42,39 +42,39 @@ final class TimeSeries {
      * @param fromNs when the request was sent or scheduled to be sent
      * @param node the node that served the request for group {@code groupId}, or null if no node responded
      */
-    record Wait(long fromNs, long toNs, String node, int groupId) {
-        long ns() {
+    record RequestSample(long fromNs, long toNs, String node, int groupId) {
+        long latencyNs() {
             return toNs - fromNs;
         }
 
-        static Wait longer(Wait one, Wait other) {
-            return one.ns() >= other.ns() ? one : other;
+        static RequestSample slowerOf(RequestSample one, RequestSample other) {
+            return one.latencyNs() >= other.latencyNs() ? one : other;
         }
     }
 
     /** The measurements for one time interval of a benchmark. */
-    static final class Stretch {
+    static final class Bucket {
         /**
          * The latencies of the requests that were sent or scheduled in this bucket, in microseconds and accurate to 1%.
          */
         final Histogram latency = new Histogram(2);
 
-        long answered;
-        long failed;
+        long successCount;
+        long failureCount;
 
         /** For each shard, the slowest write that completed in this bucket. */
-        private final Map<Integer, Wait> writes = new HashMap<>();
+        private final Map<Integer, RequestSample> slowestWrites = new HashMap<>();
 
-        private void add(Stretch next) {
+        private void merge(Bucket next) {
             latency.add(next.latency);
-            answered += next.answered;
-            failed += next.failed;
-            next.writes.forEach(this::wrote);
+            successCount += next.successCount;
+            failureCount += next.failureCount;
+            next.slowestWrites.forEach(this::recordWrite);
         }
 
-        private void wrote(int shard, Wait wait) {
-            if (writes.size() < SHARDS_MAX || writes.containsKey(shard)) {
-                writes.merge(shard, wait, Wait::longer);
+        private void recordWrite(int shard, RequestSample sample) {
+            if (slowestWrites.size() < MAX_TRACKED_SHARDS || slowestWrites.containsKey(shard)) {
+                slowestWrites.merge(shard, sample, RequestSample::slowerOf);
             }
         }
     }
@@ -85,30 +85,30 @@ final class TimeSeries {
      * @param shard the shard that the request wrote to, or -1 if it was not a write
      * @param succeeded false if the request failed or its outcome is unknown
      */
-    synchronized void ended(int shard, Wait wait, boolean done) {
+    synchronized void recordRequest(int shard, RequestSample sample, boolean succeeded) {
         if (closed) {
             return;
         }
-        if (done) {
-            at(wait.fromNs()).latency.recordValue(Math.max(0, wait.ns()) / 1_000);
-            at(wait.toNs()).answered++;
+        if (succeeded) {
+            bucketAt(sample.fromNs()).latency.recordValue(Math.max(0, sample.latencyNs()) / 1_000);
+            bucketAt(sample.toNs()).successCount++;
         } else {
-            at(wait.toNs()).failed++;
+            bucketAt(sample.toNs()).failureCount++;
         }
         if (shard >= 0) {
-            at(wait.toNs()).wrote(shard, wait);
+            bucketAt(sample.toNs()).recordWrite(shard, sample);
         }
     }
 
-    private Stretch at(long timeNs) {
-        long sinceNs = Math.max(0, timeNs - beginNs);
-        while (sinceNs / stretchNs >= STRETCHES_MAX) {
-            lengthen();
+    private Bucket bucketAt(long timeNs) {
+        long sinceNs = Math.max(0, timeNs - startNs);
+        while (sinceNs / bucketNs >= MAX_BUCKETS) {
+            doubleBucketWidth();
         }
-        while (stretches.size() <= sinceNs / stretchNs) {
-            stretches.add(new Stretch());
+        while (buckets.size() <= sinceNs / bucketNs) {
+            buckets.add(new Bucket());
         }
-        return stretches.get((int) (sinceNs / stretchNs));
+        return buckets.get((int) (sinceNs / bucketNs));
     }
 
     /** Stops recording, so that late responses cannot modify the time series while it is being read. */
@@ -116,62 +116,62 @@ final class TimeSeries {
         closed = true;
     }
 
-    private void lengthen() {
-        List<Stretch> longer = new ArrayList<>();
-        for (int i = 0; i < stretches.size(); i++) {
+    private void doubleBucketWidth() {
+        List<Bucket> merged = new ArrayList<>();
+        for (int i = 0; i < buckets.size(); i++) {
             if (i % 2 == 0) {
-                longer.add(stretches.get(i));
+                merged.add(buckets.get(i));
             } else {
-                longer.get(i / 2).add(stretches.get(i));
+                merged.get(i / 2).merge(buckets.get(i));
             }
         }
-        stretches.clear();
-        stretches.addAll(longer);
-        stretchNs *= 2;
+        buckets.clear();
+        buckets.addAll(merged);
+        bucketNs *= 2;
     }
 
     /**
      * Merges adjacent buckets until they hold enough responses to hide random noise, but leaves at least a few dozen
      * buckets.
      */
-    synchronized void smooth() {
-        long answered =
-                stretches.stream().mapToLong(stretch -> stretch.answered).sum();
-        while (stretches.size() >= 2 * STRETCHES_MIN && answered / stretches.size() < ANSWERS_MIN) {
-            lengthen();
+    synchronized void mergeSparseBuckets() {
+        long responses =
+                buckets.stream().mapToLong(bucket -> bucket.successCount).sum();
+        while (buckets.size() >= 2 * MIN_BUCKETS && responses / buckets.size() < MIN_RESPONSES_PER_BUCKET) {
+            doubleBucketWidth();
         }
     }
 
-    long beginNs() {
-        return beginNs;
+    long startNs() {
+        return startNs;
     }
 
     /** Returns the end of the last bucket, which approximates the time at which the last request completed. */
     synchronized long endNs() {
-        return beginNs + stretches.size() * stretchNs;
+        return startNs + buckets.size() * bucketNs;
     }
 
     /** Returns the current width of each time bucket. */
-    synchronized long stretchNs() {
-        return stretchNs;
+    synchronized long bucketNs() {
+        return bucketNs;
     }
 
     /**
      * Returns all buckets in order from the start of the run, without gaps. Their contents are stable only after
      * {@link #close}.
      */
-    synchronized List<Stretch> stretches() {
-        return List.copyOf(stretches);
+    synchronized List<Bucket> buckets() {
+        return List.copyOf(buckets);
     }
 
     /**
      * Returns the slowest write to any of the given shards that was in flight between the two times, or null if there
      * was none.
      */
-    Wait longestWrite(IntPredicate shards, long fromNs, long toNs) {
-        return writes(shards)
-                .filter(wait -> wait.toNs() - fromNs >= 0 && toNs - wait.fromNs() >= 0)
-                .max(Comparator.comparingLong(Wait::ns))
+    RequestSample findSlowestWrite(IntPredicate shards, long fromNs, long toNs) {
+        return slowestWritesTo(shards)
+                .filter(sample -> sample.toNs() - fromNs >= 0 && toNs - sample.fromNs() >= 0)
+                .max(Comparator.comparingLong(RequestSample::latencyNs))
                 .orElse(null);
     }
 
@@ -181,22 +181,22 @@ final class TimeSeries {
      * @param server extracts the node or group that served a write
      * @return the last such time between {@code fromNs} and {@code toNs}, or empty if there is none
      */
-    OptionalLong handOver(IntPredicate shards, Function<Wait, Object> who, long fromNs, long toNs) {
-        List<Wait> answered = writes(shards)
-                .filter(wait -> wait.node() != null && toNs - wait.toNs() >= 0)
-                .sorted(Comparator.comparingLong(Wait::toNs))
+    OptionalLong findLastHandover(IntPredicate shards, Function<RequestSample, Object> server, long fromNs, long toNs) {
+        List<RequestSample> served = slowestWritesTo(shards)
+                .filter(sample -> sample.node() != null && toNs - sample.toNs() >= 0)
+                .sorted(Comparator.comparingLong(RequestSample::toNs))
                 .toList();
-        for (int i = answered.size() - 1; i > 0 && answered.get(i).toNs() - fromNs >= 0; i--) {
-            if (!who.apply(answered.get(i)).equals(who.apply(answered.get(i - 1)))) {
-                return OptionalLong.of(answered.get(i).toNs());
+        for (int i = served.size() - 1; i > 0 && served.get(i).toNs() - fromNs >= 0; i--) {
+            if (!server.apply(served.get(i)).equals(server.apply(served.get(i - 1)))) {
+                return OptionalLong.of(served.get(i).toNs());
             }
         }
         return OptionalLong.empty();
     }
 
-    private synchronized Stream<Wait> writes(IntPredicate shards) {
-        return stretches().stream()
-                .flatMap(stretch -> stretch.writes.entrySet().stream())
+    private synchronized Stream<RequestSample> slowestWritesTo(IntPredicate shards) {
+        return buckets().stream()
+                .flatMap(bucket -> bucket.slowestWrites.entrySet().stream())
                 .filter(write -> shards.test(write.getKey()))
                 .map(Map.Entry::getValue);
     }

@@ -14,22 +14,23 @@ import kvctl.text.UserException;
  * @param inserts whether puts insert new keys instead of overwriting existing ones
  * @param distribution how requests are distributed over the existing keys
  */
-record Workload(String ycsb, int reads, int scans, int rmws, boolean inserts, Choice choice) {
+record Workload(
+        String ycsb, int readPercent, int scanPercent, int rmwPercent, boolean inserts, KeyDistribution distribution) {
     /** The types of benchmark request. Their lower-case names appear in the results. */
-    enum Op {
+    enum OperationType {
         READ,
         WRITE,
         SCAN,
         /** Read-modify-write: a get followed by a put, measured as a single request. */
         RMW;
 
-        String word() {
+        String label() {
             return name().toLowerCase(Locale.ROOT);
         }
     }
 
     /** The distribution that determines which keys are requested most often. */
-    enum Choice {
+    enum KeyDistribution {
         /** All keys are equally likely. */
         UNIFORM,
         /** A few keys, scattered across the key space, receive most requests. */
@@ -37,60 +38,60 @@ record Workload(String ycsb, int reads, int scans, int rmws, boolean inserts, Ch
         /** The most recently inserted keys receive most requests. */
         LATEST;
 
-        String word() {
+        String label() {
             return name().toLowerCase(Locale.ROOT);
         }
 
-        static Choice of(String word) {
-            return switch (word.toLowerCase(Locale.ROOT)) {
+        static KeyDistribution parse(String name) {
+            return switch (name.toLowerCase(Locale.ROOT)) {
                 case "uniform" -> UNIFORM;
                 case "zipf", "zipfian" -> ZIPF;
                 case "latest" -> LATEST;
                 default ->
                     throw UserException.usage(
-                            "'" + word + "' is not valid for --dist: use zipf, latest or uniform.", "kvctl help bench");
+                            "'" + name + "' is not valid for --dist: use zipf, latest or uniform.", "kvctl help bench");
             };
         }
     }
 
     /** Parses a workload from its percentages of reads and writes, such as {@code 95/5}. */
-    static Workload mix(String mix) {
+    static Workload parseMix(String mix) {
         int slash = mix.indexOf('/');
-        int reads = slash < 0 ? -1 : Plan.number(mix.substring(0, slash));
-        int writes = slash < 0 ? -1 : Plan.number(mix.substring(slash + 1));
-        if (reads < 0 || writes < 0 || reads + writes != 100) {
+        int readPercent = slash < 0 ? -1 : BenchPlan.parseSmallInt(mix.substring(0, slash));
+        int writePercent = slash < 0 ? -1 : BenchPlan.parseSmallInt(mix.substring(slash + 1));
+        if (readPercent < 0 || writePercent < 0 || readPercent + writePercent != 100) {
             throw UserException.usage(
                     "'" + mix + "' is not valid for --mix: give the percentages of reads and writes, 100 in total.",
                     "for example --mix 95/5");
         }
-        return new Workload(null, reads, 0, 0, false, Choice.UNIFORM);
+        return new Workload(null, readPercent, 0, 0, false, KeyDistribution.UNIFORM);
     }
 
     /**
      * Returns the YCSB core workload with the given letter. The names of YCSB's workload files, such as
      * {@code workloada}, are also accepted.
      */
-    static Workload ycsb(String name) {
+    static Workload forYcsb(String name) {
         String letter = name.toUpperCase(Locale.ROOT).replaceFirst("^WORKLOAD", "");
         return switch (letter) {
-            case "A" -> new Workload(letter, 50, 0, 0, false, Choice.ZIPF);
-            case "B" -> new Workload(letter, 95, 0, 0, false, Choice.ZIPF);
-            case "C" -> new Workload(letter, 100, 0, 0, false, Choice.ZIPF);
-            case "D" -> new Workload(letter, 95, 0, 0, true, Choice.LATEST);
-            case "E" -> new Workload(letter, 0, 95, 0, true, Choice.ZIPF);
-            case "F" -> new Workload(letter, 50, 0, 50, false, Choice.ZIPF);
+            case "A" -> new Workload(letter, 50, 0, 0, false, KeyDistribution.ZIPF);
+            case "B" -> new Workload(letter, 95, 0, 0, false, KeyDistribution.ZIPF);
+            case "C" -> new Workload(letter, 100, 0, 0, false, KeyDistribution.ZIPF);
+            case "D" -> new Workload(letter, 95, 0, 0, true, KeyDistribution.LATEST);
+            case "E" -> new Workload(letter, 0, 95, 0, true, KeyDistribution.ZIPF);
+            case "F" -> new Workload(letter, 50, 0, 50, false, KeyDistribution.ZIPF);
             default ->
                 throw UserException.usage(
                         "'" + name + "' is not valid for --ycsb: use A, B, C, D, E or F.", "kvctl help bench");
         };
     }
 
-    Workload with(Choice other) {
-        return new Workload(ycsb, reads, scans, rmws, inserts, other);
+    Workload withDistribution(KeyDistribution other) {
+        return new Workload(ycsb, readPercent, scanPercent, rmwPercent, inserts, other);
     }
 
-    Workload inserting() {
-        return new Workload(ycsb, reads, scans, rmws, true, choice);
+    Workload withInserts() {
+        return new Workload(ycsb, readPercent, scanPercent, rmwPercent, true, distribution);
     }
 
     /**
@@ -98,12 +99,12 @@ record Workload(String ycsb, int reads, int scans, int rmws, boolean inserts, Ch
      *
      * @param roll a uniformly distributed number from 0 to 99
      */
-    Op next(int dice) {
-        if (dice < reads) {
-            return Op.READ;
-        } else if (dice < reads + scans) {
-            return Op.SCAN;
+    OperationType chooseOperation(int roll) {
+        if (roll < readPercent) {
+            return OperationType.READ;
+        } else if (roll < readPercent + scanPercent) {
+            return OperationType.SCAN;
         }
-        return dice < reads + scans + rmws ? Op.RMW : Op.WRITE;
+        return roll < readPercent + scanPercent + rmwPercent ? OperationType.RMW : OperationType.WRITE;
     }
 }

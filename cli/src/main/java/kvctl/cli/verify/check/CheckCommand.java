@@ -15,12 +15,12 @@ import kvctl.check.TxnCheck;
 import kvctl.check.Verdict;
 import kvctl.cli.core.options.ResultFile;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Consistency;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignal;
-import kvctl.cli.core.syntax.Words;
-import kvctl.cli.verify.workload.CheckLoad;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.verify.workload.CheckWorkload;
 import kvctl.cli.verify.workload.HistoryChecker;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.cli.verify.workload.Timeline;
@@ -77,17 +77,17 @@ import picocli.CommandLine.Parameters;
             "    check stop"
         })
 public final class CheckCommand implements Callable<Integer> {
-    private static final long STEP_MS = 500;
-    private static final long TELL_MS = 5_000;
-    private static final long LOOKS_UNTIL_MS = 60_000;
-    private static final long FOREVER_MS = 3_600_000;
-    private static final long SHORT_FAULT_NS = 1_000_000_000;
+    private static final long POLL_INTERVAL_MS = 500;
+    private static final long PROGRESS_INTERVAL_MS = 5_000;
+    private static final long INTERIM_CHECKS_UNTIL_MS = 60_000;
+    private static final long BACKGROUND_SCHEDULE_MS = 3_600_000;
+    private static final long SHORT_FAULT_THRESHOLD_NS = 1_000_000_000;
     private static final String NO_VALUE = "nil";
 
     private final Shell shell;
-    private final Supplier<SystemUnderTest> subject;
-    private Check running;
-    private Wanted runningWanted;
+    private final Supplier<SystemUnderTest> clusterFactory;
+    private CheckRun backgroundRun;
+    private RunSettings backgroundSettings;
 
     @Parameters(
             arity = "0..*",
@@ -118,9 +118,9 @@ public final class CheckCommand implements Callable<Integer> {
      *
      * @param clusterFactory connects to the cluster to check
      */
-    public CheckCommand(Shell shell, Supplier<SystemUnderTest> subject) {
+    public CheckCommand(Shell shell, Supplier<SystemUnderTest> clusterFactory) {
         this.shell = shell;
-        this.subject = subject;
+        this.clusterFactory = clusterFactory;
     }
 
     @Override
@@ -128,171 +128,193 @@ public final class CheckCommand implements Callable<Integer> {
         if (files == null) {
             throw UserException.usage("'check' needs run, start, status, stop or a FILE.", "kvctl check run --for 30s");
         }
-        Reads reads = level == null ? null : Consistency.reads(level);
-        ResultFile.tryOut(report);
-        HistoryFiles read = new HistoryFiles(shell, files);
-        History history = read.history();
+        Reads reads = level == null ? null : Consistency.parseReadLevel(level);
+        ResultFile.checkWritable(report);
+        HistoryFiles historyFiles = new HistoryFiles(shell, files);
+        History history = historyFiles.history();
         if (history.operations().isEmpty()) {
             throw new UserException(
                     ExitCode.UNDECIDED,
-                    HistoryFiles.source(files.get(0)) + " contains no operations, so there is nothing to judge.",
+                    HistoryFiles.displayName(files.get(0)) + " contains no operations, so there is nothing to judge.",
                     null);
         }
-        if (read.txns() != null && (initial != null || reads != null)) {
+        if (historyFiles.txns() != null && (initial != null || reads != null)) {
             throw UserException.usage("A history of transactions takes neither --read nor --initial.", null);
         }
         if (initial != null) {
             history = history.from(initial.equals(NO_VALUE) ? null : initial);
         }
         long fromNs = System.nanoTime();
-        TxnCheck.Finding found = read.txns() == null ? null : TxnJudge.finding(read.txns(), MinimumLoad.ANY);
-        Verdict verdict = found == null ? HistoryChecker.verdict(history, MinimumLoad.ANY, reads) : found.verdict();
-        verdict = initial == null && found == null ? HistoryChecker.unlessItBegan(history, verdict) : verdict;
-        show(verdict, found, history, null, 0, (System.nanoTime() - fromNs) / 1_000_000);
-        return code(verdict, writePage(report, verdict, history, null, read.title()));
+        TxnCheck.Finding txnFinding =
+                historyFiles.txns() == null ? null : TxnHistoryChecker.check(historyFiles.txns(), MinimumLoad.ANY);
+        Verdict verdict =
+                txnFinding == null ? HistoryChecker.check(history, MinimumLoad.ANY, reads) : txnFinding.verdict();
+        verdict = initial == null && txnFinding == null
+                ? HistoryChecker.allowForUnknownInitialValue(history, verdict)
+                : verdict;
+        printVerdict(verdict, txnFinding, history, null, 0, (System.nanoTime() - fromNs) / 1_000_000);
+        return exitCodeFor(verdict, writeHtmlReport(report, verdict, history, null, historyFiles.reportTitle()));
     }
 
     // --- Running a workload ---
 
-    private Check begin(CheckOptions options, Wanted wanted, NemesisOptions nemesis, String kinds, long forMs) {
-        CheckLoad.Options load = options.load(wanted.findings());
-        ResultFile.tryOut(wanted.history());
-        ResultFile.tryOut(wanted.report());
-        SystemUnderTest cluster = subject.get();
-        if (cluster.map().isOfPrograms() && wanted.findings() == null) {
+    private CheckRun startCheck(
+            CheckOptions options, RunSettings settings, NemesisOptions nemesis, String kinds, long forMs) {
+        CheckWorkload.Options load = options.toWorkloadOptions(settings.findings());
+        ResultFile.checkWritable(settings.history());
+        ResultFile.checkWritable(settings.report());
+        SystemUnderTest cluster = clusterFactory.get();
+        if (cluster.map().isOfPrograms() && settings.findings() == null) {
             cluster.close();
             throw UserException.usage(
                     "The check of a program reads files of its cluster, so -c needs the cluster's name, not an address.",
                     "kvctl -c " + cluster.map().clusterId() + " check run");
         }
-        Schedule schedule = kinds == null ? null : nemesis.draw(kinds, cluster, wanted.seed(), forMs);
+        NemesisSchedule schedule =
+                kinds == null ? null : nemesis.createSchedule(kinds, cluster, settings.seed(), forMs);
         if (schedule != null) {
-            shell.note(NemesisOptions.shown(schedule, wanted.seed()));
+            shell.printInfo(NemesisOptions.formatSchedule(schedule, settings.seed()));
         }
         // Transactions are always checked against the strongest consistency levels, whatever the topology's defaults
         // are.
-        Reads reads = options.txn && wanted.reads() == null ? Reads.LINEARIZABLE : wanted.reads();
-        Ack ack = options.txn ? Ack.QUORUM : wanted.ack();
-        return new Check(
-                cluster, load, options.txn, client -> client.with(reads).with(ack), schedule, shell::note);
+        Reads reads = options.txn && settings.reads() == null ? Reads.LINEARIZABLE : settings.reads();
+        Ack ack = options.txn ? Ack.QUORUM : settings.ack();
+        return new CheckRun(
+                cluster, load, options.txn, client -> client.with(reads).with(ack), schedule, shell::printInfo);
     }
 
     /**
      * The settings needed to check the history after the workload has finished. They are copied from the command-line
      * options, which are parsed again for every command.
      */
-    private record Wanted(
+    private record RunSettings(
             Path report,
             Path history,
             int minOps,
             long seed,
-            String words,
+            String workloadArgs,
             Reads reads,
             Ack ack,
             ProgramFindings findings) {
         /** Returns the external program's first violation of a Raft invariant, or null if there is none. */
-        ProgramDiagnostic broken() {
-            return findings == null ? null : findings.broken();
+        ProgramDiagnostic raftViolation() {
+            return findings == null ? null : findings.firstRaftViolation();
         }
     }
 
-    private Wanted wanted(CheckOptions options) {
-        boolean isOfPrograms = shell.isOfPrograms();
-        options.aimAt(isOfPrograms);
-        Reads reads = options.read.of(shell);
-        options.refuseWithTxn(isOfPrograms, reads, options.ack.of(shell));
-        return new Wanted(
+    private RunSettings resolveSettings(CheckOptions options) {
+        boolean externalProgram = shell.targetsExternalProgram();
+        options.applyDefaults(externalProgram);
+        Reads reads = options.read.resolve(shell);
+        options.validateTxnOption(externalProgram, reads, options.ack.resolve(shell));
+        return new RunSettings(
                 options.report,
                 options.history,
                 options.minOps,
                 options.seed(),
-                options.words(),
-                reads == null && isOfPrograms
+                options.toArguments(),
+                reads == null && externalProgram
                         ? Reads.LINEARIZABLE.from(Reads.EACH)
                         : reads, // Read from every node, because each one must return correct values.
-                options.ack.of(shell),
-                isOfPrograms ? new ProgramFindings(shell) : null);
+                options.ack.resolve(shell),
+                externalProgram ? new ProgramFindings(shell) : null);
     }
 
-    private int judge(Check.Outcome outcome, Wanted wanted) {
-        boolean written = ResultFile.write(shell, "The history", wanted.history(), file -> {
+    private int checkAndReport(CheckRun.Recording recording, RunSettings settings) {
+        boolean written = ResultFile.write(shell, "The history", settings.history(), file -> {
             try (Writer out = Files.newBufferedWriter(file)) {
-                if (outcome.txns() != null) {
-                    outcome.txns().write(out);
+                if (recording.txns() != null) {
+                    recording.txns().write(out);
                 } else {
                     (file.toString().endsWith(".edn") ? HistoryFormat.EDN : HistoryFormat.JSON)
-                            .write(outcome.history(), out);
+                            .write(recording.history(), out);
                 }
             }
         });
         long fromNs = System.nanoTime();
-        MinimumLoad least = least(outcome, wanted);
-        TxnCheck.Finding found = outcome.txns() == null ? null : TxnJudge.finding(outcome.txns(), least);
-        Verdict verdict =
-                found == null ? HistoryChecker.verdict(outcome.history(), least, wanted.reads()) : found.verdict();
-        ProgramDiagnostic broken = wanted.broken();
-        verdict = wanted.findings() == null ? verdict : wanted.findings().over(verdict, broken);
-        show(verdict, found, outcome.history(), outcome, wanted.seed(), (System.nanoTime() - fromNs) / 1_000_000);
-        if (found != null && verdict.kind() == Verdict.Kind.UNKNOWN && outcome.lastFailure() != null) {
-            shell.note("The last request that failed: " + outcome.lastFailure());
+        MinimumLoad minimumLoad = requiredLoad(recording, settings);
+        TxnCheck.Finding txnFinding =
+                recording.txns() == null ? null : TxnHistoryChecker.check(recording.txns(), minimumLoad);
+        Verdict verdict = txnFinding == null
+                ? HistoryChecker.check(recording.history(), minimumLoad, settings.reads())
+                : txnFinding.verdict();
+        ProgramDiagnostic raftViolation = settings.raftViolation();
+        verdict = settings.findings() == null ? verdict : settings.findings().adjustVerdict(verdict, raftViolation);
+        printVerdict(
+                verdict,
+                txnFinding,
+                recording.history(),
+                recording,
+                settings.seed(),
+                (System.nanoTime() - fromNs) / 1_000_000);
+        if (txnFinding != null && verdict.kind() == Verdict.Kind.UNKNOWN && recording.lastFailure() != null) {
+            shell.printInfo("The last request that failed: " + recording.lastFailure());
         }
-        if (wanted.findings() == null) {
-            shell.note("The keys of the load stay in the cluster: kvctl keys check:");
+        if (settings.findings() == null) {
+            shell.printInfo("The keys of the load stay in the cluster: kvctl keys check:");
         } else {
-            wanted.findings().tell(verdict, broken, outcome);
+            settings.findings().printDiagnostics(verdict, raftViolation, recording);
         }
-        written &= writePage(
-                wanted.report(), verdict, outcome.history(), outcome.timeline(), "check, seed " + wanted.seed());
+        written &= writeHtmlReport(
+                settings.report(),
+                verdict,
+                recording.history(),
+                recording.timeline(),
+                "check, seed " + settings.seed());
         if (verdict.kind() == Verdict.Kind.VIOLATED
-                && wanted.findings() == null) { // A script cannot reproduce an external program's elections.
-            writeScenario(found == null ? verdict : TxnJudge.withWindow(found, outcome.txns()), outcome, wanted);
+                && settings.findings() == null) { // A script cannot reproduce an external program's elections.
+            writeReproScript(
+                    txnFinding == null ? verdict : TxnHistoryChecker.toVerdictWithWindow(txnFinding, recording.txns()),
+                    recording,
+                    settings);
         }
-        return code(verdict, written);
+        return exitCodeFor(verdict, written);
     }
 
-    private static MinimumLoad least(Check.Outcome outcome, Wanted wanted) {
+    private static MinimumLoad requiredLoad(CheckRun.Recording recording, RunSettings settings) {
         // A verdict requires some operations during each fault, with these exceptions. A fault injected by another
         // process may start before the workload or end after it, and so barely overlap it. A short fault may pass while
         // all clients are idle, and clients may be blocked for the whole of a longer one. An external program need not
         // be available during any fault.
-        List<MinimumLoad.Span> spans = outcome.timeline().faults().stream()
-                .filter(fault -> wanted.findings() == null
-                        && fault.fromNs() > outcome.timeline().startNs()
-                        && fault.toNs() < outcome.timeline().endNs()
-                        && fault.toNs() - fault.fromNs() >= SHORT_FAULT_NS)
+        List<MinimumLoad.Span> spans = recording.timeline().faults().stream()
+                .filter(fault -> settings.findings() == null
+                        && fault.fromNs() > recording.timeline().startNs()
+                        && fault.toNs() < recording.timeline().endNs()
+                        && fault.toNs() - fault.fromNs() >= SHORT_FAULT_THRESHOLD_NS)
                 .map(fault -> new MinimumLoad.Span(fault.fromNs(), fault.toNs()))
-                .filter(span -> outcome.history().operations().stream()
+                .filter(span -> recording.history().operations().stream()
                         .noneMatch(operation -> operation.startNs() <= span.fromNs()
                                 && operation.endNs() != Operation.OPEN
                                 && operation.endNs() >= span.toNs()))
                 .toList();
         // With --ack leader, it is unknown whether an acknowledged write took effect, so only CAS operations count as
         // writes.
-        int writes = wanted.minOps() / (wanted.ack() == Ack.LEADER ? 20 : 4);
-        return new MinimumLoad(wanted.minOps() / 4, writes, 0, spans, 1);
+        int writes = settings.minOps() / (settings.ack() == Ack.LEADER ? 20 : 4);
+        return new MinimumLoad(settings.minOps() / 4, writes, 0, spans, 1);
     }
 
-    private void writeScenario(Verdict verdict, Check.Outcome outcome, Wanted wanted) {
-        Path script = ReproScript.file(wanted.report(), wanted.seed());
+    private void writeReproScript(Verdict verdict, CheckRun.Recording recording, RunSettings settings) {
+        Path script = ReproScript.defaultPath(settings.report(), settings.seed());
         // With --keep-going, the script continues even if one of its faults cannot be injected again.
-        String command = shell.kvctl() + " -f " + Words.quoted(script.toString()) + " --keep-going";
-        ReproScript scenario = ReproScript.of(verdict, outcome.timeline(), wanted.words(), command);
-        if (scenario == null) {
+        String command = shell.commandPrefix() + " -f " + CliText.quote(script.toString()) + " --keep-going";
+        ReproScript reproScript = ReproScript.of(verdict, recording.timeline(), settings.workloadArgs(), command);
+        if (reproScript == null) {
             return;
         }
         try {
-            scenario.write(script);
-            shell.note("A script with %d of the %d faults repeats the violation: %s. To run it: %s"
-                    .formatted(scenario.made(), scenario.of(), script, command));
+            reproScript.write(script);
+            shell.printInfo("A script with %d of the %d faults repeats the violation: %s. To run it: %s"
+                    .formatted(reproScript.includedFaults(), reproScript.totalFaults(), script, command));
         } catch (IOException e) {
-            shell.note(
+            shell.printInfo(
                     "The script that repeats the violation could not be written to " + script + ": " + e.getMessage());
         }
     }
 
-    private boolean writePage(Path page, Verdict verdict, History history, Timeline timeline, String title) {
+    private boolean writeHtmlReport(
+            Path reportFile, Verdict verdict, History history, Timeline timeline, String title) {
         return ResultFile.write(
-                shell, "The report", page, file -> ReportPage.write(file, verdict, history, timeline, title));
+                shell, "The report", reportFile, file -> ReportPage.write(file, verdict, history, timeline, title));
     }
 
     /**
@@ -300,7 +322,7 @@ public final class CheckCommand implements Callable<Integer> {
      *
      * @param written whether all requested output files were written
      */
-    private static int code(Verdict verdict, boolean written) {
+    private static int exitCodeFor(Verdict verdict, boolean written) {
         return switch (verdict.kind()) {
             case OK -> (written ? ExitCode.OK : ExitCode.OUTPUT).code();
             case VIOLATED -> ExitCode.VIOLATED.code();
@@ -313,15 +335,21 @@ public final class CheckCommand implements Callable<Integer> {
      *
      * @param txnFinding the result of the transaction check, or null if the history has no transactions
      */
-    private void show(
-            Verdict verdict, TxnCheck.Finding found, History history, Check.Outcome outcome, long seed, long judgedMs) {
+    private void printVerdict(
+            Verdict verdict,
+            TxnCheck.Finding txnFinding,
+            History history,
+            CheckRun.Recording recording,
+            long seed,
+            long checkTimeMs) {
         long failed = history.operations().stream()
                 .filter(operation -> operation.outcome() == Operation.Outcome.FAILED)
                 .count();
-        ReportSpan span = ReportSpan.of(history, outcome == null ? null : outcome.timeline());
-        String reason = verdict.reason() == null ? null : span.told(verdict.reason());
-        boolean isBelow = reason != null && shell.writesTable(); // The reason is too long to fit in a table column.
-        try (Rows rows = shell.row(
+        ReportTimeRange span = ReportTimeRange.of(history, recording == null ? null : recording.timeline());
+        String reason = verdict.reason() == null ? null : span.formatTimestampsIn(verdict.reason());
+        boolean reasonBelowTable =
+                reason != null && shell.isTableOutput(); // The reason is too long to fit in a table column.
+        try (RowWriter rows = shell.openSingleRow(
                 "check",
                 Column.text("verdict"),
                 Column.number("operations"),
@@ -329,31 +357,33 @@ public final class CheckCommand implements Callable<Integer> {
                 Column.number("unknown"),
                 Column.number("keys"),
                 Column.number("faults"),
-                Column.number("moves").onlyIfRoom(),
+                Column.number("moves").asOptional(),
                 Column.number("seed"),
-                Column.ms("judged_ms", "JUDGED IN").onlyIfRoom(),
+                Column.durationMs("judged_ms", "JUDGED IN").asOptional(),
                 Column.text("key"),
                 Column.text("reason"))) {
-            rows.row(
+            rows.writeRow(
                     verdict.kind().name().toLowerCase(java.util.Locale.ROOT),
                     verdict.counts().operations(),
                     failed,
                     verdict.counts().unknown(),
                     verdict.counts().keys(),
-                    outcome == null
+                    recording == null
                             ? null
-                            : (Object) outcome.timeline().faults().size(),
-                    outcome == null ? null : (Object) outcome.timeline().moves().size(),
-                    outcome == null ? null : (Object) seed,
-                    judgedMs,
+                            : (Object) recording.timeline().faults().size(),
+                    recording == null
+                            ? null
+                            : (Object) recording.timeline().migrations().size(),
+                    recording == null ? null : (Object) seed,
+                    checkTimeMs,
                     verdict.key(),
-                    isBelow ? null : reason);
+                    reasonBelowTable ? null : reason);
         }
-        if (isBelow) {
-            shell.console().line(Bytes.toPrintable(Bytes.of(reason), false));
+        if (reasonBelowTable) {
+            shell.console().println(Bytes.toPrintable(Bytes.of(reason), false));
         }
-        List<?> seen = found == null ? verdict.window() : found.seen();
-        seen.forEach(operation -> shell.note("  " + span.told(operation.toString())));
+        List<?> evidence = txnFinding == null ? verdict.window() : txnFinding.seen();
+        evidence.forEach(operation -> shell.printInfo("  " + span.formatTimestampsIn(operation.toString())));
     }
 
     /** Implements {@code check run}, which runs the workload until the time is up or the user presses Ctrl-C. */
@@ -382,7 +412,7 @@ public final class CheckCommand implements Callable<Integer> {
         @Option(
                 names = "--nemesis",
                 paramLabel = "FAULTS",
-                completionCandidates = Schedule.Names.class,
+                completionCandidates = NemesisSchedule.FaultTypeCandidates.class,
                 description =
                         "What to break, separated by commas: kill, pause, partition, isolate, one-way, delay, drop, "
                                 + "duplicate, reorder, clog, disk, clock, move; cut means partition, isolate and "
@@ -398,21 +428,21 @@ public final class CheckCommand implements Callable<Integer> {
         @Override
         public Integer call() throws Exception {
             long forMs = Durations.parseMs(time);
-            Wanted wanted = wanted(options);
+            RunSettings settings = resolveSettings(options);
             try (StopSignal stop = new StopSignal(shell);
-                    Check check = begin(options, wanted, nemesis, kinds, forMs)) {
-                long passedMs = 0;
-                while (passedMs < forMs
-                        && !isConvicted(check, wanted, passedMs)
-                        && !stop.await(Math.min(STEP_MS, forMs - passedMs))) {
-                    passedMs = Math.min(passedMs + STEP_MS, forMs);
-                    if (shell.console().errIsTty() && (passedMs % TELL_MS == 0 || passedMs == forMs)) {
-                        shell.note(Durations.format(passedMs) + "  " + check.progress());
+                    CheckRun check = startCheck(options, settings, nemesis, kinds, forMs)) {
+                long elapsedMs = 0;
+                while (elapsedMs < forMs
+                        && !shouldStopEarly(check, settings, elapsedMs)
+                        && !stop.awaitStop(Math.min(POLL_INTERVAL_MS, forMs - elapsedMs))) {
+                    elapsedMs = Math.min(elapsedMs + POLL_INTERVAL_MS, forMs);
+                    if (shell.console().errIsTty() && (elapsedMs % PROGRESS_INTERVAL_MS == 0 || elapsedMs == forMs)) {
+                        shell.printInfo(Durations.format(elapsedMs) + "  " + check.formatProgress());
                     }
                 }
-                Check.Outcome outcome = check.end();
-                int code = judge(outcome, wanted);
-                return stop.isAsked() && code == 0 ? stop.code() : code;
+                CheckRun.Recording recording = check.finish();
+                int code = checkAndReport(recording, settings);
+                return stop.isStopRequested() && code == 0 ? stop.exitCode() : code;
             }
         }
     }
@@ -428,7 +458,7 @@ public final class CheckCommand implements Callable<Integer> {
         @Option(
                 names = "--nemesis",
                 paramLabel = "FAULTS",
-                completionCandidates = Schedule.Names.class,
+                completionCandidates = NemesisSchedule.FaultTypeCandidates.class,
                 description = "What to break, as for 'check run'.")
         private String kinds;
 
@@ -440,12 +470,12 @@ public final class CheckCommand implements Callable<Integer> {
 
         @Override
         public Integer call() {
-            if (running != null) {
+            if (backgroundRun != null) {
                 throw new UserException(ExitCode.CONFLICT, "A check is already running.", "check stop ends it");
             }
-            Wanted next = wanted(options);
-            running = begin(options, next, nemesis, kinds, FOREVER_MS);
-            runningWanted = next;
+            RunSettings next = resolveSettings(options);
+            backgroundRun = startCheck(options, next, nemesis, kinds, BACKGROUND_SCHEDULE_MS);
+            backgroundSettings = next;
             return 0;
         }
     }
@@ -458,7 +488,7 @@ public final class CheckCommand implements Callable<Integer> {
     final class Status implements Callable<Integer> {
         @Override
         public Integer call() {
-            shell.console().line(started().progress());
+            shell.console().println(requireBackgroundRun().formatProgress());
             return 0;
         }
     }
@@ -468,13 +498,13 @@ public final class CheckCommand implements Callable<Integer> {
             name = "stop",
             header = "End the load that 'check start' started, and judge it.",
             footer = {"  End the load and judge it:", "    check stop"})
-    final class End implements Callable<Integer> {
+    final class Stop implements Callable<Integer> {
         @Override
         public Integer call() throws Exception {
-            Check check = started();
-            running = null;
+            CheckRun check = requireBackgroundRun();
+            backgroundRun = null;
             try (check) {
-                return judge(check.end(), runningWanted);
+                return checkAndReport(check.finish(), backgroundSettings);
             }
         }
     }
@@ -484,18 +514,19 @@ public final class CheckCommand implements Callable<Integer> {
      * author is waiting for the first bug, which usually appears soon. The history is checked only during the first
      * minute, because later checks would take too long.
      */
-    private static boolean isConvicted(Check check, Wanted wanted, long passedMs) {
-        boolean isTime = passedMs > 0 && passedMs <= LOOKS_UNTIL_MS && passedMs % TELL_MS == 0;
-        return wanted.broken() != null || wanted.findings() != null && isTime && check.isViolated();
+    private static boolean shouldStopEarly(CheckRun check, RunSettings settings, long elapsedMs) {
+        boolean isCheckDue =
+                elapsedMs > 0 && elapsedMs <= INTERIM_CHECKS_UNTIL_MS && elapsedMs % PROGRESS_INTERVAL_MS == 0;
+        return settings.raftViolation() != null || settings.findings() != null && isCheckDue && check.hasViolation();
     }
 
-    private Check started() {
-        if (running == null) {
+    private CheckRun requireBackgroundRun() {
+        if (backgroundRun == null) {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "No check was started at this prompt or in this script.",
                     shell.isRepl() ? "check start" : "kvctl check run");
         }
-        return running;
+        return backgroundRun;
     }
 }

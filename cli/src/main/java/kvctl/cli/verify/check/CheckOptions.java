@@ -4,7 +4,7 @@ import java.nio.file.Path;
 import java.util.concurrent.ThreadLocalRandom;
 import kvctl.cli.core.options.AckOption;
 import kvctl.cli.core.options.ReadOptions;
-import kvctl.cli.verify.workload.CheckLoad;
+import kvctl.cli.verify.workload.CheckWorkload;
 import kvctl.client.Reads;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
@@ -14,8 +14,8 @@ import picocli.CommandLine.Option;
 
 /** The workload and output options shared by {@code check run} and {@code check start}. */
 final class CheckOptions {
-    private static final int CLIENTS_MAX = 256;
-    private static final int KEYS_MAX = 100_000;
+    private static final int MAX_CLIENTS = 256;
+    private static final int MAX_KEYS = 100_000;
 
     @Option(
             names = "--clients",
@@ -74,10 +74,10 @@ final class CheckOptions {
      * Applies defaults to the options that the user omitted. The defaults are lower for an external program, which may
      * be a first attempt in a slow language.
      */
-    void aimAt(boolean programs) {
-        keys = keys != null ? keys : programs ? 10 : 200;
-        rate = rate != null ? rate : programs ? 200 : 2000;
-        minOps = minOps != null ? minOps : programs ? 100 : 1000;
+    void applyDefaults(boolean externalProgram) {
+        keys = keys != null ? keys : externalProgram ? 10 : 200;
+        rate = rate != null ? rate : externalProgram ? 200 : 2000;
+        minOps = minOps != null ? minOps : externalProgram ? 100 : 1000;
     }
 
     long seed() {
@@ -88,9 +88,9 @@ final class CheckOptions {
     }
 
     /** Returns the {@code check start} options that reproduce this workload. */
-    String words() {
-        return "--clients " + clients + " --keys " + keys + " --ops-per-s " + rate + " --seed " + seed() + read.words()
-                + ack.words() + (txn ? " --txn" : "");
+    String toArguments() {
+        return "--clients " + clients + " --keys " + keys + " --ops-per-s " + rate + " --seed " + seed()
+                + read.toCommandLine() + ack.toCommandLine() + (txn ? " --txn" : "");
     }
 
     /**
@@ -98,19 +98,19 @@ final class CheckOptions {
      *
      * @throws UserException a usage error, if transactions cannot be checked with these settings
      */
-    void refuseWithTxn(boolean programs, Reads reads, Ack acks) {
-        String problem = null;
-        if (programs) {
-            problem = "kvctl's own nodes, and this cluster runs a program";
+    void validateTxnOption(boolean externalProgram, Reads reads, Ack acks) {
+        String requirement = null;
+        if (externalProgram) {
+            requirement = "kvctl's own nodes, and this cluster runs a program";
         } else if (reads != null && reads.level() == Freshness.Level.STALE) {
-            problem = "reads that are not stale";
+            requirement = "reads that are not stale";
         } else if (acks == Ack.LEADER) {
-            problem = "--ack quorum";
+            requirement = "--ack quorum";
         } else if (history != null && history.toString().endsWith(".edn")) {
-            problem = "a history in JSON, such as --history history.jsonl";
+            requirement = "a history in JSON, such as --history history.jsonl";
         }
-        if (txn && problem != null) {
-            throw UserException.usage("--txn needs " + problem + ".", null);
+        if (txn && requirement != null) {
+            throw UserException.usage("--txn needs " + requirement + ".", null);
         }
     }
 
@@ -119,22 +119,22 @@ final class CheckOptions {
      *
      * @param findings the diagnostics of the external program, or null if the cluster runs kvctl's own nodes
      */
-    CheckLoad.Options load(ProgramFindings findings) {
-        if (clients < 1 || clients > CLIENTS_MAX) {
-            throw UserException.usage("--clients must be from 1 to " + CLIENTS_MAX + ", not " + clients + ".", null);
+    CheckWorkload.Options toWorkloadOptions(ProgramFindings findings) {
+        if (clients < 1 || clients > MAX_CLIENTS) {
+            throw UserException.usage("--clients must be from 1 to " + MAX_CLIENTS + ", not " + clients + ".", null);
         }
-        if (keys < 1 || keys > KEYS_MAX) {
-            throw UserException.usage("--keys must be from 1 to " + KEYS_MAX + ", not " + keys + ".", null);
+        if (keys < 1 || keys > MAX_KEYS) {
+            throw UserException.usage("--keys must be from 1 to " + MAX_KEYS + ", not " + keys + ".", null);
         }
         if (rate < 0) {
             throw UserException.usage("--ops-per-s must be 0 or more, not " + rate + ".", null);
         }
         long thinkMs = rate == 0 ? 0 : Math.max(1, 1000L * clients / rate);
         if (findings != null) { // Keys stay below 2^31, because some programs parse them as 32-bit integers.
-            long firstKey = (1 + Math.floorMod(findings.number(), 20_000L)) * KEYS_MAX;
-            return new CheckLoad.Options(clients, keys, seed(), thinkMs, Long.toString(firstKey), true);
+            long firstKey = (1 + Math.floorMod(findings.nextRunNumber(), 20_000L)) * MAX_KEYS;
+            return new CheckWorkload.Options(clients, keys, seed(), thinkMs, Long.toString(firstKey), true);
         }
-        String run = Long.toString(System.currentTimeMillis(), 36);
-        return new CheckLoad.Options(clients, keys, seed(), thinkMs, "check:" + run + ":");
+        String runId = Long.toString(System.currentTimeMillis(), 36);
+        return new CheckWorkload.Options(clients, keys, seed(), thinkMs, "check:" + runId + ":");
     }
 }

@@ -7,7 +7,7 @@ import java.io.IOException;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Json;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.Programs;
 import kvctl.protocol.ShardMap;
@@ -26,7 +26,7 @@ import picocli.CommandLine.Command;
         description = "%nEach node gets 100 messages, one after the other. Exit codes: 0 if all came back, 11 if not.",
         footer = {"  Check the first exercise of a course:", "    kvctl check echo"})
 final class EchoCommand implements Callable<Integer> {
-    private static final int EACH = 100;
+    private static final int MESSAGES_PER_NODE = 100;
 
     private final Shell shell;
 
@@ -36,22 +36,22 @@ final class EchoCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        ShardMap map = shell.connection().freshMap();
+        ShardMap map = shell.connection().fetchMap();
         if (!map.isOfPrograms()) {
             throw UserException.usage(
                     "'check echo' is for your own program, and this cluster runs kvctl's store.",
                     "kvctl cluster up --program COMMAND");
         }
-        String wrong = null;
+        String mismatch = null;
         int sent = 0;
-        for (; sent < EACH * map.nodes().size() && wrong == null; sent++) {
-            wrong = echo(map.nodes().get(sent % map.nodes().size()), "Please echo " + sent);
+        for (; sent < MESSAGES_PER_NODE * map.nodes().size() && mismatch == null; sent++) {
+            mismatch = verifyEcho(map.nodes().get(sent % map.nodes().size()), "Please echo " + sent);
         }
-        try (Rows rows =
-                shell.row("check-echo", Column.text("verdict"), Column.number("messages"), Column.text("reason"))) {
-            rows.row(wrong == null ? "ok" : "violated", sent, wrong);
+        try (RowWriter rows = shell.openSingleRow(
+                "check-echo", Column.text("verdict"), Column.number("messages"), Column.text("reason"))) {
+            rows.writeRow(mismatch == null ? "ok" : "violated", sent, mismatch);
         }
-        return (wrong == null ? ExitCode.OK : ExitCode.VIOLATED).code();
+        return (mismatch == null ? ExitCode.OK : ExitCode.VIOLATED).code();
     }
 
     /**
@@ -59,7 +59,7 @@ final class EchoCommand implements Callable<Integer> {
      *
      * @return a description of the incorrect reply, or null if the reply is correct
      */
-    private String echo(ShardMap.Node node, String text) throws IOException {
+    private String verifyEcho(ShardMap.Node node, String text) throws IOException {
         String body = new Json()
                 .open('{')
                 .name("type")
@@ -68,8 +68,8 @@ final class EchoCommand implements Callable<Integer> {
                 .text(text)
                 .close('}')
                 .toString();
-        String reply = shell.connection().ask(client -> Programs.send(client, node.nodeId(), body));
-        return "echo_ok".equals(field(reply, "type")) && text.equals(field(reply, "echo"))
+        String reply = shell.connection().call(client -> Programs.send(client, node.nodeId(), body));
+        return "echo_ok".equals(readStringField(reply, "type")) && text.equals(readStringField(reply, "echo"))
                 ? null
                 : node.name() + " was sent " + body + ", and replied " + Bytes.toPrintable(Bytes.of(reply), false);
     }
@@ -77,11 +77,11 @@ final class EchoCommand implements Callable<Integer> {
     /**
      * Returns the value of a top-level string field of a JSON object, or null if the field is missing or not a string.
      */
-    private static String field(String object, String wanted) throws IOException {
-        try (JsonParser in = new JsonFactory().createParser(object)) {
+    private static String readStringField(String json, String fieldName) throws IOException {
+        try (JsonParser in = new JsonFactory().createParser(json)) {
             in.nextToken();
             for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
-                if (in.nextToken() == JsonToken.VALUE_STRING && name.equals(wanted)) {
+                if (in.nextToken() == JsonToken.VALUE_STRING && name.equals(fieldName)) {
                     return in.getText();
                 }
                 in.skipChildren();

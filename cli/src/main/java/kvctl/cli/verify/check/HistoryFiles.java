@@ -47,18 +47,19 @@ final class HistoryFiles {
         return txns;
     }
 
-    String title() {
+    String reportTitle() {
         return files.stream()
-                .map(file -> isInput(file) ? source(file) : file.getFileName().toString())
+                .map(file ->
+                        isStdin(file) ? displayName(file) : file.getFileName().toString())
                 .collect(Collectors.joining(", "));
     }
 
-    private static boolean isInput(Path file) {
+    private static boolean isStdin(Path file) {
         return file.toString().equals("-");
     }
 
-    static String source(Path file) {
-        return isInput(file) ? "standard input" : file.toString();
+    static String displayName(Path file) {
+        return isStdin(file) ? "standard input" : file.toString();
     }
 
     private History read() throws IOException {
@@ -76,14 +77,14 @@ final class HistoryFiles {
             }
             HistoryFormat.Reading reading = HistoryFormat.readAll(opened);
             if (reading.remark() != null) {
-                shell.note(reading.remark());
+                shell.printInfo(reading.remark());
             }
             return reading.history();
         } catch (HistoryFormatException e) {
-            throw UserException.usage(source(files.get(e.source())) + ": " + e.getMessage(), null);
+            throw UserException.usage(displayName(files.get(e.source())) + ": " + e.getMessage(), null);
         } catch (IOException e) {
-            String which = files.size() == 1 ? source(files.get(0)) : "the files";
-            throw UserException.usage("Cannot read " + which + ": " + FileError.reason(e) + ".", null);
+            String description = files.size() == 1 ? displayName(files.get(0)) : "the files";
+            throw UserException.usage("Cannot read " + description + ": " + FileError.reason(e) + ".", null);
         } finally {
             for (InputStream in : opened) {
                 in.close();
@@ -92,7 +93,7 @@ final class HistoryFiles {
     }
 
     private InputStream open(Path file) {
-        if (isInput(file) && shell.inputIsTaken()) {
+        if (isStdin(file) && shell.isStdinReserved()) {
             throw UserException.usage(
                     "Standard input already holds the commands, so it can't hold a history, too.", "check FILE");
         }
@@ -100,11 +101,11 @@ final class HistoryFiles {
             throw UserException.usage("Cannot read " + file + ": it is a folder.", null);
         }
         try {
-            return isInput(file) ? shell.console().in() : Files.newInputStream(file);
+            return isStdin(file) ? shell.console().in() : Files.newInputStream(file);
         } catch (NoSuchFileException e) {
             throw UserException.usage("There is no file " + file + ".", null);
         } catch (IOException e) {
-            throw UserException.usage("Cannot read " + source(file) + ": " + FileError.reason(e) + ".", null);
+            throw UserException.usage("Cannot read " + displayName(file) + ": " + FileError.reason(e) + ".", null);
         }
     }
 }

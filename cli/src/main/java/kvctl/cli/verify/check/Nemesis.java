@@ -9,20 +9,20 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * A fault injector, named after Jepsen's nemesis. It executes a {@link Schedule} on a dedicated thread by running kvctl
+ * A fault injector, named after Jepsen's nemesis. It executes a {@link NemesisSchedule} on a dedicated thread by running kvctl
  * commands as a user would. It always removes all faults when it finishes, even if it is stopped early.
  */
 final class Nemesis implements AutoCloseable {
-    private static final List<String> HEAL_ALL = List.of("resume all", "heal", "start all --wait 0");
+    private static final List<String> HEAL_ALL_COMMANDS = List.of("resume all", "heal", "start all --wait 0");
 
-    private final Schedule schedule;
+    private final NemesisSchedule schedule;
     private final SystemUnderTest cluster;
-    private final Consumer<String> told;
-    private final CountDownLatch stop = new CountDownLatch(1);
+    private final Consumer<String> logger;
+    private final CountDownLatch stopRequested = new CountDownLatch(1);
     private final Thread thread;
     private final long startNs;
-    private int done;
-    private String problem;
+    private int injectedFaultCount;
+    private String failure;
 
     /**
      * Starts the thread that injects the scheduled faults.
@@ -30,10 +30,10 @@ final class Nemesis implements AutoCloseable {
      * @param cluster executes the commands, which the nemesis thread issues
      * @param logger receives a human-readable line for each fault command
      */
-    Nemesis(Schedule schedule, SystemUnderTest cluster, Consumer<String> told) {
+    Nemesis(NemesisSchedule schedule, SystemUnderTest cluster, Consumer<String> logger) {
         this.schedule = schedule;
         this.cluster = cluster;
-        this.told = told;
+        this.logger = logger;
         this.startNs = System.nanoTime();
         this.thread = new Thread(this::run, "kvctl-nemesis");
         thread.setDaemon(true);
@@ -42,48 +42,48 @@ final class Nemesis implements AutoCloseable {
 
     private void run() {
         try {
-            for (Schedule.Episode episode : schedule.episodes()) {
-                if (sleptUntil(episode.atMs())) {
+            for (NemesisSchedule.ScheduledFault fault : schedule.faults()) {
+                if (awaitStopUntil(fault.atMs())) {
                     return;
                 }
-                carryOut(episode);
+                injectAndHeal(fault);
             }
         } catch (RuntimeException e) {
-            problem = e.toString();
+            failure = e.toString();
         } finally {
             healAll();
         }
     }
 
-    private void carryOut(Schedule.Episode episode) {
-        long number = cluster.troubles().begin(episode.command(), System.nanoTime());
-        boolean made = false;
+    private void injectAndHeal(NemesisSchedule.ScheduledFault fault) {
+        long faultId = cluster.faultLog().recordStart(fault.command(), System.nanoTime());
+        boolean injected = false;
         try {
-            int code = cluster.run(episode.command());
-            made = code == 0;
-            told.accept(episode.command() + (made ? "" : "   (exit code " + code + ")"));
-            if (!made && code != ExitCode.CONFLICT.code()) {
+            int code = cluster.runCommand(fault.command());
+            injected = code == 0;
+            logger.accept(fault.command() + (injected ? "" : "   (exit code " + code + ")"));
+            if (!injected && code != ExitCode.CONFLICT.code()) {
                 // A conflict, for example with a change that is in progress, does not count as a nemesis failure.
                 return;
             }
             synchronized (this) {
-                done += made ? 1 : 0;
+                injectedFaultCount += injected ? 1 : 0;
             }
-            sleptUntil(episode.healAtMs());
-            if (episode.heal() != null) {
-                cluster.run(episode.heal());
+            awaitStopUntil(fault.healAtMs());
+            if (fault.healCommand() != null) {
+                cluster.runCommand(fault.healCommand());
             }
         } finally {
-            if (made) {
-                cluster.troubles().end(number, System.nanoTime());
+            if (injected) {
+                cluster.faultLog().recordEnd(faultId, System.nanoTime());
             } else {
-                cluster.troubles().forget(number);
+                cluster.faultLog().discard(faultId);
             }
         }
     }
 
     private void healAll() {
-        HEAL_ALL.forEach(cluster::run);
+        HEAL_ALL_COMMANDS.forEach(cluster::runCommand);
     }
 
     /**
@@ -91,18 +91,18 @@ final class Nemesis implements AutoCloseable {
      *
      * @return true if the nemesis was stopped or interrupted before that time
      */
-    private boolean sleptUntil(long ms) {
+    private boolean awaitStopUntil(long ms) {
         try {
-            long leftNs = startNs + ms * 1_000_000 - System.nanoTime();
-            return stop.await(Math.max(0, leftNs), TimeUnit.NANOSECONDS);
+            long remainingNs = startNs + ms * 1_000_000 - System.nanoTime();
+            return stopRequested.await(Math.max(0, remainingNs), TimeUnit.NANOSECONDS);
         } catch (InterruptedException e) {
             return true;
         }
     }
 
     /** Returns the number of faults injected so far. */
-    synchronized int done() {
-        return done;
+    synchronized int injectedFaultCount() {
+        return injectedFaultCount;
     }
 
     /**
@@ -112,7 +112,7 @@ final class Nemesis implements AutoCloseable {
      */
     @Override
     public void close() {
-        stop.countDown();
+        stopRequested.countDown();
         try {
             thread.join(TimeUnit.MINUTES.toMillis(2));
         } catch (InterruptedException e) {
@@ -122,8 +122,8 @@ final class Nemesis implements AutoCloseable {
                     "kvctl resume all; kvctl heal; kvctl start all",
                     e);
         }
-        if (problem != null) {
-            throw new IllegalStateException("the nemesis broke: " + problem);
+        if (failure != null) {
+            throw new IllegalStateException("the nemesis broke: " + failure);
         }
     }
 }

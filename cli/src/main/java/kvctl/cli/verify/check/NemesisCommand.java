@@ -31,18 +31,18 @@ import picocli.CommandLine.Option;
         })
 public final class NemesisCommand {
     private final Shell shell;
-    private final Supplier<SystemUnderTest> subject;
+    private final Supplier<SystemUnderTest> clusterFactory;
     private SystemUnderTest cluster;
-    private Nemesis running;
+    private Nemesis backgroundNemesis;
 
     /**
      * Creates the command.
      *
      * @param clusterFactory connects to the cluster to inject faults into
      */
-    public NemesisCommand(Shell shell, Supplier<SystemUnderTest> subject) {
+    public NemesisCommand(Shell shell, Supplier<SystemUnderTest> clusterFactory) {
         this.shell = shell;
-        this.subject = subject;
+        this.clusterFactory = clusterFactory;
     }
 
     /** The options shared by {@code nemesis run} and {@code nemesis start}. */
@@ -50,7 +50,7 @@ public final class NemesisCommand {
         @Option(
                 names = "--faults",
                 paramLabel = "FAULTS",
-                completionCandidates = Schedule.Names.class,
+                completionCandidates = NemesisSchedule.FaultTypeCandidates.class,
                 defaultValue = "kill,pause,partition,one-way,delay,drop",
                 description =
                         "What to break, separated by commas: kill, pause, partition, isolate, one-way, delay, drop, "
@@ -71,7 +71,7 @@ public final class NemesisCommand {
         @Mixin
         private final NemesisOptions nemesis = new NemesisOptions();
 
-        long forMs() {
+        long durationMs() {
             return Durations.parseMs(time);
         }
 
@@ -80,21 +80,21 @@ public final class NemesisCommand {
         }
     }
 
-    private Nemesis begin(Options options) {
-        cluster = subject.get();
+    private Nemesis startNemesis(Options options) {
+        cluster = clusterFactory.get();
         long seed = options.seed();
-        Schedule schedule = options.nemesis.draw(options.kinds, cluster, seed, options.forMs());
-        shell.note(NemesisOptions.shown(schedule, seed));
-        return new Nemesis(schedule, cluster, shell::note);
+        NemesisSchedule schedule = options.nemesis.createSchedule(options.kinds, cluster, seed, options.durationMs());
+        shell.printInfo(NemesisOptions.formatSchedule(schedule, seed));
+        return new Nemesis(schedule, cluster, shell::printInfo);
     }
 
-    private void end(Nemesis nemesis) {
+    private void stopNemesis(Nemesis nemesis) {
         try {
             nemesis.close();
         } finally {
             cluster.close();
         }
-        shell.note(nemesis.done() + " faults made, all healed");
+        shell.printInfo(nemesis.injectedFaultCount() + " faults made, all healed");
     }
 
     /** Implements {@code nemesis run}, which injects faults for a fixed time or only prints the schedule. */
@@ -112,20 +112,20 @@ public final class NemesisCommand {
         @Override
         public Integer call() {
             if (plan) {
-                try (SystemUnderTest looked = subject.get()) {
+                try (SystemUnderTest target = clusterFactory.get()) {
                     options.nemesis
-                            .draw(options.kinds, looked, options.seed(), options.forMs())
-                            .script()
-                            .forEach(shell.console()::line);
+                            .createSchedule(options.kinds, target, options.seed(), options.durationMs())
+                            .toScript()
+                            .forEach(shell.console()::println);
                 }
                 shell.console().flush();
                 return 0;
             }
             try (StopSignal stop = new StopSignal(shell)) {
-                Nemesis nemesis = begin(options);
-                stop.await(options.forMs());
-                end(nemesis);
-                return stop.code();
+                Nemesis nemesis = startNemesis(options);
+                stop.awaitStop(options.durationMs());
+                stopNemesis(nemesis);
+                return stop.exitCode();
             }
         }
     }
@@ -143,10 +143,10 @@ public final class NemesisCommand {
 
         @Override
         public Integer call() {
-            if (running != null) {
+            if (backgroundNemesis != null) {
                 throw new UserException(ExitCode.CONFLICT, "A nemesis is already running.", "nemesis stop ends it");
             }
-            running = begin(options);
+            backgroundNemesis = startNemesis(options);
             return 0;
         }
     }
@@ -156,18 +156,18 @@ public final class NemesisCommand {
             name = "stop",
             header = "End the nemesis and heal everything.",
             footer = {"  End it:", "    nemesis stop"})
-    final class End implements Callable<Integer> {
+    final class Stop implements Callable<Integer> {
         @Override
         public Integer call() {
-            if (running == null) {
+            if (backgroundNemesis == null) {
                 throw new UserException(
                         ExitCode.CONFLICT,
                         "No nemesis was started at this prompt or in this script.",
                         shell.isRepl() ? "nemesis start" : "kvctl nemesis run");
             }
-            Nemesis ending = running;
-            running = null;
-            end(ending);
+            Nemesis stopping = backgroundNemesis;
+            backgroundNemesis = null;
+            stopNemesis(stopping);
             return 0;
         }
     }

@@ -10,7 +10,7 @@ import picocli.CommandLine.Option;
 
 /** The command-line options that control how often faults are injected and whether they preserve a quorum. */
 final class NemesisOptions {
-    private static final long EVERY_MIN_MS = 500;
+    private static final long MIN_INTERVAL_MS = 500;
 
     @Option(
             names = "--every",
@@ -30,39 +30,43 @@ final class NemesisOptions {
     /**
      * Generates a random fault schedule for the cluster from these options.
      *
-     * @param kinds the comma-separated fault types, in the syntax of {@link Schedule#kinds}
+     * @param kinds the comma-separated fault types, in the syntax of {@link NemesisSchedule#parseFaultTypes}
      */
-    Schedule draw(String kinds, SystemUnderTest cluster, long seed, long forMs) {
+    NemesisSchedule createSchedule(String kinds, SystemUnderTest cluster, long seed, long durationMs) {
         ShardMap map = cluster.map();
-        long everyMs = Durations.parseMs(every);
-        if (everyMs < EVERY_MIN_MS) {
+        long intervalMs = Durations.parseMs(every);
+        if (intervalMs < MIN_INTERVAL_MS) {
             throw UserException.usage("--every must be 500ms or more, not " + every + ".", null);
         }
         List<String> nodes = map.nodes().stream().map(ShardMap.Node::name).toList();
-        List<String> groups = cluster.isUntold()
+        List<String> groups = cluster.lacksRoleReporting()
                 ? List.of()
                 : map.dataGroups().stream().map(ShardMap.Group::name).toList();
-        Schedule.Stage stage = new Schedule.Stage(nodes, groups, map.shardGroups().length);
+        NemesisSchedule.ClusterLayout layout =
+                new NemesisSchedule.ClusterLayout(nodes, groups, map.shardGroups().length);
         if (!map.isOfPrograms()) {
-            return Schedule.draw(seed, Schedule.kinds(kinds), stage, forMs, everyMs, keepQuorum);
+            return NemesisSchedule.generate(
+                    seed, NemesisSchedule.parseFaultTypes(kinds), layout, durationMs, intervalMs, keepQuorum);
         }
-        List<Schedule.Kind> possible = Schedule.kindsForPrograms(kinds, cluster.hasStreams());
-        Schedule usual = Schedule.draw(seed, possible, stage, forMs, everyMs, keepQuorum);
-        return nodes.size() < 3 ? usual : usual.againstElections(stage, everyMs, seed);
+        List<NemesisSchedule.FaultType> supportedKinds =
+                NemesisSchedule.parseFaultTypesForProgram(kinds, cluster.usesByteStreams());
+        NemesisSchedule schedule =
+                NemesisSchedule.generate(seed, supportedKinds, layout, durationMs, intervalMs, keepQuorum);
+        return nodes.size() < 3 ? schedule : schedule.withElectionStress(layout, intervalMs, seed);
     }
 
     /** Formats a fault schedule for display to the user before it starts. */
-    static String shown(Schedule schedule, long seed) {
+    static String formatSchedule(NemesisSchedule schedule, long seed) {
         return "schedule of seed " + seed + ":\n"
-                + schedule.episodes().stream().map(NemesisOptions::line).collect(Collectors.joining("\n"));
+                + schedule.faults().stream().map(NemesisOptions::formatFault).collect(Collectors.joining("\n"));
     }
 
-    private static String line(Schedule.Episode episode) {
-        String until = episode.heal() == null ? "" : "   until " + seconds(episode.healAtMs());
-        return String.format(java.util.Locale.ROOT, "  %7s  %s%s", seconds(episode.atMs()), episode.command(), until);
+    private static String formatFault(NemesisSchedule.ScheduledFault fault) {
+        String until = fault.healCommand() == null ? "" : "   until " + formatSeconds(fault.healAtMs());
+        return String.format(java.util.Locale.ROOT, "  %7s  %s%s", formatSeconds(fault.atMs()), fault.command(), until);
     }
 
-    private static String seconds(long ms) {
+    private static String formatSeconds(long ms) {
         return String.format(java.util.Locale.ROOT, "%.1f s", ms / 1000.0);
     }
 }

@@ -11,8 +11,8 @@ import java.util.stream.Stream;
 import kvctl.check.History;
 import kvctl.check.Operation;
 import kvctl.check.Verdict;
+import kvctl.cli.core.output.HtmlText;
 import kvctl.cli.core.output.Json;
-import kvctl.cli.core.output.PageText;
 import kvctl.cli.verify.workload.Timeline;
 
 /**
@@ -23,86 +23,87 @@ import kvctl.cli.verify.workload.Timeline;
  */
 final class ReportData {
     /** Values with more characters than this are abbreviated in the middle. */
-    static final int VALUE_CHARS_MAX = 200;
+    static final int MAX_VALUE_CHARS = 200;
 
-    private static final int KEYS_MAX = 5_000;
-    private static final int BUCKETS_MAX = 6_000;
+    private static final int MAX_KEYS = 5_000;
+    private static final int MAX_BUCKETS = 6_000;
     private static final long BUCKET_NS = 100_000_000;
 
     private final Verdict verdict;
     private final History history;
     private final Timeline timeline;
-    private final ReportSpan span;
-    private final ReportWindow window;
-    private final List<String> leftOut = new ArrayList<>();
-    private int roomBytes;
+    private final ReportTimeRange span;
+    private final FailingWindow window;
+    private final List<String> omissions = new ArrayList<>();
+    private int remainingBytes;
 
-    ReportData(Verdict verdict, History history, Timeline timeline, int bytesMax) {
+    ReportData(Verdict verdict, History history, Timeline timeline, int maxBytes) {
         this.verdict = verdict;
         this.history = history;
         this.timeline = timeline;
-        this.span = ReportSpan.of(history, timeline);
-        this.window = ReportWindow.of(verdict);
-        this.roomBytes = bytesMax - 1_000;
+        this.span = ReportTimeRange.of(history, timeline);
+        this.window = FailingWindow.of(verdict);
+        this.remainingBytes = maxBytes - 1_000;
         if (history.operations().stream()
                 .flatMap(op -> Stream.of(op.key(), op.argument(), op.value()))
-                .anyMatch(text -> text != null && text.length() > VALUE_CHARS_MAX)) {
-            leftOut.add("The middle of values longer than " + VALUE_CHARS_MAX + " characters.");
+                .anyMatch(text -> text != null && text.length() > MAX_VALUE_CHARS)) {
+            omissions.add("The middle of values longer than " + MAX_VALUE_CHARS + " characters.");
         }
     }
 
-    /** Returns one sentence for each kind of data that {@link #json} had to omit. */
-    List<String> leftOut() {
-        return leftOut;
+    /** Returns one sentence for each kind of data that {@link #toJson} had to omit. */
+    List<String> omissions() {
+        return omissions;
     }
 
-    String json() {
-        String head = head() + ",\"window\":" + window() + ",\"load\":" + load();
-        roomBytes -= head.length();
+    String toJson() {
+        String header =
+                encodeHeader() + ",\"window\":" + encodeFailingWindow() + ",\"load\":" + encodeOperationCounts();
+        remainingBytes -= header.length();
         Map<String, List<Operation>> keys = new LinkedHashMap<>();
         for (Operation op : history.operations()) {
             keys.computeIfAbsent(op.key(), key -> new ArrayList<>()).add(op);
         }
-        List<Operation> focus = verdict.key() == null ? null : keys.remove(verdict.key());
-        String rows = timelineRows(roomBytes / 4);
-        roomBytes -= rows.length();
+        List<Operation> verdictKeyOps = verdict.key() == null ? null : keys.remove(verdict.key());
+        String rows = encodeTimeline(remainingBytes / 4);
+        remainingBytes -= rows.length();
         List<String> written = new ArrayList<>();
-        if (focus != null) {
-            written.add(focus(focus));
+        if (verdictKeyOps != null) {
+            written.add(encodeVerdictKey(verdictKeyOps));
         }
-        others(keys, written);
-        return "{" + head + "," + rows + ",\"keys\":[" + String.join(",", written) + "]}";
+        encodeOtherKeys(keys, written);
+        return "{" + header + "," + rows + ",\"keys\":[" + String.join(",", written) + "]}";
     }
 
-    private String head() {
+    private String encodeHeader() {
         Json json = new Json().open('{');
-        json.name("from").number(span.since(span.fromNs()));
-        json.name("to").number(span.since(span.toNs()));
+        json.name("from").number(span.toRelativeNs(span.fromNs()));
+        json.name("to").number(span.toRelativeNs(span.toNs()));
         json.name("verdict").text(verdict.kind().name());
         json.name("focus").bool(verdict.key() != null);
-        String object = PageText.data(json);
+        String object = HtmlText.toEmbeddedJson(json);
         return object.substring(1);
     }
 
-    private String window() {
+    private String encodeFailingWindow() {
         Json json = new Json().open('[');
-        for (ReportWindow.Row row : window.rows()) {
-            json.open('[').number(row.step()).bool(row.stuck()).text(row.holds());
-            operation(json, row.operation(), window.charsMax());
-            json.bool(row.unused()).close(']');
+        for (FailingWindow.Row row : window.rows()) {
+            json.open('[').number(row.step()).bool(row.stuck()).text(row.keyState());
+            writeOperation(json, row.operation(), window.maxValueChars());
+            json.bool(row.resultIgnored()).close(']');
         }
-        return PageText.data(json.close(']'));
+        return HtmlText.toEmbeddedJson(json.close(']'));
     }
 
     /**
      * Returns, as JSON, the number of successful, failed and unknown operations in each time bucket. An operation
      * without a response is counted at its invocation time.
      */
-    private String load() {
-        long bucketNs = Math.max(BUCKET_NS, span.lengthNs() / BUCKETS_MAX / BUCKET_NS * BUCKET_NS + BUCKET_NS);
+    private String encodeOperationCounts() {
+        long bucketNs = Math.max(BUCKET_NS, span.lengthNs() / MAX_BUCKETS / BUCKET_NS * BUCKET_NS + BUCKET_NS);
         if (span.lengthNs() < 20 * BUCKET_NS) {
             bucketNs = span.lengthNs() / 40 + 1;
-        } else if (span.lengthNs() / BUCKET_NS < BUCKETS_MAX) {
+        } else if (span.lengthNs() / BUCKET_NS < MAX_BUCKETS) {
             bucketNs = BUCKET_NS;
         }
         int[][] counts = new int[Operation.Outcome.values().length][(int) (span.lengthNs() / bucketNs) + 1];
@@ -118,26 +119,26 @@ final class ReportData {
             }
             json.close(']');
         }
-        return PageText.data(json.close('}'));
+        return HtmlText.toEmbeddedJson(json.close('}'));
     }
 
-    private String timelineRows(int bytesMax) {
+    private String encodeTimeline(int maxBytes) {
         if (timeline == null) {
-            leftOut.add("This history has no timeline of faults, leaders and shards.");
+            omissions.add("This history has no timeline of faults, leaders and shards.");
             return "\"faults\":[],\"leaders\":[],\"owners\":[]";
         }
-        String faults = rows("faults", timeline.faults(), bytesMax / 3, (json, row) -> {
-            json.text(PageText.shown(row.text(), 300));
-            json.number(span.since(row.fromNs())).number(span.since(row.toNs()));
+        String faults = encodeRows("faults", timeline.faults(), maxBytes / 3, (json, row) -> {
+            json.text(HtmlText.formatValue(row.text(), 300));
+            json.number(span.toRelativeNs(row.fromNs())).number(span.toRelativeNs(row.toNs()));
         });
-        String leaders = rows("leaders", timeline.leaders(), bytesMax / 3, (json, row) -> {
-            json.text(PageText.shown(row.group(), 100));
-            json.text(row.node() == null ? null : PageText.shown(row.node(), 100));
-            json.number(row.term()).number(span.since(row.fromNs())).number(span.since(row.toNs()));
+        String leaders = encodeRows("leaders", timeline.leaders(), maxBytes / 3, (json, row) -> {
+            json.text(HtmlText.formatValue(row.group(), 100));
+            json.text(row.node() == null ? null : HtmlText.formatValue(row.node(), 100));
+            json.number(row.term()).number(span.toRelativeNs(row.fromNs())).number(span.toRelativeNs(row.toNs()));
         });
-        String owners = rows("owners", timeline.owners(), bytesMax / 3, (json, row) -> {
-            json.number(row.shard()).text(row.group() == null ? null : PageText.shown(row.group(), 100));
-            json.number(span.since(row.fromNs())).number(span.since(row.toNs()));
+        String owners = encodeRows("owners", timeline.owners(), maxBytes / 3, (json, row) -> {
+            json.number(row.shard()).text(row.group() == null ? null : HtmlText.formatValue(row.group(), 100));
+            json.number(span.toRelativeNs(row.fromNs())).number(span.toRelativeNs(row.toNs()));
         });
         return faults + "," + leaders + "," + owners;
     }
@@ -147,20 +148,20 @@ final class ReportData {
         void write(Json json, T row);
     }
 
-    private <T> String rows(String name, List<T> rows, int bytesMax, RowWriter<T> writer) {
+    private <T> String encodeRows(String name, List<T> rows, int maxBytes, RowWriter<T> writer) {
         List<String> written = new ArrayList<>();
         int bytes = 0;
         for (T row : rows) {
             Json json = new Json().open('[');
             writer.write(json, row);
-            String one = PageText.data(json.close(']'));
-            bytes += one.length() + 1;
-            if (bytes > bytesMax) {
-                leftOut.add(String.format(
+            String encoded = HtmlText.toEmbeddedJson(json.close(']'));
+            bytes += encoded.length() + 1;
+            if (bytes > maxBytes) {
+                omissions.add(String.format(
                         Locale.ROOT, "Of %,d %s only the first %,d are here.", rows.size(), name, written.size()));
                 break;
             }
-            written.add(one);
+            written.add(encoded);
         }
         return "\"" + name + "\":[" + String.join(",", written) + "]";
     }
@@ -169,112 +170,114 @@ final class ReportData {
      * Returns, as JSON, the operations on the verdict's key. If they do not all fit, those closest to the failing
      * window are included.
      */
-    private String focus(List<Operation> operations) {
-        long centreNs = window.isEmpty() ? span.fromNs() : window.fromNs() / 2 + window.toNs() / 2;
+    private String encodeVerdictKey(List<Operation> operations) {
+        long centerNs = window.isEmpty() ? span.fromNs() : window.fromNs() / 2 + window.toNs() / 2;
         List<Operation> nearest = operations.stream()
-                .sorted(Comparator.comparingLong(op -> Math.abs(op.startNs() - centreNs)))
+                .sorted(Comparator.comparingLong(op -> Math.abs(op.startNs() - centerNs)))
                 .toList();
-        int room = roomBytes - 2_000;
-        int fit = 0;
+        int availableBytes = remainingBytes - 2_000;
+        int includedCount = 0;
         for (Operation op : nearest) {
-            room -= bytes(op);
-            if (room < 0) {
+            availableBytes -= encodedSize(op);
+            if (availableBytes < 0) {
                 break;
             }
-            fit++;
+            includedCount++;
         }
-        if (fit < operations.size()) {
+        if (includedCount < operations.size()) {
             String where = window.isEmpty() ? "first in time" : "nearest to the failing window";
-            leftOut.add(String.format(
+            omissions.add(String.format(
                     Locale.ROOT,
                     "Of %,d operations on the key itself the %,d %s are here.",
                     operations.size(),
-                    fit,
+                    includedCount,
                     where));
         }
-        return key(operations, byStart(nearest.subList(0, fit)), 1);
+        return encodeKey(operations, sortByStartTime(nearest.subList(0, includedCount)), 1);
     }
 
-    private void others(Map<String, List<Operation>> keys, List<String> written) {
+    private void encodeOtherKeys(Map<String, List<Operation>> keys, List<String> written) {
         List<List<Operation>> order = new ArrayList<>(keys.values());
-        order.sort(Comparator.comparing(ReportData::allDone));
-        int whole = 0;
-        int named = 0;
+        order.sort(Comparator.comparing(ReportData::allSucceeded));
+        int completeKeys = 0;
+        int visitedKeys = 0;
         for (List<Operation> operations : order) {
-            if (named++ == KEYS_MAX || roomBytes < 2_000) {
+            if (visitedKeys++ == MAX_KEYS || remainingBytes < 2_000) {
                 break;
             }
-            String one = operations.size() > roomBytes / 40 ? null : key(operations, byStart(operations), 1);
-            boolean fits = one != null && one.length() < roomBytes;
+            String encoded = operations.size() > remainingBytes / 40
+                    ? null
+                    : encodeKey(operations, sortByStartTime(operations), 1);
+            boolean fits = encoded != null && encoded.length() < remainingBytes;
             if (fits) {
-                whole++;
+                completeKeys++;
             } else if (written.isEmpty()) {
-                one = sample(operations);
+                encoded = encodeSampledKey(operations);
             } else {
                 continue;
             }
-            written.add(one);
-            roomBytes -= one.length() + 1;
+            written.add(encoded);
+            remainingBytes -= encoded.length() + 1;
         }
-        if (whole < order.size()) {
-            leftOut.add(String.format(
+        if (completeKeys < order.size()) {
+            omissions.add(String.format(
                     Locale.ROOT,
                     "Of %,d %skeys %,d are here with all their operations, those with failed or unknown ones first.",
                     order.size(),
                     verdict.key() == null ? "" : "other ",
-                    whole));
+                    completeKeys));
         }
     }
 
-    private static boolean allDone(List<Operation> operations) {
+    private static boolean allSucceeded(List<Operation> operations) {
         return operations.stream().allMatch(op -> op.outcome() == Operation.Outcome.DONE);
     }
 
     /** Returns, as JSON, every n-th operation on a key whose operations alone exceed the size limit. */
-    private String sample(List<Operation> operations) {
-        long bytes = operations.stream().mapToLong(this::bytes).sum();
-        int every = (int) (bytes / Math.max(1, roomBytes - 2_000)) + 1;
+    private String encodeSampledKey(List<Operation> operations) {
+        long bytes = operations.stream().mapToLong(this::encodedSize).sum();
+        int sampleInterval = (int) (bytes / Math.max(1, remainingBytes - 2_000)) + 1;
         List<Operation> sample = new ArrayList<>();
-        for (int i = 0; i < operations.size(); i += every) {
+        for (int i = 0; i < operations.size(); i += sampleInterval) {
             sample.add(operations.get(i));
         }
-        leftOut.add("Of " + PageText.count(operations.size(), "operation") + " on '"
-                + PageText.shown(operations.get(0).key(), 100) + "' one in " + every + " is here.");
-        return key(operations, byStart(sample), every);
+        omissions.add("Of " + HtmlText.formatCount(operations.size(), "operation") + " on '"
+                + HtmlText.formatValue(operations.get(0).key(), 100) + "' one in " + sampleInterval + " is here.");
+        return encodeKey(operations, sortByStartTime(sample), sampleInterval);
     }
 
-    private static List<Operation> byStart(List<Operation> operations) {
+    private static List<Operation> sortByStartTime(List<Operation> operations) {
         return operations.stream()
                 .sorted(Comparator.comparingLong(Operation::startNs))
                 .toList();
     }
 
-    private String key(List<Operation> all, List<Operation> shown, int every) {
+    private String encodeKey(List<Operation> all, List<Operation> shown, int sampleInterval) {
         Json json = new Json().open('[');
-        json.text(PageText.shown(all.get(0).key(), VALUE_CHARS_MAX));
-        json.number(all.size()).number(every).open('[');
-        shown.forEach(op -> operation(json, op, VALUE_CHARS_MAX));
-        return PageText.data(json.close(']').close(']'));
+        json.text(HtmlText.formatValue(all.get(0).key(), MAX_VALUE_CHARS));
+        json.number(all.size()).number(sampleInterval).open('[');
+        shown.forEach(op -> writeOperation(json, op, MAX_VALUE_CHARS));
+        return HtmlText.toEmbeddedJson(json.close(']').close(']'));
     }
 
-    private int bytes(Operation op) {
+    private int encodedSize(Operation op) {
         Json json = new Json();
-        operation(json, op, VALUE_CHARS_MAX);
-        return PageText.data(json).length() + 1;
+        writeOperation(json, op, MAX_VALUE_CHARS);
+        return HtmlText.toEmbeddedJson(json).length() + 1;
     }
 
     /**
      * Writes an operation as a JSON array. The report's script reads the elements by position, so their order must not
      * change.
      */
-    private void operation(Json json, Operation op, int charsMax) {
-        Consumer<String> text = value -> json.text(value == null ? null : PageText.shown(value, charsMax));
+    private void writeOperation(Json json, Operation op, int maxChars) {
+        Consumer<String> text = value -> json.text(value == null ? null : HtmlText.formatValue(value, maxChars));
         json.open('[').number(op.process()).number(op.kind().ordinal());
-        json.number(span.since(op.startNs()));
+        json.number(span.toRelativeNs(op.startNs()));
         json.number(op.endNs() == Operation.OPEN ? -1 : op.endNs() - op.startNs());
         json.number(op.outcome().ordinal());
         text.accept(op.argument());
-        json.text(ReportText.expected(op, charsMax));
+        json.text(ReportFormatter.formatCasExpectation(op, maxChars));
         text.accept(op.value());
         json.number(op.version()).number(op.effective() ? 1 : 0);
         json.number(op.groupId()).number(op.index()).close(']');

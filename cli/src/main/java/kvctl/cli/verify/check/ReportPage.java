@@ -7,8 +7,8 @@ import java.nio.file.Path;
 import java.util.Map;
 import kvctl.check.History;
 import kvctl.check.Verdict;
-import kvctl.cli.core.output.PageTemplate;
-import kvctl.cli.core.output.PageText;
+import kvctl.cli.core.output.HtmlTemplate;
+import kvctl.cli.core.output.HtmlText;
 import kvctl.cli.verify.workload.Timeline;
 
 /**
@@ -18,7 +18,7 @@ import kvctl.cli.verify.workload.Timeline;
  */
 final class ReportPage {
     /** Size limit of the HTML report, so that it opens quickly and is easy to share however long the run was. */
-    static final int BYTES_MAX = 3_000_000;
+    static final int MAX_BYTES = 3_000_000;
 
     private ReportPage() {}
 
@@ -29,30 +29,36 @@ final class ReportPage {
      * @throws IOException if the file cannot be written
      */
     static void write(Path file, Verdict verdict, History history, Timeline timeline, String title) throws IOException {
-        Files.writeString(file, page(verdict, history, timeline, title));
+        Files.writeString(file, render(verdict, history, timeline, title));
     }
 
-    static String page(Verdict verdict, History history, Timeline timeline, String title) throws IOException {
-        PageTemplate template = PageTemplate.of(ReportPage.class, "report.html");
-        ReportSummary facts = new ReportSummary(verdict, history, timeline);
-        String head = PageText.html(PageText.shown(title, 200));
-        String verdictPart = facts.verdict();
-        String windowPart = facts.window();
-        int taken =
-                template.text().length() + 2 * head.length() + utf8Bytes(verdictPart) + utf8Bytes(windowPart) + 20_000;
-        ReportData data = new ReportData(verdict, history, timeline, BYTES_MAX - taken);
-        String json = data.json();
-        String left = ReportSummary.list(data.leftOut());
+    static String render(Verdict verdict, History history, Timeline timeline, String title) throws IOException {
+        HtmlTemplate template = HtmlTemplate.load(ReportPage.class, "report.html");
+        ReportSummary summary = new ReportSummary(verdict, history, timeline);
+        String escapedTitle = HtmlText.escapeHtml(HtmlText.formatValue(title, 200));
+        String verdictPart = summary.renderVerdict();
+        String windowPart = summary.renderFailingWindow();
+        int reservedBytes = template.text().length()
+                + 2 * escapedTitle.length()
+                + utf8Length(verdictPart)
+                + utf8Length(windowPart)
+                + 20_000;
+        ReportData data = new ReportData(verdict, history, timeline, MAX_BYTES - reservedBytes);
+        String json = data.toJson();
+        String omissionsHtml = ReportSummary.renderList(data.omissions());
         Map<String, String> parts = Map.of(
-                "title", head,
+                "title", escapedTitle,
                 "verdict", verdictPart,
                 "window", windowPart,
-                "left", left.isEmpty() ? "" : "<section>\n<h2>What is left out</h2>\n" + left + "</section>\n",
+                "left",
+                        omissionsHtml.isEmpty()
+                                ? ""
+                                : "<section>\n<h2>What is left out</h2>\n" + omissionsHtml + "</section>\n",
                 "data", json);
-        return template.filled(parts);
+        return template.render(parts);
     }
 
-    private static int utf8Bytes(String text) {
+    private static int utf8Length(String text) {
         return text.getBytes(StandardCharsets.UTF_8).length;
     }
 }

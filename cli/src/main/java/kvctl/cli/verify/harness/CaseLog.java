@@ -8,32 +8,32 @@ import java.util.function.LongSupplier;
 
 /** Records the timestamped steps and the metrics of the currently running test case. */
 public final class CaseLog {
-    private final Consumer<String> told;
+    private final Consumer<String> stepListener;
     private final LongSupplier clockNs;
     private List<String> steps = new ArrayList<>();
-    private CaseMetrics figures = new CaseMetrics();
+    private CaseMetrics metrics = new CaseMetrics();
     private long startNs;
 
     /** Creates a log that passes each formatted step to {@code stepListener} as soon as it is recorded. */
-    public CaseLog(Consumer<String> told, LongSupplier clockNs) {
-        this.told = told;
+    public CaseLog(Consumer<String> stepListener, LongSupplier clockNs) {
+        this.stepListener = stepListener;
         this.clockNs = clockNs;
     }
 
-    void begin() {
+    void startCase() {
         steps = new ArrayList<>();
-        figures = new CaseMetrics();
+        metrics = new CaseMetrics();
         startNs = clockNs.getAsLong();
     }
 
-    void say(String what) {
-        String step = String.format(Locale.ROOT, "%6.1f s  %s", elapsedMs() / 1000.0, what);
+    void logStep(String message) {
+        String step = String.format(Locale.ROOT, "%6.1f s  %s", elapsedMs() / 1000.0, message);
         steps.add(step.strip());
-        told.accept(step);
+        stepListener.accept(step);
     }
 
-    public CaseMetrics figures() {
-        return figures;
+    public CaseMetrics metrics() {
+        return metrics;
     }
 
     public List<String> steps() {

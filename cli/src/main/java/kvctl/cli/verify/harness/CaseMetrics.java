@@ -13,7 +13,7 @@ import kvctl.text.Durations;
  */
 public final class CaseMetrics {
     private final Map<String, Long> values = new LinkedHashMap<>();
-    private final Map<String, Long> bounds = new LinkedHashMap<>();
+    private final Map<String, Long> limits = new LinkedHashMap<>();
 
     /**
      * Records a measurement.
@@ -24,8 +24,8 @@ public final class CaseMetrics {
         values.merge(name, value, Math::max);
     }
 
-    public void bound(String name, long most) {
-        bounds.put(name, most);
+    public void setLimit(String name, long limit) {
+        limits.put(name, limit);
     }
 
     public Map<String, Long> values() {
@@ -33,26 +33,26 @@ public final class CaseMetrics {
     }
 
     /** Returns the maximum allowed value of each metric for which the test suite sets a limit. */
-    public Map<String, Long> bounds() {
-        return bounds;
+    public Map<String, Long> limits() {
+        return limits;
     }
 
     /** Formats the metrics for display, for example {@code leader 812 ms (limit 5.0 s), writes 50}. */
-    public String text() {
-        List<String> words = new ArrayList<>();
+    public String format() {
+        List<String> parts = new ArrayList<>();
         values.forEach((name, value) -> {
-            Long most = bounds.get(name);
-            words.add(plain(name) + " " + amount(name, value)
-                    + (most == null ? "" : " (limit " + amount(name, most) + ")"));
+            Long limit = limits.get(name);
+            parts.add(displayName(name) + " " + formatValue(name, value)
+                    + (limit == null ? "" : " (limit " + formatValue(name, limit) + ")"));
         });
-        return String.join(", ", words);
+        return String.join(", ", parts);
     }
 
-    private static String plain(String name) {
+    private static String displayName(String name) {
         return name.replaceFirst("_(ms|bytes)$", "").replace('_', ' ');
     }
 
-    static String amount(String name, long value) {
+    static String formatValue(String name, long value) {
         if (name.endsWith("_ms")) {
             return Durations.format(value);
         }

@@ -10,9 +10,15 @@ import java.util.List;
  * @param skipReason why the case was skipped, or null if it was not
  */
 public record CaseOutcome(
-        Scenario scenario, Kind kind, long ms, CaseMetrics figures, List<String> steps, Failed failure, String reason) {
+        Scenario scenario,
+        Verdict kind,
+        long durationMs,
+        CaseMetrics metrics,
+        List<String> steps,
+        Failed failure,
+        String skipReason) {
     /** The verdict of a test case: passed, failed or skipped. */
-    public enum Kind {
+    public enum Verdict {
         /** All assertions of the case held. */
         PASS,
         /** An assertion of the case failed. */

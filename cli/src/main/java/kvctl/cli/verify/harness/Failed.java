@@ -3,9 +3,9 @@ package kvctl.cli.verify.harness;
 /** Thrown when an assertion of a test case fails. */
 public final class Failed extends RuntimeException {
     private final String expected;
-    private final String seen;
-    private final String lookAt;
-    private final boolean violated;
+    private final String actual;
+    private final String diagnosticCommands;
+    private final boolean safetyViolation;
 
     /**
      * Creates an exception that describes a failed assertion.
@@ -15,27 +15,27 @@ public final class Failed extends RuntimeException {
      * @param diagnosticCommands commands that the user can run to investigate the failure
      * @param safetyViolation true if a guarantee about data was violated, as opposed to a missed time limit
      */
-    public Failed(String expected, String seen, String lookAt, boolean violated) {
-        super("expected " + expected + "; seen: " + seen);
+    public Failed(String expected, String actual, String diagnosticCommands, boolean safetyViolation) {
+        super("expected " + expected + "; seen: " + actual);
         this.expected = expected;
-        this.seen = seen;
-        this.lookAt = lookAt;
-        this.violated = violated;
+        this.actual = actual;
+        this.diagnosticCommands = diagnosticCommands;
+        this.safetyViolation = safetyViolation;
     }
 
     public String expected() {
         return expected;
     }
 
-    public String seen() {
-        return seen;
+    public String actual() {
+        return actual;
     }
 
-    public String lookAt() {
-        return lookAt;
+    public String diagnosticCommands() {
+        return diagnosticCommands;
     }
 
-    public boolean violated() {
-        return violated;
+    public boolean isSafetyViolation() {
+        return safetyViolation;
     }
 }

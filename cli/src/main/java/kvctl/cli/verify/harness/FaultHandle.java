@@ -8,13 +8,13 @@ import kvctl.cluster.FaultSpec;
 
 /** A handle to a set of injected faults that are healed together. */
 public final class FaultHandle {
-    private final TestContext lab;
-    private final String text;
-    private final List<String> away;
-    private final List<String> between;
-    private final Function<List<String>, List<FaultSpec>> faults;
-    private final List<Cluster.ActiveFault> made = new ArrayList<>();
-    private final long sinceNs;
+    private final TestContext context;
+    private final String description;
+    private final List<String> isolatedNodes;
+    private final List<String> affectedNodes;
+    private final Function<List<String>, List<FaultSpec>> faultFactory;
+    private final List<Cluster.ActiveFault> activeFaults = new ArrayList<>();
+    private final long injectedAtNs;
 
     /**
      * Creates a handle without injecting its faults.
@@ -23,47 +23,47 @@ public final class FaultHandle {
      * @param faultFactory creates the faults for those of the affected nodes that are running
      */
     FaultHandle(
-            TestContext lab,
-            String text,
-            List<String> away,
-            List<String> between,
-            Function<List<String>, List<FaultSpec>> faults) {
-        this.lab = lab;
-        this.text = text;
-        this.away = List.copyOf(away);
-        this.between = List.copyOf(between);
-        this.faults = faults;
-        this.sinceNs = lab.nowNs();
+            TestContext context,
+            String description,
+            List<String> isolatedNodes,
+            List<String> affectedNodes,
+            Function<List<String>, List<FaultSpec>> faultFactory) {
+        this.context = context;
+        this.description = description;
+        this.isolatedNodes = List.copyOf(isolatedNodes);
+        this.affectedNodes = List.copyOf(affectedNodes);
+        this.faultFactory = faultFactory;
+        this.injectedAtNs = context.nowNs();
     }
 
-    List<FaultSpec> faults(List<String> here) {
-        return faults.apply(here);
+    List<FaultSpec> createFaults(List<String> runningNodes) {
+        return faultFactory.apply(runningNodes);
     }
 
     /** Returns the mutable list of this handle's faults that are currently active. */
-    List<Cluster.ActiveFault> made() {
-        return made;
+    List<Cluster.ActiveFault> activeFaults() {
+        return activeFaults;
     }
 
-    List<String> between() {
-        return between;
+    List<String> affectedNodes() {
+        return affectedNodes;
     }
 
-    String text() {
-        return text;
+    String description() {
+        return description;
     }
 
     /** Returns the nodes that these faults cut off from the others. */
-    List<String> away() {
-        return away;
+    List<String> isolatedNodes() {
+        return isolatedNodes;
     }
 
     /** Returns the time at which the faults were requested, measured by {@link TestContext#nowNs}. */
-    public long sinceNs() {
-        return sinceNs;
+    public long injectedAtNs() {
+        return injectedAtNs;
     }
 
     public void heal() {
-        lab.heal(this);
+        context.heal(this);
     }
 }

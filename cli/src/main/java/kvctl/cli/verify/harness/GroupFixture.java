@@ -26,49 +26,49 @@ public final class GroupFixture {
      * The time limit for electing a leader. The original test suite polls for a leader ten times, about half a second
      * apart.
      */
-    private static final long LEADER_MS = 5_000;
+    private static final long ELECTION_TIMEOUT_MS = 5_000;
 
     /** The time limit for a write to be committed and applied by the expected number of replicas. */
-    private static final long AGREE_MS = 10_000;
+    private static final long AGREEMENT_TIMEOUT_MS = 10_000;
 
-    private static final long LEAD_MS = 30_000;
+    private static final long LEADER_TRANSFER_TIMEOUT_MS = 30_000;
 
     /** The request timeout on a network that drops messages. */
-    private static final long LOSSY_MS = 1_000;
+    private static final long LOSSY_REQUEST_TIMEOUT_MS = 1_000;
 
     /**
      * The number of writes after which a case stops waiting for log compaction. A cluster that is configured for
      * teaching has compacted its logs by then.
      */
-    private static final int WRITES_MAX = 60_000;
+    private static final int MAX_FILL_WRITES = 60_000;
 
-    private static final int FILL_WRITES = 256;
-    private static final int FILL_KEYS = 64;
+    private static final int FILL_BATCH_SIZE = 256;
+    private static final int FILL_KEY_COUNT = 64;
 
-    private final TestContext lab;
+    private final TestContext context;
     private final Configuration.Group group;
     private final List<String> nodes;
     private final int shardId;
-    private int writes;
+    private int nextWriteId;
 
-    public GroupFixture(TestContext lab, Configuration.Group group) {
-        this.lab = lab;
+    public GroupFixture(TestContext context, Configuration.Group group) {
+        this.context = context;
         this.group = group;
-        this.nodes = group.nodeIds().stream().map(lab::node).toList();
-        int[] owners = lab.controller().configuration(0).shardGroups();
+        this.nodes = group.nodeIds().stream().map(context::nodeName).toList();
+        int[] owners = context.controller().configuration(0).shardGroups();
         this.shardId = IntStream.range(0, owners.length)
                 .filter(shard -> owners[shard] == group.groupId())
                 .findFirst()
                 .orElse(-1);
         if (shardId < 0) {
-            throw new Skipped("there are too few shards for so many groups");
+            throw new CaseSkippedException("there are too few shards for so many groups");
         }
-        lab.controller().settled();
+        context.controller().awaitMigrations();
     }
 
     /** Joins names into a comma-separated list for display. */
-    public static String list(Collection<String> words) {
-        return String.join(", ", words);
+    public static String joinNames(Collection<String> names) {
+        return String.join(", ", names);
     }
 
     public String name() {
@@ -91,32 +91,32 @@ public final class GroupFixture {
      * Returns the member that is {@code steps} positions after {@code node} in the member list, wrapping around at the
      * end.
      */
-    public String after(String node, int steps) {
+    public String memberAfter(String node, int steps) {
         return nodes.get((nodes.indexOf(node) + steps) % nodes.size());
     }
 
     /** Returns all members of the group except the given ones. */
-    public List<String> without(Collection<String> some) {
-        return nodes.stream().filter(node -> !some.contains(node)).toList();
+    public List<String> membersExcept(Collection<String> excluded) {
+        return nodes.stream().filter(node -> !excluded.contains(node)).toList();
     }
 
-    public List<String> without(String... some) {
-        return without(Arrays.asList(some));
+    public List<String> membersExcept(String... excluded) {
+        return membersExcept(Arrays.asList(excluded));
     }
 
     /** Returns {@code count} randomly chosen members, in the order of the member list. */
-    public List<String> random(int count) {
-        List<String> left = new ArrayList<>(nodes);
-        while (left.size() > count) {
-            left.remove(lab.random().nextInt(left.size()));
+    public List<String> randomMembers(int count) {
+        List<String> chosen = new ArrayList<>(nodes);
+        while (chosen.size() > count) {
+            chosen.remove(context.random().nextInt(chosen.size()));
         }
-        return left;
+        return chosen;
     }
 
     // --- leader election ---
 
-    NodeStatus.Replica replica(Survey seen, String node) {
-        return seen.replica(node, group.name());
+    NodeStatus.Replica replicaStatus(Survey survey, String node) {
+        return survey.replica(node, group.name());
     }
 
     /**
@@ -124,11 +124,12 @@ public final class GroupFixture {
      *
      * @throws Failed if the node does not respond or has no replica of the group
      */
-    NodeStatus.Replica replica(String node) {
+    NodeStatus.Replica replicaStatus(String node) {
         NodeStatus.Replica[] found = {null};
-        boolean there =
-                lab.until(() -> (found[0] = replica(lab.ask(List.of(node)), node)) != null, lab.lenient(LEADER_MS));
-        lab.expect(there, "a replica of " + group.name() + " at " + node, "none");
+        boolean exists = context.awaitCondition(
+                () -> (found[0] = replicaStatus(context.awaitNodeStatus(List.of(node)), node)) != null,
+                context.lenientTimeoutMs(ELECTION_TIMEOUT_MS));
+        context.expect(exists, "a replica of " + group.name() + " at " + node, "none");
         return found[0];
     }
 
@@ -136,18 +137,18 @@ public final class GroupFixture {
      * Returns the reachable members that report themselves as leader, and asserts that no two of them have the same
      * term. Members that did not respond to the status poll are ignored.
      */
-    private List<String> leaders(Survey seen) {
-        List<String> leading = without(lab.away()).stream()
+    private List<String> reachableLeaders(Survey survey) {
+        List<String> leading = membersExcept(context.unreachableNodes()).stream()
                 .filter(node -> {
-                    NodeStatus.Replica replica = replica(seen, node);
+                    NodeStatus.Replica replica = replicaStatus(survey, node);
                     return replica != null && isLeader(replica);
                 })
                 .toList();
         long terms = leading.stream()
-                .map(node -> replica(seen, node).term())
+                .map(node -> replicaStatus(survey, node).term())
                 .distinct()
                 .count();
-        lab.promise(terms == leading.size(), "one leader per term", list(leading) + " lead");
+        context.assertSafety(terms == leading.size(), "one leader per term", joinNames(leading) + " lead");
         return leading;
     }
 
@@ -160,37 +161,40 @@ public final class GroupFixture {
      *
      * @throws Failed if no leader is elected in time
      */
-    public String leader() {
-        return leader(lab.nowNs(), lab.lenient(LEADER_MS));
+    public String awaitLeader() {
+        return awaitLeader(context.nowNs(), context.lenientTimeoutMs(ELECTION_TIMEOUT_MS));
     }
 
     /**
      * Waits until exactly one of the reachable members is the leader after a fault, and returns that member. The time
      * limit for the election counts from {@code sinceNs}, the time of the fault.
      */
-    public String leader(long sinceNs) {
-        return leader(sinceNs, lab.bound(LEADER_MS));
+    public String awaitLeader(long sinceNs) {
+        return awaitLeader(sinceNs, context.scaledLimitMs(ELECTION_TIMEOUT_MS));
     }
 
-    private String leader(long sinceNs, long mostMs) {
+    private String awaitLeader(long sinceNs, long limitMs) {
         String[] found = {null};
         long[] term = {0};
-        boolean elected = lab.until(
+        boolean elected = context.awaitCondition(
                 () -> {
-                    Survey seen = lab.look();
-                    List<String> leading = leaders(seen);
+                    Survey survey = context.pollAllNodes();
+                    List<String> leading = reachableLeaders(survey);
                     found[0] = leading.size() == 1 ? leading.get(0) : null;
-                    term[0] = found[0] == null ? 0 : replica(seen, found[0]).term();
+                    term[0] = found[0] == null
+                            ? 0
+                            : replicaStatus(survey, found[0]).term();
                     return found[0] != null;
                 },
-                mostMs - lab.msSince(sinceNs));
-        long ms = lab.msSince(sinceNs);
-        lab.expect(
+                limitMs - context.msSince(sinceNs));
+        long ms = context.msSince(sinceNs);
+        context.expect(
                 elected,
-                "one leader among " + list(without(lab.away())) + " within " + Durations.format(mostMs),
-                roles());
-        lab.within("leader", ms, mostMs);
-        lab.say("%s leads in term %d%s", found[0], term[0], ms < 200 ? "" : " after " + Durations.format(ms));
+                "one leader among " + joinNames(membersExcept(context.unreachableNodes())) + " within "
+                        + Durations.format(limitMs),
+                describeRoles());
+        context.assertWithinLimit("leader", ms, limitMs);
+        context.logStep("%s leads in term %d%s", found[0], term[0], ms < 200 ? "" : " after " + Durations.format(ms));
         return found[0];
     }
 
@@ -198,27 +202,29 @@ public final class GroupFixture {
      * Asserts that no reachable member is the leader, allowing time for a leader that has lost its majority to step
      * down.
      */
-    public void noLeader() {
-        boolean none = lab.until(
-                () -> without(lab.away()).stream().noneMatch(node -> isLeader(replica(node))), lab.lenient(LEADER_MS));
-        lab.expect(none, "no leader without a majority", roles());
-        lab.say("no leader among %s, as expected", list(without(lab.away())));
+    public void assertNoLeader() {
+        boolean none = context.awaitCondition(
+                () -> membersExcept(context.unreachableNodes()).stream()
+                        .noneMatch(node -> isLeader(replicaStatus(node))),
+                context.lenientTimeoutMs(ELECTION_TIMEOUT_MS));
+        context.expect(none, "no leader without a majority", describeRoles());
+        context.logStep("no leader among %s, as expected", joinNames(membersExcept(context.unreachableNodes())));
     }
 
     /** Describes the role and term that each member reports, for use in failure messages. */
-    String roles() {
-        Survey seen = lab.look();
-        return list(nodes.stream()
+    String describeRoles() {
+        Survey survey = context.pollAllNodes();
+        return joinNames(nodes.stream()
                 .map(node -> {
-                    NodeStatus.Replica replica = replica(seen, node);
+                    NodeStatus.Replica replica = replicaStatus(survey, node);
                     return node + " "
                             + (replica == null ? "does not respond" : replica.role() + " in term " + replica.term());
                 })
                 .toList());
     }
 
-    public long term(String node) {
-        return replica(node).term();
+    public long termOf(String node) {
+        return replicaStatus(node).term();
     }
 
     /**
@@ -226,38 +232,39 @@ public final class GroupFixture {
      *
      * @throws Failed if the members do not agree in time
      */
-    public long term() {
+    public long awaitCommonTerm() {
         long[] term = {0};
-        boolean agreed = lab.until(
+        boolean agreed = context.awaitCondition(
                 () -> {
-                    term[0] = term(nodes.get(0));
-                    return nodes.stream().allMatch(node -> term(node) == term[0]);
+                    term[0] = termOf(nodes.get(0));
+                    return nodes.stream().allMatch(node -> termOf(node) == term[0]);
                 },
-                lab.lenient(LEADER_MS));
-        lab.expect(agreed, "one term", roles());
+                context.lenientTimeoutMs(ELECTION_TIMEOUT_MS));
+        context.expect(agreed, "one term", describeRoles());
         return term[0];
     }
 
     /** Transfers leadership to the given member, so that subsequent reads are served from that member's state. */
-    public void lead(String node) {
-        boolean leads = lab.until(
+    public void transferLeadershipTo(String node) {
+        boolean leads = context.awaitCondition(
                 () -> {
-                    if (isLeader(replica(node))) {
+                    if (isLeader(replicaStatus(node))) {
                         return true;
                     }
                     // The transfer fails while the group has no leader.
-                    CompletableFuture<Result> asked = lab.client().transferAsync(group.groupId(), lab.id(node));
-                    lab.until(asked::isDone, LOSSY_MS);
+                    CompletableFuture<Result> transfer =
+                            context.client().transferAsync(group.groupId(), context.nodeId(node));
+                    context.awaitCondition(transfer::isDone, LOSSY_REQUEST_TIMEOUT_MS);
                     return false;
                 },
-                lab.lenient(LEAD_MS));
-        lab.expect(leads, node + " to lead " + group.name() + " when asked to", roles());
+                context.lenientTimeoutMs(LEADER_TRANSFER_TIMEOUT_MS));
+        context.expect(leads, node + " to lead " + group.name() + " when asked to", describeRoles());
     }
 
     // --- writes ---
 
-    public byte[] key(String word) {
-        return lab.key(shardId, word);
+    public byte[] keyInGroup(String suffix) {
+        return context.keyInShard(shardId, suffix);
     }
 
     /**
@@ -266,8 +273,8 @@ public final class GroupFixture {
      *
      * @return the log index of the write
      */
-    public long agree(int count) {
-        return agree(count, 1);
+    public long writeAndAwaitApplied(int replicaCount) {
+        return writeAndAwaitApplied(replicaCount, 1);
     }
 
     /**
@@ -276,72 +283,76 @@ public final class GroupFixture {
      *
      * @return the highest log index of the writes
      */
-    public long agree(int count, int many) {
-        long fromNs = lab.nowNs();
-        int first = writes;
-        writes += many;
-        List<Long> indexes = lab
+    public long writeAndAwaitApplied(int replicaCount, int writeCount) {
+        long startNs = context.nowNs();
+        int first = nextWriteId;
+        nextWriteId += writeCount;
+        List<Long> indexes = context
                 .awaitAll(
-                        IntStream.range(first, writes)
-                                .mapToObj(i -> lab.client().putAsync(key("agree"), TestContext.bytes("v" + i)))
+                        IntStream.range(first, nextWriteId)
+                                .mapToObj(i ->
+                                        context.client().putAsync(keyInGroup("agree"), TestContext.toBytes("v" + i)))
                                 .toList(),
                         "a put in " + group.name())
                 .stream()
                 .map(Result::index)
                 .toList();
         long index = Collections.max(indexes);
-        long left = lab.bound(AGREE_MS) - lab.msSince(fromNs);
+        long remainingMs = context.scaledLimitMs(AGREEMENT_TIMEOUT_MS) - context.msSince(startNs);
         int[] applied = {0};
-        lab.until(() -> (applied[0] = appliedBy(index)) >= count, Math.max(0, left));
-        lab.expect(
-                applied[0] >= count, count + " nodes that have applied index " + index, applied[0] + ": " + indexes());
-        long ms = lab.msSince(fromNs);
-        lab.within("agreement", ms, lab.bound(AGREE_MS));
+        context.awaitCondition(
+                () -> (applied[0] = countReplicasThatApplied(index)) >= replicaCount, Math.max(0, remainingMs));
+        context.expect(
+                applied[0] >= replicaCount,
+                replicaCount + " nodes that have applied index " + index,
+                applied[0] + ": " + describeAppliedIndexes());
+        long ms = context.msSince(startNs);
+        context.assertWithinLimit("agreement", ms, context.scaledLimitMs(AGREEMENT_TIMEOUT_MS));
         String last = "v" + (first + indexes.indexOf(index));
-        String value = lab.get(key("agree"));
-        lab.promise(last.equals(value), last + ", written at index " + index, value);
-        lab.say(
+        String value = context.get(keyInGroup("agree"));
+        context.assertSafety(last.equals(value), last + ", written at index " + index, value);
+        context.logStep(
                 "%d %s, applied by %d of %d nodes up to index %d",
-                many, many == 1 ? "put" : "puts", applied[0], size(), index);
+                writeCount, writeCount == 1 ? "put" : "puts", applied[0], size(), index);
         return index;
     }
 
-    int appliedBy(long index) {
-        Survey seen = lab.look();
+    int countReplicasThatApplied(long index) {
+        Survey survey = context.pollAllNodes();
         return (int) nodes.stream()
-                .map(node -> replica(seen, node))
+                .map(node -> replicaStatus(survey, node))
                 .filter(replica -> replica != null && replica.lastApplied() >= index)
                 .count();
     }
 
-    private String indexes() {
-        Survey seen = lab.look();
-        return list(nodes.stream()
+    private String describeAppliedIndexes() {
+        Survey survey = context.pollAllNodes();
+        return joinNames(nodes.stream()
                 .map(node -> {
-                    NodeStatus.Replica replica = replica(seen, node);
+                    NodeStatus.Replica replica = replicaStatus(survey, node);
                     return node + " " + (replica == null ? "does not respond" : replica.lastApplied());
                 })
                 .toList());
     }
 
     /** Returns the commit index that the given member reports. */
-    public long committed(String node) {
-        return replica(node).commitIndex();
+    public long commitIndex(String node) {
+        return replicaStatus(node).commitIndex();
     }
 
     /** Returns the index of the last entry in the given member's log, whether or not it is committed. */
-    public long lastIndex(String node) {
-        return replica(node).lastLogIndex();
+    public long lastLogIndex(String node) {
+        return replicaStatus(node).lastLogIndex();
     }
 
     /**
      * Sends writes from a client that is co-located with the given node, so that the client is cut off whenever the
      * node is.
      */
-    private List<CompletableFuture<Result>> submit(String node, int count, long limitMs) {
-        KvClient client = lab.clientAt(node, limitMs);
+    private List<CompletableFuture<Result>> submitWrites(String node, int count, long timeoutMs) {
+        KvClient client = context.newClientAt(node, timeoutMs);
         return IntStream.range(0, count)
-                .mapToObj(i -> client.putAsync(key("submitted"), TestContext.bytes("s" + writes++)))
+                .mapToObj(i -> client.putAsync(keyInGroup("submitted"), TestContext.toBytes("s" + nextWriteId++)))
                 .toList();
     }
 
@@ -351,31 +362,37 @@ public final class GroupFixture {
      *
      * @param timeoutMs the timeout of each request
      */
-    public List<CompletableFuture<Result>> nothing(List<String> members, int count, long ms, long limitMs) {
-        List<Long> before = members.stream().map(this::committed).toList();
+    public List<CompletableFuture<Result>> assertWritesDoNotCommit(
+            List<String> members, int count, long durationMs, long timeoutMs) {
+        List<Long> before = members.stream().map(this::commitIndex).toList();
         List<CompletableFuture<Result>> submitted = members.stream()
-                .flatMap(node -> submit(node, count, limitMs).stream())
+                .flatMap(node -> submitWrites(node, count, timeoutMs).stream())
                 .toList();
-        lab.sleep(ms);
-        long done = TestContext.done(submitted);
-        lab.promise(done == 0, "no acknowledgement without a majority", done + " of " + submitted.size());
-        List<Long> after = members.stream().map(this::committed).toList();
-        lab.promise(after.equals(before), "commit index " + before + " without a majority", "commit index " + after);
-        lab.say(
+        context.sleep(durationMs);
+        long acknowledged = TestContext.countSucceeded(submitted);
+        context.assertSafety(
+                acknowledged == 0, "no acknowledgement without a majority", acknowledged + " of " + submitted.size());
+        List<Long> after = members.stream().map(this::commitIndex).toList();
+        context.assertSafety(
+                after.equals(before), "commit index " + before + " without a majority", "commit index " + after);
+        context.logStep(
                 "%d %s at %s, without a majority: no answer in %s, as expected",
-                submitted.size(), submitted.size() == 1 ? "put" : "puts", list(members), Durations.format(ms));
+                submitted.size(),
+                submitted.size() == 1 ? "put" : "puts",
+                joinNames(members),
+                Durations.format(durationMs));
         return submitted;
     }
 
     // --- faults ---
 
     /** Cuts each of the given nodes off from all other members of the group. */
-    public FaultHandle isolate(String... some) {
-        return isolate(Arrays.asList(some));
+    public FaultHandle isolate(String... targets) {
+        return isolate(Arrays.asList(targets));
     }
 
-    public FaultHandle isolate(List<String> some) {
-        return isolate(some, "");
+    public FaultHandle isolate(List<String> targets) {
+        return isolate(targets, "");
     }
 
     /**
@@ -384,16 +401,17 @@ public final class GroupFixture {
      * @param details text to append to the logged step
      * @param extraFaults faults that are injected before the links are cut and are healed together with them
      */
-    public FaultHandle isolate(List<String> some, String where, FaultSpec... first) {
-        List<FaultSpec> faults = new ArrayList<>(Arrays.asList(first));
-        faults.add(cut(some.stream()
-                .map(node -> new FaultSpec.Links(List.of(node), without(node)))
+    public FaultHandle isolate(List<String> targets, String details, FaultSpec... extraFaults) {
+        List<FaultSpec> faults = new ArrayList<>(Arrays.asList(extraFaults));
+        faults.add(createCutFault(targets.stream()
+                .map(node -> new FaultSpec.Links(List.of(node), membersExcept(node)))
                 .toList()));
-        return lab.trouble("isolate " + list(some), where, some, faults.toArray(FaultSpec[]::new));
+        return context.injectFaults(
+                "isolate " + joinNames(targets), details, targets, faults.toArray(FaultSpec[]::new));
     }
 
-    private FaultSpec cut(List<FaultSpec.Links> links) {
-        return FaultSpec.of("cut", links, "", Fault.Cut::new, lab::id);
+    private FaultSpec createCutFault(List<FaultSpec.Links> links) {
+        return FaultSpec.of("cut", links, "", Fault.Cut::new, context::nodeId);
     }
 
     /** Cuts all links between two sets of nodes. Returns null if either set is empty. */
@@ -401,57 +419,58 @@ public final class GroupFixture {
         if (left.isEmpty() || right.isEmpty()) {
             return null;
         }
-        List<String> away = left.size() < right.size() ? left : right;
-        return lab.trouble(
-                "partition " + list(left) + " | " + list(right),
+        List<String> isolated = left.size() < right.size() ? left : right;
+        return context.injectFaults(
+                "partition " + joinNames(left) + " | " + joinNames(right),
                 "",
-                away,
-                cut(List.of(new FaultSpec.Links(left, right))));
+                isolated,
+                createCutFault(List.of(new FaultSpec.Links(left, right))));
     }
 
     /**
      * Emulates the unreliable network of the original test suite: messages are delayed by 0 to 26 ms, and 10% of them
      * are dropped.
      */
-    public FaultHandle unreliable() {
-        return lossy(lab, nodes);
+    public FaultHandle makeNetworkUnreliable() {
+        return injectDelayAndLoss(context, nodes);
     }
 
     /**
      * Emulates the "long reordering" mode of the original test suite. That mode delays two thirds of the RPC replies,
      * while this one delays a third of all messages.
      */
-    public FaultHandle reorder() {
-        return lab.lossy(
+    public FaultHandle reorderMessages() {
+        return context.injectNetworkFaults(
                 "long reordering",
                 ": a third of the messages arrives up to 2.2 s late",
                 nodes,
-                here -> List.of(among(
-                        lab,
-                        here,
+                runningNodes -> List.of(createLinkFault(
+                        context,
+                        runningNodes,
                         "reorder",
                         "33% --within 2200ms",
                         (from, to) -> new Fault.Reorder(from, to, 3_300, 2_200))));
     }
 
-    static FaultHandle lossy(TestContext lab, List<String> nodes) {
-        return lab.lossy(
+    static FaultHandle injectDelayAndLoss(TestContext context, List<String> nodes) {
+        return context.injectNetworkFaults(
                 "unreliable network",
-                " between " + list(nodes) + ": 0 to 26 ms late, 10 % lost",
+                " between " + joinNames(nodes) + ": 0 to 26 ms late, 10 % lost",
                 nodes,
-                here -> List.of(
-                        among(
-                                lab,
-                                here,
+                runningNodes -> List.of(
+                        createLinkFault(
+                                context,
+                                runningNodes,
                                 "delay",
                                 "13ms --jitter 13ms",
                                 (from, to) -> new Fault.Delay(from, to, 13, 13)),
-                        among(lab, here, "drop", "10%", (from, to) -> new Fault.Drop(from, to, 1_000))));
+                        createLinkFault(
+                                context, runningNodes, "drop", "10%", (from, to) -> new Fault.Drop(from, to, 1_000))));
     }
 
-    private static FaultSpec among(
-            TestContext lab, List<String> nodes, String verb, String amount, FaultSpec.Rule rule) {
-        return FaultSpec.of(verb, List.of(new FaultSpec.Links(nodes, nodes)), amount, rule, lab::id);
+    private static FaultSpec createLinkFault(
+            TestContext context, List<String> nodes, String faultName, String amount, FaultSpec.Rule rule) {
+        return FaultSpec.of(faultName, List.of(new FaultSpec.Links(nodes, nodes)), amount, rule, context::nodeId);
     }
 
     /**
@@ -459,53 +478,53 @@ public final class GroupFixture {
      * round-robin and have a short timeout, so that they soon give up on a request whose response was lost. Otherwise,
      * the list contains only the shared client.
      */
-    public List<KvClient> clients(int count, boolean unreliable) {
-        return unreliable ? beside(lab, nodes, count) : List.of(lab.client());
+    public List<KvClient> workloadClients(int count, boolean unreliable) {
+        return unreliable ? createColocatedClients(context, nodes, count) : List.of(context.client());
     }
 
-    static List<KvClient> beside(TestContext lab, List<String> nodes, int count) {
+    static List<KvClient> createColocatedClients(TestContext context, List<String> nodes, int count) {
         return IntStream.range(0, count)
-                .mapToObj(i -> lab.clientAt(nodes.get(i % nodes.size()), LOSSY_MS))
+                .mapToObj(i -> context.newClientAt(nodes.get(i % nodes.size()), LOSSY_REQUEST_TIMEOUT_MS))
                 .toList();
     }
 
     // --- snapshots ---
 
     /** Returns the index of the oldest entry that the given member's log still contains. */
-    public long firstIndex(String node) {
-        return replica(node).firstLogIndex();
+    public long firstLogIndex(String node) {
+        return replicaStatus(node).firstLogIndex();
     }
 
     /**
      * Forces log compaction by overwriting a few keys until the log of every given member starts after {@code index}.
      *
-     * @throws Skipped if the cluster takes snapshots too rarely
+     * @throws CaseSkippedException if the cluster takes snapshots too rarely
      */
-    public void cutLogs(List<String> members, long behind) {
-        long fromNs = lab.nowNs();
+    public void forceLogCompaction(List<String> members, long index) {
+        long startNs = context.nowNs();
         int sent = 0;
-        while (members.stream().anyMatch(node -> firstIndex(node) <= behind)) {
-            if (sent >= WRITES_MAX) {
-                throw new Skipped("no snapshot was taken after " + sent
+        while (members.stream().anyMatch(node -> firstLogIndex(node) <= index)) {
+            if (sent >= MAX_FILL_WRITES) {
+                throw new CaseSkippedException("no snapshot was taken after " + sent
                         + " writes (see snapshot: { entries: ... } in the topology)");
             }
-            lab.awaitAll(
-                    IntStream.range(sent, sent + FILL_WRITES)
-                            .mapToObj(i ->
-                                    lab.client().putAsync(key("fill-" + i % FILL_KEYS), TestContext.bytes("v" + i)))
+            context.awaitAll(
+                    IntStream.range(sent, sent + FILL_BATCH_SIZE)
+                            .mapToObj(i -> context.client()
+                                    .putAsync(keyInGroup("fill-" + i % FILL_KEY_COUNT), TestContext.toBytes("v" + i)))
                             .toList(),
                     "puts");
-            sent += FILL_WRITES;
+            sent += FILL_BATCH_SIZE;
         }
         if (sent > 0) {
             long bytes = members.stream()
-                    .mapToLong(node -> replica(node).logBytes())
+                    .mapToLong(node -> replicaStatus(node).logBytes())
                     .max()
                     .orElse(0);
-            lab.bytes("log", bytes);
-            lab.say(
+            context.recordBytes("log", bytes);
+            context.logStep(
                     "%d puts in %s until a snapshot replaced the old entries: %d bytes of log are left",
-                    sent, Durations.format(lab.msSince(fromNs)), bytes);
+                    sent, Durations.format(context.msSince(startNs)), bytes);
         }
     }
 }

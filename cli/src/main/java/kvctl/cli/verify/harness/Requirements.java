@@ -11,14 +11,14 @@ import java.util.TreeSet;
  *     which must have at least {@value #MIN_NODES} nodes
  * @param capabilities the kinds of operations that the cluster must allow
  */
-public record Requirements(int servers, Set<Power> powers) {
+public record Requirements(int servers, Set<Capability> capabilities) {
     /** The smallest group that still has a majority when one node fails. */
-    public static final int LEAST = 3;
+    public static final int MIN_NODES = 3;
 
-    static final String PAUSED = "moves are paused (kvctl migrate resume)";
+    static final String MIGRATIONS_PAUSED_REASON = "moves are paused (kvctl migrate resume)";
 
     /** A kind of disruptive operation that a cluster may allow a test case to perform. */
-    public enum Power {
+    public enum Capability {
         /** The nodes accept fault injection commands for their network links. */
         FAULTS,
         /** The nodes are local processes that can be killed and restarted. */
@@ -28,23 +28,23 @@ public record Requirements(int servers, Set<Power> powers) {
     }
 
     /** The number of nodes and the capabilities that the cluster under test provides. */
-    public record Stage(int nodes, Set<Power> powers) {}
+    public record ClusterCapabilities(int nodes, Set<Capability> capabilities) {}
 
-    public static Requirements of(int servers, Power... powers) {
-        return new Requirements(servers, new TreeSet<>(Set.of(powers)));
+    public static Requirements of(int servers, Capability... capabilities) {
+        return new Requirements(servers, new TreeSet<>(Set.of(capabilities)));
     }
 
     /** Returns the reason why the case cannot run on the given cluster, or null if all requirements are met. */
-    public String missing(Stage stage) {
-        if (stage.nodes() < LEAST) {
-            return "needs " + LEAST + " nodes";
+    public String findUnmetRequirement(ClusterCapabilities available) {
+        if (available.nodes() < MIN_NODES) {
+            return "needs " + MIN_NODES + " nodes";
         }
-        for (Power power : powers) {
-            if (!stage.powers().contains(power)) {
-                return switch (power) {
+        for (Capability capability : capabilities) {
+            if (!available.capabilities().contains(capability)) {
+                return switch (capability) {
                     case FAULTS -> "the nodes ignore faults (set faults: true in the topology)";
                     case KILLS -> "kvctl did not start these nodes, so it can't kill them (name the cluster with -c)";
-                    case MOVES -> PAUSED;
+                    case MOVES -> MIGRATIONS_PAUSED_REASON;
                 };
             }
         }
@@ -52,9 +52,10 @@ public record Requirements(int servers, Set<Power> powers) {
     }
 
     /** Formats the requirements for display, for example {@code 5 nodes, faults, kills}. */
-    public String text() {
+    public String format() {
         StringBuilder text = new StringBuilder(servers + " nodes");
-        powers.forEach(power -> text.append(", ").append(power.name().toLowerCase(Locale.ROOT)));
+        capabilities.forEach(
+                capability -> text.append(", ").append(capability.name().toLowerCase(Locale.ROOT)));
         return text.toString();
     }
 }

@@ -13,7 +13,14 @@ import java.util.List;
  * @param part the lab part of MIT 6.5840 that the case belongs to, such as {@code 3A}, which is the suffix of the
  *     original test name; null if there is none
  */
-public record Scenario(Suite suite, String name, Requirements needs, String what, Body body, String test, String part) {
+public record Scenario(
+        Suite suite,
+        String name,
+        Requirements requirements,
+        String description,
+        Body body,
+        String simulatedTest,
+        String part) {
     /** The code of a test case, which returns normally if the case passes. */
     public interface Body {
         /**
@@ -21,30 +28,38 @@ public record Scenario(Suite suite, String name, Requirements needs, String what
          *
          * @throws Failed if an assertion fails
          */
-        void run(TestContext lab);
+        void run(TestContext context);
     }
 
-    public static Scenario real(Suite suite, String name, Requirements needs, String what, Body body) {
-        return new Scenario(suite, name, needs, what, body, null, null);
+    public static Scenario runnable(
+            Suite suite, String name, Requirements requirements, String description, Body body) {
+        return new Scenario(suite, name, requirements, description, body, null, null);
     }
 
-    public static Scenario simulated(Suite suite, String name, String what, String test) {
-        return new Scenario(suite, name, null, what, null, test, null);
+    public static Scenario simulatorOnly(Suite suite, String name, String description, String simulatedTest) {
+        return new Scenario(suite, name, null, description, null, simulatedTest, null);
     }
 
     /** Returns copies of the given cases that are assigned to a lab part of the course, such as {@code 3A}. */
-    public static List<Scenario> part(String part, List<Scenario> cases) {
+    public static List<Scenario> assignToPart(String part, List<Scenario> cases) {
         return cases.stream()
-                .map(each -> new Scenario(each.suite, each.name, each.needs, each.what, each.body, each.test, part))
+                .map(each -> new Scenario(
+                        each.suite,
+                        each.name,
+                        each.requirements,
+                        each.description,
+                        each.body,
+                        each.simulatedTest,
+                        part))
                 .toList();
     }
 
-    public boolean isReal() {
+    public boolean isRunnable() {
         return body != null;
     }
 
     /** Returns the name of the case qualified by its suite, because two suites may contain cases with the same name. */
     public String fullName() {
-        return suite.word() + "/" + name;
+        return suite.label() + "/" + name;
     }
 }

@@ -23,30 +23,31 @@ import kvctl.protocol.Shards;
  * suite, which join alongside the cluster's existing groups, and tracks the expected values of the keys that it writes.
  */
 public final class ShardKvFixture {
-    private static final int GROUPS = 3;
-    private static final int SERVERS = 3;
-    private static final long STEP_MS = 15;
-    private static final long CLIENT_MS = 10_000;
+    private static final int GROUP_COUNT = 3;
+    private static final int SERVERS_PER_GROUP = 3;
+    private static final long RETRY_BACKOFF_MS = 15;
+    private static final long RETRY_TIMEOUT_MS = 10_000;
 
-    private final TestContext lab;
+    private final TestContext context;
     private final List<List<String>> nodes;
-    private final Map<String, String> expected = new LinkedHashMap<>();
+    private final Map<String, String> expectedValues = new LinkedHashMap<>();
     private List<KvClient> clients;
-    private int next;
+    private int nextClientIndex;
 
-    private ShardKvFixture(TestContext lab, List<List<String>> nodes) {
-        this.lab = lab;
+    private ShardKvFixture(TestContext context, List<List<String>> nodes) {
+        this.context = context;
         this.nodes = nodes;
-        this.clients = List.of(lab.client());
+        this.clients = List.of(context.client());
     }
 
     /**
      * Starts delaying and dropping the messages of all nodes. The fixture switches to clients that are co-located with
      * nodes, so that client messages are affected too.
      */
-    public FaultHandle unreliable() {
-        clients = GroupFixture.beside(lab, lab.nodes(), lab.nodes().size());
-        return GroupFixture.lossy(lab, lab.nodes());
+    public FaultHandle makeNetworkUnreliable() {
+        clients = GroupFixture.createColocatedClients(
+                context, context.nodes(), context.nodes().size());
+        return GroupFixture.injectDelayAndLoss(context, context.nodes());
     }
 
     /** Returns the clients that workloads should use. */
@@ -55,85 +56,89 @@ public final class ShardKvFixture {
     }
 
     /** Returns the next client in round-robin order. */
-    private KvClient client() {
-        return clients.get(next++ % clients.size());
+    private KvClient nextClient() {
+        return clients.get(nextClientIndex++ % clients.size());
     }
 
     /**
      * Creates a fixture whose groups share no nodes, so that killing one of them leaves every other group its majority.
      * Each group has three nodes if the cluster is large enough, and one node otherwise.
      */
-    public static ShardKvFixture apart(TestContext lab) {
-        List<String> all = lab.nodesForKills();
-        for (int servers : new int[] {SERVERS, 1}) {
-            List<List<String>> sets = IntStream.range(0, GROUPS)
+    public static ShardKvFixture withDisjointGroups(TestContext context) {
+        List<String> all = context.nodesWithControllersLast();
+        for (int servers : new int[] {SERVERS_PER_GROUP, 1}) {
+            List<List<String>> sets = IntStream.range(0, GROUP_COUNT)
                     .mapToObj(group -> IntStream.range(0, servers)
-                            .mapToObj(i -> all.get((group + i * GROUPS) % all.size()))
+                            .mapToObj(i -> all.get((group + i * GROUP_COUNT) % all.size()))
                             .toList())
                     .toList();
-            if (servers == 1 || all.size() >= GROUPS * servers && sets.stream().allMatch(set -> spares(lab, set))) {
-                if (servers < SERVERS) {
-                    lab.say("groups of one node each, so that killing a group leaves all others a majority");
+            if (servers == 1
+                    || all.size() >= GROUP_COUNT * servers
+                            && sets.stream().allMatch(set -> canKillWithoutQuorumLoss(context, set))) {
+                if (servers < SERVERS_PER_GROUP) {
+                    context.logStep("groups of one node each, so that killing a group leaves all others a majority");
                 }
-                return new ShardKvFixture(lab, sets);
+                return new ShardKvFixture(context, sets);
             }
         }
         throw new IllegalStateException("groups of one node are always possible");
     }
 
-    private static boolean spares(TestContext lab, List<String> set) {
-        ShardMap map = lab.map();
+    private static boolean canKillWithoutQuorumLoss(TestContext context, List<String> set) {
+        ShardMap map = context.fetchShardMap();
         return map.groups().stream()
                 .allMatch(group -> group.nodeIds().stream()
-                                .filter(id -> set.contains(lab.node(id)))
+                                .filter(id -> set.contains(context.nodeName(id)))
                                 .count()
                         <= (group.nodeIds().size() - 1) / 2);
     }
 
     /** Creates a fixture whose groups have three nodes each, two of which are shared by all groups. */
-    public static ShardKvFixture together(TestContext lab) {
-        List<String> all = lab.nodes();
+    public static ShardKvFixture withOverlappingGroups(TestContext context) {
+        List<String> all = context.nodes();
         return new ShardKvFixture(
-                lab,
-                IntStream.range(0, GROUPS)
+                context,
+                IntStream.range(0, GROUP_COUNT)
                         .mapToObj(group -> List.of(all.get(0), all.get(1), all.get(2 + group % (all.size() - 2))))
                         .toList());
     }
 
-    public static String name(int group) {
-        return TestContext.GROUP + (100 + group);
+    public static String groupName(int group) {
+        return TestContext.GROUP_NAME_PREFIX + (100 + group);
     }
 
     public List<String> nodes(int group) {
         return nodes.get(group);
     }
 
-    private static String[] names(int... groups) {
-        return IntStream.of(groups).mapToObj(ShardKvFixture::name).toArray(String[]::new);
+    private static String[] groupNames(int... groups) {
+        return IntStream.of(groups).mapToObj(ShardKvFixture::groupName).toArray(String[]::new);
     }
 
-    public void join(int... groups) {
+    public void joinGroups(int... groups) {
         List<Change.NewGroup> all = IntStream.of(groups)
                 .mapToObj(group -> new Change.NewGroup(
-                        name(group), nodes(group).stream().map(lab::id).toList(), 1))
+                        groupName(group),
+                        nodes(group).stream().map(context::nodeId).toList(),
+                        1))
                 .toList();
         String text = IntStream.of(groups)
-                .mapToObj(group -> name(group) + " " + String.join(" ", nodes(group)))
+                .mapToObj(group -> groupName(group) + " " + String.join(" ", nodes(group)))
                 .reduce((one, more) -> one + " " + more)
                 .orElseThrow();
-        lab.controller().change("join " + text, new Change.Join(all));
+        context.controller().applyAndLog("join " + text, new Change.Join(all));
     }
 
-    public void leave(int... groups) {
-        lab.controller().leave(names(groups));
+    public void leaveGroups(int... groups) {
+        context.controller().leaveGroups(groupNames(groups));
     }
 
-    public void kill(int... groups) {
-        lab.kill(members(groups));
+    public void killGroups(int... groups) {
+        context.killNodes(members(groups));
     }
 
-    public void start(int... groups) {
-        lab.start(members(groups));
+    public void startGroups(int... groups) {
+        context.startNodes(members(groups));
     }
 
     private Set<String> members(int... groups) {
@@ -142,38 +147,38 @@ public final class ShardKvFixture {
         return all;
     }
 
-    public int id(int group) {
-        return lab.controller().configuration(0).group(name(group)).groupId();
+    public int groupId(int group) {
+        return context.controller().configuration(0).group(groupName(group)).groupId();
     }
 
     /** Returns the shards that the latest configuration assigns to the given group. */
-    public List<Integer> shards(int group) {
-        Configuration now = lab.controller().configuration(0);
-        int id = now.group(name(group)).groupId();
-        List<Integer> shards = IntStream.range(0, now.shardGroups().length)
-                .filter(shard -> now.shardGroups()[shard] == id)
+    public List<Integer> shardsOfGroup(int group) {
+        Configuration current = context.controller().configuration(0);
+        int id = current.group(groupName(group)).groupId();
+        List<Integer> shards = IntStream.range(0, current.shardGroups().length)
+                .filter(shard -> current.shardGroups()[shard] == id)
                 .boxed()
                 .toList();
         if (shards.isEmpty()) {
-            throw new Skipped("there are too few shards for so many groups");
+            throw new CaseSkippedException("there are too few shards for so many groups");
         }
         return shards;
     }
 
     /** Generates {@code count} keys that are spread evenly over the given shards. */
-    public List<byte[]> keys(List<Integer> shards, int count) {
+    public List<byte[]> generateKeys(List<Integer> shards, int count) {
         return IntStream.range(0, count)
-                .mapToObj(i -> lab.key(shards.get(i % shards.size()), "k" + i))
+                .mapToObj(i -> context.keyInShard(shards.get(i % shards.size()), "k" + i))
                 .toList();
     }
 
-    public Set<String> keys() {
-        return expected.keySet();
+    public Set<String> writtenKeys() {
+        return expectedValues.keySet();
     }
 
     public int[] shardsOfKeys() {
-        return expected.keySet().stream()
-                .mapToInt(key -> Shards.forKey(TestContext.bytes(key), lab.shards()))
+        return expectedValues.keySet().stream()
+                .mapToInt(key -> Shards.forKey(TestContext.toBytes(key), context.shardCount()))
                 .distinct()
                 .toArray();
     }
@@ -181,85 +186,92 @@ public final class ShardKvFixture {
     // --- writing and checking values ---
 
     /** Writes {@code count} keys with random values to the given shards, and remembers the values for later checks. */
-    public void put(List<Integer> shards, int count, int bytes) {
-        lab.controller().settle();
+    public void putRandomValues(List<Integer> shards, int count, int valueSize) {
+        context.controller().awaitAndTimeMigrations();
         List<CompletableFuture<Result>> puts = new ArrayList<>();
-        for (byte[] key : keys(shards, count)) {
-            String value = text(bytes);
-            expected.put(TestContext.text(key), value);
-            KvClient client = client();
-            puts.add(repeated(id -> client.putAsync(key, TestContext.bytes(value), id)));
+        for (byte[] key : generateKeys(shards, count)) {
+            String value = randomLetters(valueSize);
+            expectedValues.put(TestContext.toText(key), value);
+            KvClient client = nextClient();
+            puts.add(sendWithRetries(id -> client.putAsync(key, TestContext.toBytes(value), id)));
         }
-        lab.awaitAll(puts, "puts");
-        lab.say("%d puts into %d shards", count, shards.size());
+        context.awaitAll(puts, "puts");
+        context.logStep("%d puts into %d shards", count, shards.size());
     }
 
     /**
      * Retries a request until it succeeds or the deadline passes. Every retry reuses the original request id, so the
      * request takes effect only once.
      */
-    private CompletableFuture<Result> repeated(Function<RequestId, CompletableFuture<Result>> request) {
-        CompletableFuture<Result> end = new CompletableFuture<>();
-        repeat(request, null, lab.nowNs() + lab.lenient(CLIENT_MS) * 1_000_000, end);
-        return end;
+    private CompletableFuture<Result> sendWithRetries(Function<RequestId, CompletableFuture<Result>> request) {
+        CompletableFuture<Result> completion = new CompletableFuture<>();
+        attemptRequest(
+                request, null, context.nowNs() + context.lenientTimeoutMs(RETRY_TIMEOUT_MS) * 1_000_000, completion);
+        return completion;
     }
 
-    private void repeat(
+    private void attemptRequest(
             Function<RequestId, CompletableFuture<Result>> request,
             RequestId id,
-            long endNs,
-            CompletableFuture<Result> end) {
+            long deadlineNs,
+            CompletableFuture<Result> completion) {
         request.apply(id).whenComplete((result, thrown) -> {
             if (thrown == null) {
-                end.complete(result);
-            } else if (lab.nowNs() - endNs > 0) {
-                end.completeExceptionally(thrown);
+                completion.complete(result);
+            } else if (context.nowNs() - deadlineNs > 0) {
+                completion.completeExceptionally(thrown);
             } else {
-                RequestId same = KvClient.failure(thrown).requestId().orElse(id);
-                lab.later(STEP_MS, () -> repeat(request, same, endNs, end));
+                RequestId retryId = KvClient.failure(thrown).requestId().orElse(id);
+                context.schedule(RETRY_BACKOFF_MS, () -> attemptRequest(request, retryId, deadlineNs, completion));
             }
         });
     }
 
     /** Returns a string of random lowercase letters. */
-    private String text(int length) {
-        return Stream.generate(() -> String.valueOf((char) ('a' + lab.random().nextInt(26))))
+    private String randomLetters(int length) {
+        return Stream.generate(
+                        () -> String.valueOf((char) ('a' + context.random().nextInt(26))))
                 .limit(length)
                 .reduce("", String::concat);
     }
 
     /** Asserts that every key written through this fixture has its expected value. */
-    public void check() {
-        long fromNs = lab.nowNs();
-        read();
-        lab.say("%d keys have the right values (%d ms)", expected.size(), lab.msSince(fromNs));
+    public void checkValues() {
+        long startNs = context.nowNs();
+        readAndCompareValues();
+        context.logStep("%d keys have the right values (%d ms)", expectedValues.size(), context.msSince(startNs));
     }
 
-    public void checkAndAppend() {
-        long fromNs = lab.nowNs();
-        read();
+    public void checkValuesAndAppend() {
+        long startNs = context.nowNs();
+        readAndCompareValues();
         List<CompletableFuture<Result>> appends = new ArrayList<>();
-        expected.replaceAll((key, value) -> {
-            String more = text(5);
-            KvClient client = client();
-            appends.add(repeated(id -> client.appendAsync(TestContext.bytes(key), TestContext.bytes(more), id)));
-            return value + more;
+        expectedValues.replaceAll((key, value) -> {
+            String suffix = randomLetters(5);
+            KvClient client = nextClient();
+            appends.add(sendWithRetries(
+                    id -> client.appendAsync(TestContext.toBytes(key), TestContext.toBytes(suffix), id)));
+            return value + suffix;
         });
-        lab.awaitAll(appends, "appends");
-        read();
-        lab.took("use", lab.msSince(fromNs));
-        lab.say("%d keys read, appended to and read again in %d ms", expected.size(), lab.msSince(fromNs));
+        context.awaitAll(appends, "appends");
+        readAndCompareValues();
+        context.recordDuration("use", context.msSince(startNs));
+        context.logStep(
+                "%d keys read, appended to and read again in %d ms", expectedValues.size(), context.msSince(startNs));
     }
 
-    private void read() {
+    private void readAndCompareValues() {
         Map<String, CompletableFuture<Result>> gets = new LinkedHashMap<>();
-        for (String key : expected.keySet()) {
-            KvClient client = client();
-            gets.put(key, repeated(id -> client.getAsync(TestContext.bytes(key))));
+        for (String key : expectedValues.keySet()) {
+            KvClient client = nextClient();
+            gets.put(key, sendWithRetries(id -> client.getAsync(TestContext.toBytes(key))));
         }
         gets.forEach((key, get) -> {
-            String value = TestContext.text(lab.await(get, "get").value());
-            lab.promise(expected.get(key).equals(value), "'" + expected.get(key) + "' in " + key, "'" + value + "'");
+            String value = TestContext.toText(context.await(get, "get").value());
+            context.assertSafety(
+                    expectedValues.get(key).equals(value),
+                    "'" + expectedValues.get(key) + "' in " + key,
+                    "'" + value + "'");
         });
     }
 }

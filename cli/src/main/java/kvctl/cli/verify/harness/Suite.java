@@ -24,7 +24,7 @@ public enum Suite {
      */
     DEMO;
 
-    public String word() {
+    public String label() {
         return name().toLowerCase(Locale.ROOT);
     }
 }

@@ -20,34 +20,37 @@ import kvctl.text.UserException;
  */
 public final class Teardown {
     /** The key that exists while a run is using the cluster. It acts as a lock against concurrent runs. */
-    public static final String MARK = "verify:running";
+    public static final String LOCK_KEY = "verify:running";
 
-    private static final long SOUND_MS = 180_000;
+    private static final long HEALTH_TIMEOUT_MS = 180_000;
 
     /**
      * The maximum number of shards that are moved back to their original groups, because each one needs its own
      * configuration change. If more shards are displaced, all of them stay where they are.
      */
-    private static final int MOVES_MAX = 64;
+    private static final int MAX_SHARDS_TO_RESTORE = 64;
 
-    private final TestContext lab;
-    private final Configuration beginning;
+    private final TestContext context;
+    private final Configuration initialConfiguration;
 
     /**
      * Records the current shard configuration and locks the cluster for this run.
      *
      * @throws UserException with the conflict exit code if another run is using the cluster
      */
-    public Teardown(TestContext lab) {
-        this.lab = lab;
-        this.beginning = lab.controller().configuration(0);
-        byte[] mark = TestContext.bytes(MARK);
-        if (!lab.await(lab.client().casAsync(mark, 0, TestContext.bytes(lab.prefix())), "cas of " + MARK)
+    public Teardown(TestContext context) {
+        this.context = context;
+        this.initialConfiguration = context.controller().configuration(0);
+        byte[] lockKey = TestContext.toBytes(LOCK_KEY);
+        if (!context.await(
+                        context.client().casAsync(lockKey, 0, TestContext.toBytes(context.keyPrefix())),
+                        "cas of " + LOCK_KEY)
                 .done()) {
             throw new UserException(
                     ExitCode.CONFLICT,
-                    "Another 'verify' or 'demo' is using this cluster, or was killed: the key '" + MARK + "' exists.",
-                    "if none is running: kvctl delete " + MARK);
+                    "Another 'verify' or 'demo' is using this cluster, or was killed: the key '" + LOCK_KEY
+                            + "' exists.",
+                    "if none is running: kvctl delete " + LOCK_KEY);
         }
     }
 
@@ -58,18 +61,19 @@ public final class Teardown {
      * @throws Failed if the cluster does not become healthy again
      */
     public void afterCase() {
-        lab.uninterruptible(true);
+        context.setUninterruptible(true);
         try {
-            lab.repair();
-            lab.stopLoads();
+            context.healAndRestartNodes();
+            context.stopWorkloads();
             String[] problem = {null};
-            boolean sound = lab.until(() -> (problem[0] = problem()) == null, lab.lenient(SOUND_MS));
-            lab.expect(sound, "a healthy cluster after the case", problem[0]);
-            lab.forget();
-            leave(true);
+            boolean healthy = context.awaitCondition(
+                    () -> (problem[0] = healAndFindProblem()) == null, context.lenientTimeoutMs(HEALTH_TIMEOUT_MS));
+            context.expect(healthy, "a healthy cluster after the case", problem[0]);
+            context.clearFaultState();
+            removeTestGroups(true);
             deleteKeys();
         } finally {
-            lab.uninterruptible(false);
+            context.setUninterruptible(false);
         }
     }
 
@@ -79,15 +83,15 @@ public final class Teardown {
      * @return a one-line description of what was not restored, or null if everything was
      */
     public String afterAll() {
-        lab.uninterruptible(true);
+        context.setUninterruptible(true);
         try {
-            leave(false);
-            String left = putBack();
+            removeTestGroups(false);
+            String warning = restoreShardAssignment();
             deleteKeys();
-            return left;
+            return warning;
         } finally {
-            lab.await(lab.client().deleteAsync(TestContext.bytes(MARK)), "delete of " + MARK);
-            lab.uninterruptible(false);
+            context.await(context.client().deleteAsync(TestContext.toBytes(LOCK_KEY)), "delete of " + LOCK_KEY);
+            context.setUninterruptible(false);
         }
     }
 
@@ -99,56 +103,64 @@ public final class Teardown {
      *
      * @return a description of the remaining problem, or null if there is none
      */
-    private String problem() {
-        lab.healFaults();
-        ClusterView seen;
+    private String healAndFindProblem() {
+        context.tryHealFaults();
+        ClusterView view;
         try {
-            seen = lab.answer(ClusterView.ask(lab.client(), lab.cluster().map()), "status");
+            view = context.awaitResponse(
+                    ClusterView.fetch(context.client(), context.cluster().map()), "status");
         } catch (KvException e) {
             return e.getMessage();
         }
-        List<String> left =
-                seen.faults().stream().filter(lab.faults()::contains).toList();
-        return left.isEmpty() ? seen.unhealthy() : "faults in force: " + GroupFixture.list(left);
+        List<String> remainingFaults = view.faultIds().stream()
+                .filter(context.activeFaultIds()::contains)
+                .toList();
+        return remainingFaults.isEmpty()
+                ? view.unhealthyReason()
+                : "faults in force: " + GroupFixture.joinNames(remainingFaults);
     }
 
     // --- groups and shards ---
 
-    private void leave(boolean keep) {
-        String[] ours = lab.controller().configuration(0).groups().stream()
+    private void removeTestGroups(boolean keepSharedGroups) {
+        String[] testGroups = context.controller().configuration(0).groups().stream()
                 .map(Configuration.Group::name)
-                .filter(name -> name.startsWith(TestContext.GROUP)
-                        && !(keep && lab.kept().contains(name)))
+                .filter(name -> name.startsWith(TestContext.GROUP_NAME_PREFIX)
+                        && !(keepSharedGroups && context.sharedGroups().contains(name)))
                 .toArray(String[]::new);
-        if (ours.length > 0) {
-            lab.controller().make("leave " + String.join(" ", ours), new Change.Leave(List.of(ours)));
+        if (testGroups.length > 0) {
+            context.controller()
+                    .applyChange("leave " + String.join(" ", testGroups), new Change.Leave(List.of(testGroups)));
         }
-        lab.controller().settled();
+        context.controller().awaitMigrations();
     }
 
     /**
      * Moves shards back to their original groups, because rebalancing may have assigned them to other groups. Returns a
      * message for the user if there are too many to move back, and null otherwise.
      */
-    private String putBack() {
-        int[] now = lab.controller().configuration(0).shardGroups();
-        int[] then = beginning.shardGroups();
-        if (Arrays.equals(now, then)) {
+    private String restoreShardAssignment() {
+        int[] currentOwners = context.controller().configuration(0).shardGroups();
+        int[] initialOwners = initialConfiguration.shardGroups();
+        if (Arrays.equals(currentOwners, initialOwners)) {
             return null;
         }
-        List<Integer> astray = new ArrayList<>();
-        for (int shard = 0; shard < then.length; shard++) {
-            if (now[shard] != then[shard] && lab.controller().configuration(0).group(then[shard]) != null) {
-                astray.add(shard);
+        List<Integer> displacedShards = new ArrayList<>();
+        for (int shard = 0; shard < initialOwners.length; shard++) {
+            if (currentOwners[shard] != initialOwners[shard]
+                    && context.controller().configuration(0).group(initialOwners[shard]) != null) {
+                displacedShards.add(shard);
             }
         }
-        if (astray.size() > MOVES_MAX) {
-            return astray.size() + " shards are in other groups than before; all groups have equally many";
+        if (displacedShards.size() > MAX_SHARDS_TO_RESTORE) {
+            return displacedShards.size() + " shards are in other groups than before; all groups have equally many";
         }
-        for (int shard : astray) {
-            String home = beginning.group(then[shard]).name();
-            lab.controller().make("move " + shard + " " + home, new Change.Move(shard, home));
-            lab.controller().settled();
+        for (int shard : displacedShards) {
+            String originalGroup =
+                    initialConfiguration.group(initialOwners[shard]).name();
+            context.controller()
+                    .applyChange("move " + shard + " " + originalGroup, new Change.Move(shard, originalGroup));
+            context.controller().awaitMigrations();
         }
         return null;
     }
@@ -156,17 +168,18 @@ public final class Teardown {
     private void deleteKeys() {
         List<Response.Row> rows;
         do {
-            rows = lab.await(
-                    lab.client()
-                            .scan(TestContext.bytes(lab.prefix()), new byte[0], 1_000)
+            rows = context.await(
+                    context.client()
+                            .scan(TestContext.toBytes(context.keyPrefix()), new byte[0], 1_000)
                             .rest(),
-                    "scan of " + lab.prefix());
+                    "scan of " + context.keyPrefix());
             List<CompletableFuture<Result>> deletes = rows.stream()
-                    .map(row -> lab.client().deleteAsync(row.key()))
+                    .map(row -> context.client().deleteAsync(row.key()))
                     .toList();
-            lab.awaitAll(deletes, "delete");
+            context.awaitAll(deletes, "delete");
         } while (!rows.isEmpty());
-        lab.named().forEach(key -> lab.await(lab.client().deleteAsync(TestContext.bytes(key)), "delete"));
-        lab.named().clear();
+        context.extraKeys()
+                .forEach(key -> context.await(context.client().deleteAsync(TestContext.toBytes(key)), "delete"));
+        context.extraKeys().clear();
     }
 }

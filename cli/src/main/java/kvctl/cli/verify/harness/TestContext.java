@@ -35,38 +35,38 @@ import kvctl.text.UserException;
  */
 public final class TestContext {
     /** The name prefix of all groups that test cases add to the cluster. */
-    public static final String GROUP = "verify-";
+    public static final String GROUP_NAME_PREFIX = "verify-";
 
-    private static final int LOOK_MS = 400;
-    private static final long STEP_MS = 15;
-    private static final long CLIENT_MS = 10_000;
-    private static final long START_MS = 180_000;
+    private static final int STATUS_POLL_TIMEOUT_MS = 400;
+    private static final long POLL_INTERVAL_MS = 15;
+    private static final long REQUEST_TIMEOUT_MS = 10_000;
+    private static final long NODE_START_TIMEOUT_MS = 180_000;
 
     /** The time within which a running node must respond to a status poll, even on a heavily loaded machine. */
-    private static final long ANSWER_MS = 20_000;
+    private static final long NODE_RESPONSE_TIMEOUT_MS = 20_000;
 
-    private static final int ASK_MS = 2_000;
-    private static final long HEAL_MS = 10_000;
+    private static final int STATUS_REQUEST_TIMEOUT_MS = 2_000;
+    private static final long HEAL_TIMEOUT_MS = 10_000;
 
     /** A future that never completes. Waiting for it with a timeout lets real or virtual time pass. */
     private static final CompletableFuture<?> NEVER = new CompletableFuture<>();
 
     private final Cluster cluster;
-    private final CaseLog journal;
+    private final CaseLog caseLog;
     private final Options options;
-    private final BooleanSupplier stopped;
-    private final ShardMap beginning;
+    private final BooleanSupplier stopRequested;
+    private final ShardMap initialShardMap;
     private final KvClient client;
-    private final Configurations controller;
+    private final ShardControllerFixture controller;
     private final List<KvClient> clients = new ArrayList<>();
-    private final List<Runnable> atEnd = new ArrayList<>();
-    private final List<FaultHandle> troubles = new ArrayList<>();
-    private final Set<String> dead = new LinkedHashSet<>();
-    private final Set<String> kept = new LinkedHashSet<>();
-    private final Set<String> named = new LinkedHashSet<>();
-    private final String prefix;
+    private final List<Runnable> cleanupActions = new ArrayList<>();
+    private final List<FaultHandle> faultHandles = new ArrayList<>();
+    private final Set<String> killedNodes = new LinkedHashSet<>();
+    private final Set<String> sharedGroups = new LinkedHashSet<>();
+    private final Set<String> extraKeys = new LinkedHashSet<>();
+    private final String keyPrefix;
     private RandomGenerator random = new SplittableRandom(0);
-    private String name = "";
+    private String caseName = "";
     private boolean uninterruptible;
 
     /**
@@ -77,47 +77,47 @@ public final class TestContext {
      * @param full whether to use the durations of the original test suites instead of the shorter defaults
      * @param patience the factor by which all time limits are multiplied
      */
-    public record Options(long run, long seed, boolean full, double patience) {}
+    public record Options(long runId, long seed, boolean full, double patience) {}
 
     /**
      * Creates the context for a test run.
      *
      * @param stopRequested reports whether the user has asked to stop the run
      */
-    public TestContext(Cluster cluster, CaseLog journal, Options options, BooleanSupplier stopped) {
+    public TestContext(Cluster cluster, CaseLog caseLog, Options options, BooleanSupplier stopRequested) {
         this.cluster = cluster;
-        this.journal = journal;
+        this.caseLog = caseLog;
         this.options = options;
-        this.stopped = stopped;
-        this.beginning = cluster.map();
-        this.prefix = "verify:" + Long.toString(options.run(), 36) + ":";
-        this.client = cluster.client(null, lenient(CLIENT_MS));
-        this.controller = new Configurations(this);
+        this.stopRequested = stopRequested;
+        this.initialShardMap = cluster.map();
+        this.keyPrefix = "verify:" + Long.toString(options.runId(), 36) + ":";
+        this.client = cluster.client(null, lenientTimeoutMs(REQUEST_TIMEOUT_MS));
+        this.controller = new ShardControllerFixture(this);
     }
 
     /**
      * Prepares this context for a new test case. The random generator is seeded from the run's seed and the case name,
      * so a case makes the same choices regardless of which cases ran before it.
      */
-    public void begin(Scenario scenario) {
-        name = scenario.name();
+    public void startCase(Scenario scenario) {
+        caseName = scenario.name();
         random = new SplittableRandom(
                 options.seed() ^ ((long) scenario.fullName().hashCode() << 32));
-        journal.begin();
+        caseLog.startCase();
     }
 
     // --- logging, metrics and assertions ---
 
-    public void say(String format, Object... words) {
-        journal.say(String.format(Locale.ROOT, format, words));
+    public void logStep(String format, Object... args) {
+        caseLog.logStep(String.format(Locale.ROOT, format, args));
     }
 
-    public void count(String figure, long value) {
-        journal.figures().add(figure.replace(' ', '_'), value);
+    public void recordMetric(String metric, long value) {
+        caseLog.metrics().add(metric.replace(' ', '_'), value);
     }
 
-    public void bytes(String figure, long value) {
-        count(figure + "_bytes", value);
+    public void recordBytes(String metric, long value) {
+        recordMetric(metric + "_bytes", value);
     }
 
     /**
@@ -126,18 +126,18 @@ public final class TestContext {
      *
      * @throws Failed if the duration exceeds the limit
      */
-    public void within(String figure, long ms, long mostMs) {
-        String key = figure.replace(' ', '_') + "_ms";
-        journal.figures().bound(key, mostMs);
-        count(key, ms);
-        if (ms > mostMs) {
-            throw late(figure + " within " + Durations.format(mostMs), Durations.format(ms));
+    public void assertWithinLimit(String metric, long ms, long limitMs) {
+        String key = metric.replace(' ', '_') + "_ms";
+        caseLog.metrics().setLimit(key, limitMs);
+        recordMetric(key, ms);
+        if (ms > limitMs) {
+            throw expectationFailure(metric + " within " + Durations.format(limitMs), Durations.format(ms));
         }
     }
 
     /** Records a duration for which the test suite sets no limit. */
-    public void took(String figure, long ms) {
-        count(figure + "_ms", ms);
+    public void recordDuration(String metric, long ms) {
+        recordMetric(metric + "_ms", ms);
     }
 
     /**
@@ -145,9 +145,9 @@ public final class TestContext {
      *
      * @throws Failed if the condition is false
      */
-    public void expect(boolean asItMustBe, String expected, String seen) {
-        if (!asItMustBe) {
-            throw late(expected, seen);
+    public void expect(boolean condition, String expected, String actual) {
+        if (!condition) {
+            throw expectationFailure(expected, actual);
         }
     }
 
@@ -155,14 +155,14 @@ public final class TestContext {
      * Asserts a safety property. If the condition is false, the test case fails with a report that data was lost,
      * duplicated or stale.
      */
-    public void promise(boolean kept, String expected, String seen) {
-        if (!kept) {
-            throw new Failed(expected, seen, "kvctl status; kvctl cluster logs NODE", true);
+    public void assertSafety(boolean condition, String expected, String actual) {
+        if (!condition) {
+            throw new Failed(expected, actual, "kvctl status; kvctl cluster logs NODE", true);
         }
     }
 
-    private static Failed late(String expected, String seen) {
-        return new Failed(expected, seen, "kvctl status; kvctl cluster logs NODE", false);
+    private static Failed expectationFailure(String expected, String actual) {
+        return new Failed(expected, actual, "kvctl status; kvctl cluster logs NODE", false);
     }
 
     // --- time and randomness ---
@@ -171,8 +171,8 @@ public final class TestContext {
      * Returns {@code fullValue} if the run uses the durations of the original test suites ({@code --full}), and
      * {@code quickValue} otherwise.
      */
-    public int pick(int classroom, int suite) {
-        return options.full() ? suite : classroom;
+    public int quickOrFull(int quickValue, int fullValue) {
+        return options.full() ? fullValue : quickValue;
     }
 
     public RandomGenerator random() {
@@ -180,7 +180,7 @@ public final class TestContext {
     }
 
     /** Returns a time limit of the test suite multiplied by the {@code --patience} factor. */
-    public long bound(long ms) {
+    public long scaledLimitMs(long ms) {
         return Math.round(ms * options.patience());
     }
 
@@ -188,35 +188,35 @@ public final class TestContext {
      * Scales a timeout that only guards against hangs and is not a limit under test. The {@code --patience} factor can
      * lengthen such a timeout but never shortens it.
      */
-    public long lenient(long ms) {
+    public long lenientTimeoutMs(long ms) {
         return Math.round(ms * Math.max(1, options.patience()));
     }
 
     public void sleep(long ms) {
-        until(() -> false, ms);
+        awaitCondition(() -> false, ms);
     }
 
     /** Polls a condition until it holds. Returns false if it still does not hold after {@code ms} milliseconds. */
-    public boolean until(BooleanSupplier condition, long ms) {
-        long endNs = nowNs() + ms * 1_000_000;
+    public boolean awaitCondition(BooleanSupplier condition, long ms) {
+        long deadlineNs = nowNs() + ms * 1_000_000;
         while (!condition.getAsBoolean()) {
-            checkStopped();
-            long leftNs = endNs - nowNs();
-            if (leftNs <= 0) {
+            throwIfStopRequested();
+            long remainingNs = deadlineNs - nowNs();
+            if (remainingNs <= 0) {
                 return false;
             }
-            await(NEVER, Math.min(1 + leftNs / 1_000_000, STEP_MS));
+            await(NEVER, Math.min(1 + remainingNs / 1_000_000, POLL_INTERVAL_MS));
         }
         return true;
     }
 
     /** Waits for a future to complete. Returns false if it has not completed after {@code ms} milliseconds. */
-    private boolean await(CompletableFuture<?> end, long ms) {
+    private boolean await(CompletableFuture<?> future, long ms) {
         try {
-            return cluster.await(end, ms);
+            return cluster.await(future, ms);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new Skipped("interrupted");
+            throw new CaseSkippedException("interrupted");
         }
     }
 
@@ -225,11 +225,11 @@ public final class TestContext {
      *
      * @throws Failed if the request fails or no response arrives in time
      */
-    public <T> T await(CompletableFuture<T> future, String what) {
+    public <T> T await(CompletableFuture<T> future, String description) {
         try {
-            return answer(future, what);
+            return awaitResponse(future, description);
         } catch (KvException e) {
-            throw late("an answer to " + what, e.getMessage());
+            throw expectationFailure("an answer to " + description, e.getMessage());
         }
     }
 
@@ -239,11 +239,11 @@ public final class TestContext {
      * @throws KvException if the request fails
      * @throws Failed if no response arrives in time
      */
-    public <T> T answer(CompletableFuture<T> future, String what) {
-        long endNs = nowNs() + 2 * lenient(CLIENT_MS) * 1_000_000;
-        while (!await(future, STEP_MS)) {
-            checkStopped();
-            expect(nowNs() < endNs, "an answer to " + what, "none");
+    public <T> T awaitResponse(CompletableFuture<T> future, String description) {
+        long deadlineNs = nowNs() + 2 * lenientTimeoutMs(REQUEST_TIMEOUT_MS) * 1_000_000;
+        while (!await(future, POLL_INTERVAL_MS)) {
+            throwIfStopRequested();
+            expect(nowNs() < deadlineNs, "an answer to " + description, "none");
         }
         try {
             return future.join();
@@ -261,40 +261,40 @@ public final class TestContext {
     }
 
     /** Schedules a task on the cluster's clock. Workload clients use this to pause between requests. */
-    public void later(long ms, Runnable task) {
+    public void schedule(long ms, Runnable task) {
         cluster.later(ms, task);
     }
 
-    public <T> List<T> awaitAll(List<CompletableFuture<T>> futures, String what) {
+    public <T> List<T> awaitAll(List<CompletableFuture<T>> futures, String description) {
         List<T> all = new ArrayList<>();
-        futures.forEach(future -> all.add(await(future, what)));
+        futures.forEach(future -> all.add(await(future, description)));
         return all;
     }
 
-    void checkStopped() {
-        if (!uninterruptible && stopped.getAsBoolean()) {
-            throw new Skipped("interrupted");
+    void throwIfStopRequested() {
+        if (!uninterruptible && stopRequested.getAsBoolean()) {
+            throw new CaseSkippedException("interrupted");
         }
     }
 
     /** Sets whether stop requests from the user are ignored, as they are while the cluster is being restored. */
-    void uninterruptible(boolean on) {
-        uninterruptible = on;
+    void setUninterruptible(boolean enabled) {
+        uninterruptible = enabled;
     }
 
     // --- cluster state ---
 
     /** Returns the names of all nodes, in the order of the topology. */
     public List<String> nodes() {
-        return beginning.nodes().stream().map(ShardMap.Node::name).toList();
+        return initialShardMap.nodes().stream().map(ShardMap.Node::name).toList();
     }
 
-    public int id(String node) {
-        return beginning.nodeId(node);
+    public int nodeId(String node) {
+        return initialShardMap.nodeId(node);
     }
 
-    public String node(int id) {
-        return beginning.nodes().stream()
+    public String nodeName(int id) {
+        return initialShardMap.nodes().stream()
                 .filter(each -> each.nodeId() == id)
                 .findFirst()
                 .orElseThrow()
@@ -305,21 +305,21 @@ public final class TestContext {
      * Returns the names of all nodes, with the members of the controller group last so that they are least likely to be
      * killed.
      */
-    public List<String> nodesForKills() {
-        List<Integer> controllers = beginning.group(ShardMap.CONTROLLER).nodeIds();
-        return beginning.nodes().stream()
+    public List<String> nodesWithControllersLast() {
+        List<Integer> controllers = initialShardMap.group(ShardMap.CONTROLLER).nodeIds();
+        return initialShardMap.nodes().stream()
                 .sorted(Comparator.comparing(node -> controllers.contains(node.nodeId())))
                 .map(ShardMap.Node::name)
                 .toList();
     }
 
-    public int shards() {
-        return beginning.shardGroups().length;
+    public int shardCount() {
+        return initialShardMap.shardGroups().length;
     }
 
     /** Polls all nodes once for their current status. */
-    public Survey look() {
-        return cluster.look(nodes(), LOOK_MS);
+    public Survey pollAllNodes() {
+        return cluster.look(nodes(), STATUS_POLL_TIMEOUT_MS);
     }
 
     /**
@@ -327,19 +327,20 @@ public final class TestContext {
      *
      * @throws Failed if one of the nodes does not respond in time
      */
-    Survey ask(Collection<String> names) {
-        Survey[] seen = {null};
-        boolean answered = until(
+    Survey awaitNodeStatus(Collection<String> names) {
+        Survey[] survey = {null};
+        boolean answered = awaitCondition(
                 () -> {
-                    seen[0] = cluster.look(names, ASK_MS);
-                    return seen[0].answers().keySet().containsAll(names);
+                    survey[0] = cluster.look(names, STATUS_REQUEST_TIMEOUT_MS);
+                    return survey[0].answers().keySet().containsAll(names);
                 },
-                lenient(ANSWER_MS));
+                lenientTimeoutMs(NODE_RESPONSE_TIMEOUT_MS));
         expect(
                 answered,
-                "an answer from " + GroupFixture.list(names),
-                "answers only from " + GroupFixture.list(seen[0].answers().keySet()));
-        return seen[0];
+                "an answer from " + GroupFixture.joinNames(names),
+                "answers only from "
+                        + GroupFixture.joinNames(survey[0].answers().keySet()));
+        return survey[0];
     }
 
     /**
@@ -347,9 +348,10 @@ public final class TestContext {
      *
      * @throws Failed if no node responds in time
      */
-    public ShardMap map() {
+    public ShardMap fetchShardMap() {
         ShardMap[] map = {null};
-        boolean known = until(() -> (map[0] = look().map()) != null, lenient(ANSWER_MS));
+        boolean known = awaitCondition(
+                () -> (map[0] = pollAllNodes().map()) != null, lenientTimeoutMs(NODE_RESPONSE_TIMEOUT_MS));
         expect(known, "an answer from a node", "none");
         return map[0];
     }
@@ -359,15 +361,15 @@ public final class TestContext {
     }
 
     /** Returns the fixture for querying and changing the shard configuration. */
-    public Configurations controller() {
+    public ShardControllerFixture controller() {
         return controller;
     }
 
     /** Returns the nodes that the current test case has killed or cut off. */
-    public Set<String> away() {
-        Set<String> away = new LinkedHashSet<>(dead);
-        troubles.forEach(trouble -> away.addAll(trouble.away()));
-        return away;
+    public Set<String> unreachableNodes() {
+        Set<String> unreachable = new LinkedHashSet<>(killedNodes);
+        faultHandles.forEach(handle -> unreachable.addAll(handle.isolatedNodes()));
+        return unreachable;
     }
 
     /**
@@ -375,34 +377,35 @@ public final class TestContext {
      * too few nodes. An existing group is used if one fits. Otherwise, a new group joins and stays for the rest of the
      * run.
      */
-    public GroupFixture group(int servers) {
-        int most = (nodes().size() - 1) / 2 * 2 + 1;
-        int wanted = Math.min(servers, most);
-        Configuration now = controller.configuration(0);
-        List<Integer> owners = Arrays.stream(now.shardGroups()).boxed().toList();
-        List<Configuration.Group> fitting = now.groups().stream()
-                .filter(group -> group.nodeIds().size() == wanted && owners.contains(group.groupId()))
+    public GroupFixture selectGroup(int servers) {
+        int maxSize = (nodes().size() - 1) / 2 * 2 + 1;
+        int size = Math.min(servers, maxSize);
+        Configuration current = controller.configuration(0);
+        List<Integer> owners = Arrays.stream(current.shardGroups()).boxed().toList();
+        List<Configuration.Group> candidates = current.groups().stream()
+                .filter(group -> group.nodeIds().size() == size && owners.contains(group.groupId()))
                 .toList();
-        GroupFixture team;
-        if (fitting.isEmpty()) {
-            if (map().steering().paused()) {
-                throw new Skipped(Requirements.PAUSED);
+        GroupFixture fixture;
+        if (candidates.isEmpty()) {
+            if (fetchShardMap().steering().paused()) {
+                throw new CaseSkippedException(Requirements.MIGRATIONS_PAUSED_REASON);
             }
-            String joined = GROUP + wanted;
-            kept.add(joined);
-            team = new GroupFixture(
-                    this, controller.join(joined, nodes().subList(0, wanted)).group(joined));
+            String groupName = GROUP_NAME_PREFIX + size;
+            sharedGroups.add(groupName);
+            fixture = new GroupFixture(
+                    this,
+                    controller.joinGroup(groupName, nodes().subList(0, size)).group(groupName));
         } else {
-            team = new GroupFixture(this, fitting.get(0));
+            fixture = new GroupFixture(this, candidates.get(0));
         }
-        String fewer = wanted < servers ? " (" + servers + " servers in the original suite)" : "";
-        say("%s on %s%s", team.name(), GroupFixture.list(team.nodes()), fewer);
-        return team;
+        String sizeNote = size < servers ? " (" + servers + " servers in the original suite)" : "";
+        logStep("%s on %s%s", fixture.name(), GroupFixture.joinNames(fixture.nodes()), sizeNote);
+        return fixture;
     }
 
     /** Returns the names of the added groups that test cases share and that are removed only at the end of the run. */
-    Set<String> kept() {
-        return kept;
+    Set<String> sharedGroups() {
+        return sharedGroups;
     }
 
     // --- clients ---
@@ -418,77 +421,77 @@ public final class TestContext {
      * Creates a client that is co-located with the given node, so that the node's network faults also apply to the
      * client.
      */
-    public KvClient clientAt(String node, long timeoutMs) {
+    public KvClient newClientAt(String node, long timeoutMs) {
         return connect(node, timeoutMs);
     }
 
     /** Creates a client with the given request timeout. */
-    public KvClient client(long timeoutMs) {
+    public KvClient newClient(long timeoutMs) {
         return connect(null, timeoutMs);
     }
 
-    private KvClient connect(String place, long timeoutMs) {
-        KvClient made = cluster.client(place, timeoutMs);
-        clients.add(made);
-        return made;
+    private KvClient connect(String node, long timeoutMs) {
+        KvClient created = cluster.client(node, timeoutMs);
+        clients.add(created);
+        return created;
     }
 
     /**
      * Registers an action that runs when the test case ends, whether or not it passes. Workloads use this so that they
      * do not keep running after a failure.
      */
-    public void atEnd(Runnable stop) {
-        atEnd.add(stop);
+    public void onCaseEnd(Runnable stop) {
+        cleanupActions.add(stop);
     }
 
     /**
      * Returns the mutable set of keys that do not have the run's key prefix. A test case adds such keys so that the
      * teardown deletes them too.
      */
-    public Set<String> named() {
-        return named;
+    public Set<String> extraKeys() {
+        return extraKeys;
     }
 
     /**
      * Returns the key prefix that is unique to this run. All keys of the run start with it, except those in
      * {@link #extraKeys}.
      */
-    public String prefix() {
-        return prefix;
+    public String keyPrefix() {
+        return keyPrefix;
     }
 
     /** Generates a key that belongs to the given shard and is unique to the current test case. */
-    byte[] key(int shardId, String word) {
+    byte[] keyInShard(int shardId, String suffix) {
         for (int i = 0; ; i++) {
-            byte[] key = bytes(prefix + name + ":{" + i + "}" + word);
-            if (Shards.forKey(key, shards()) == shardId) {
+            byte[] key = toBytes(keyPrefix + caseName + ":{" + i + "}" + suffix);
+            if (Shards.forKey(key, shardCount()) == shardId) {
                 return key;
             }
         }
     }
 
-    public static byte[] bytes(String text) {
+    public static byte[] toBytes(String text) {
         return text.getBytes(StandardCharsets.UTF_8);
     }
 
-    public static String text(byte[] bytes) {
+    public static String toText(byte[] bytes) {
         return bytes == null ? null : new String(bytes, StandardCharsets.UTF_8);
     }
 
     public String get(byte[] key) {
-        return text(await(client.getAsync(key), "get").value());
+        return toText(await(client.getAsync(key), "get").value());
     }
 
     public Result put(byte[] key, String value) {
-        return await(client.putAsync(key, bytes(value)), "put");
+        return await(client.putAsync(key, toBytes(value)), "put");
     }
 
     public Result append(byte[] key, String value) {
-        return await(client.appendAsync(key, bytes(value)), "append");
+        return await(client.appendAsync(key, toBytes(value)), "append");
     }
 
     /** Returns the number of futures that have completed successfully. */
-    public static long done(Collection<? extends CompletableFuture<?>> futures) {
+    public static long countSucceeded(Collection<? extends CompletableFuture<?>> futures) {
         return futures.stream()
                 .filter(future -> future.isDone() && !future.isCompletedExceptionally())
                 .count();
@@ -502,8 +505,9 @@ public final class TestContext {
      * @param description a readable summary of the faults, which is logged followed by {@code details}
      * @param isolatedNodes the nodes that the faults cut off
      */
-    FaultHandle trouble(String text, String where, List<String> away, FaultSpec... faults) {
-        return trouble(new FaultHandle(this, text, away, List.of(), all -> List.of(faults)), where);
+    FaultHandle injectFaults(String description, String details, List<String> isolatedNodes, FaultSpec... faults) {
+        return activateFaults(
+                new FaultHandle(this, description, isolatedNodes, List.of(), all -> List.of(faults)), details);
     }
 
     /**
@@ -512,139 +516,146 @@ public final class TestContext {
      *
      * @param faults creates the faults for the nodes that are running
      */
-    FaultHandle lossy(String text, String where, List<String> nodes, Function<List<String>, List<FaultSpec>> faults) {
-        return trouble(new FaultHandle(this, text, List.of(), nodes, faults), where);
+    FaultHandle injectNetworkFaults(
+            String description, String details, List<String> nodes, Function<List<String>, List<FaultSpec>> faults) {
+        return activateFaults(new FaultHandle(this, description, List.of(), nodes, faults), details);
     }
 
-    private FaultHandle trouble(FaultHandle trouble, String where) {
-        troubles.add(trouble);
-        inject(trouble);
-        say("%s%s", trouble.text(), where);
-        return trouble;
+    private FaultHandle activateFaults(FaultHandle handle, String details) {
+        faultHandles.add(handle);
+        applyFaults(handle);
+        logStep("%s%s", handle.description(), details);
+        return handle;
     }
 
-    private void inject(FaultHandle trouble) {
-        List<String> here =
-                trouble.between().stream().filter(node -> !dead.contains(node)).toList();
-        if (!trouble.between().isEmpty() && here.size() < 2) {
+    private void applyFaults(FaultHandle handle) {
+        List<String> runningNodes = handle.affectedNodes().stream()
+                .filter(node -> !killedNodes.contains(node))
+                .toList();
+        if (!handle.affectedNodes().isEmpty() && runningNodes.size() < 2) {
             return;
         }
-        for (FaultSpec fault : trouble.faults(here)) {
-            checkStopped();
+        for (FaultSpec fault : handle.createFaults(runningNodes)) {
+            throwIfStopRequested();
             long seed = random.nextInt(1_000_000);
-            must("'" + fault.text() + "'", () -> trouble.made().add(cluster.make(fault, seed)));
+            expectSuccess("'" + fault.text() + "'", () -> handle.activeFaults().add(cluster.make(fault, seed)));
         }
     }
 
     /** Heals the faults of a handle and logs the step. Test cases call this through {@link FaultHandle#heal}. */
-    void heal(FaultHandle trouble) {
-        healAll(trouble);
-        troubles.remove(trouble);
-        say("heal: %s", trouble.text());
+    void heal(FaultHandle handle) {
+        healWithRetries(handle);
+        faultHandles.remove(handle);
+        logStep("heal: %s", handle.description());
     }
 
     /** Heals each active fault of the handle, retrying because a busy node may miss the request. */
-    private void healAll(FaultHandle trouble) {
-        while (!trouble.made().isEmpty()) {
-            Cluster.ActiveFault fault = trouble.made().get(0);
+    private void healWithRetries(FaultHandle handle) {
+        while (!handle.activeFaults().isEmpty()) {
+            Cluster.ActiveFault fault = handle.activeFaults().get(0);
             String[] problem = {""};
-            boolean healed = until(() -> (problem[0] = problem(fault::heal)) == null, lenient(HEAL_MS));
+            boolean healed = awaitCondition(
+                    () -> (problem[0] = runCatchingError(fault::heal)) == null, lenientTimeoutMs(HEAL_TIMEOUT_MS));
             expect(healed, "'kvctl heal " + fault.id() + "' to succeed", problem[0]);
-            trouble.made().remove(0);
+            handle.activeFaults().remove(0);
         }
     }
 
     /** Returns the ids of all active faults that the current test case has injected. */
-    Set<String> faults() {
+    Set<String> activeFaultIds() {
         Set<String> ids = new LinkedHashSet<>();
-        troubles.forEach(trouble -> trouble.made().forEach(fault -> ids.add(fault.id())));
+        faultHandles.forEach(handle -> handle.activeFaults().forEach(fault -> ids.add(fault.id())));
         return ids;
     }
 
     /** Runs an action and returns its error message, or null if it succeeded. */
-    private static String problem(Runnable deed) {
+    private static String runCatchingError(Runnable action) {
         try {
-            deed.run();
+            action.run();
             return null;
         } catch (UserException | KvException e) {
             return e.getMessage();
         }
     }
 
-    private void must(String what, Runnable deed) {
-        checkStopped();
-        String problem = problem(deed);
-        expect(problem == null, what + " to succeed", problem);
+    private void expectSuccess(String description, Runnable action) {
+        throwIfStopRequested();
+        String problem = runCatchingError(action);
+        expect(problem == null, description + " to succeed", problem);
     }
 
     /**
      * Makes one best-effort attempt to heal the faults of the current test case and to restart the nodes that it
      * killed.
      */
-    void repair() {
-        healFaults();
+    void healAndRestartNodes() {
+        tryHealFaults();
         // Starting a node that is already running fails with a conflict, which is ignored.
-        dead.forEach(node -> problem(() -> cluster.start(List.of(node))));
+        killedNodes.forEach(node -> runCatchingError(() -> cluster.start(List.of(node))));
     }
 
     /**
      * Sends a heal request for every active fault and ignores errors. It can be repeated, because a busy node may have
      * missed the previous request.
      */
-    void healFaults() {
-        troubles.forEach(trouble -> trouble.made().forEach(fault -> problem(fault::heal)));
+    void tryHealFaults() {
+        faultHandles.forEach(handle -> handle.activeFaults().forEach(fault -> runCatchingError(fault::heal)));
     }
 
     // --- processes ---
 
     /** Kills the given nodes and returns the time of the kill, measured by {@link #nowNs}. */
-    public long kill(Collection<String> nodes) {
-        long sinceNs = nowNs();
-        dead.addAll(nodes);
-        must("'kill " + String.join(" ", nodes) + "'", () -> cluster.kill(nodes));
-        say("kill -9 %s", GroupFixture.list(nodes));
-        return sinceNs;
+    public long killNodes(Collection<String> nodes) {
+        long killedAtNs = nowNs();
+        killedNodes.addAll(nodes);
+        expectSuccess("'kill " + String.join(" ", nodes) + "'", () -> cluster.kill(nodes));
+        logStep("kill -9 %s", GroupFixture.joinNames(nodes));
+        return killedAtNs;
     }
 
     /**
      * Starts the given nodes and waits until they respond. The original test suites set no time limit for this, so the
      * timeout is generous.
      */
-    public void start(Collection<String> nodes) {
+    public void startNodes(Collection<String> nodes) {
         if (nodes.isEmpty()) {
             return;
         }
-        long fromNs = nowNs();
-        must("'start " + String.join(" ", nodes) + "'", () -> cluster.start(nodes));
-        boolean up = until(() -> look().answers().keySet().containsAll(nodes), lenient(START_MS));
+        long startNs = nowNs();
+        expectSuccess("'start " + String.join(" ", nodes) + "'", () -> cluster.start(nodes));
+        boolean up = awaitCondition(
+                () -> pollAllNodes().answers().keySet().containsAll(nodes), lenientTimeoutMs(NODE_START_TIMEOUT_MS));
         expect(
                 up,
-                GroupFixture.list(nodes) + " to respond after the start",
-                "no response in " + Durations.format(lenient(START_MS)));
-        dead.removeAll(nodes);
-        for (FaultHandle lossy : troubles) {
+                GroupFixture.joinNames(nodes) + " to respond after the start",
+                "no response in " + Durations.format(lenientTimeoutMs(NODE_START_TIMEOUT_MS)));
+        killedNodes.removeAll(nodes);
+        for (FaultHandle handle : faultHandles) {
             // Delay and drop faults are held by the sending node and are lost when its process exits.
-            if (nodes.stream().anyMatch(lossy.between()::contains)) {
-                healAll(lossy);
-                inject(lossy);
+            if (nodes.stream().anyMatch(handle.affectedNodes()::contains)) {
+                healWithRetries(handle);
+                applyFaults(handle);
             }
         }
-        say("start %s: ready after %s", GroupFixture.list(nodes), Durations.format(msSince(fromNs)));
+        logStep("start %s: ready after %s", GroupFixture.joinNames(nodes), Durations.format(msSince(startNs)));
     }
 
     /** Waits until every replica of every node knows its leader. */
-    public void joined() {
-        boolean joined = until(
+    public void awaitAllLeadersKnown() {
+        boolean known = awaitCondition(
                 () -> {
-                    Survey seen = look();
-                    return nodes().stream().allMatch(seen::joined);
+                    Survey survey = pollAllNodes();
+                    return nodes().stream().allMatch(survey::joined);
                 },
-                lenient(START_MS));
-        expect(joined, "a leader for every replica", "not within " + Durations.format(lenient(START_MS)));
+                lenientTimeoutMs(NODE_START_TIMEOUT_MS));
+        expect(
+                known,
+                "a leader for every replica",
+                "not within " + Durations.format(lenientTimeoutMs(NODE_START_TIMEOUT_MS)));
     }
 
-    public Set<String> dead() {
-        return Set.copyOf(dead);
+    public Set<String> killedNodes() {
+        return Set.copyOf(killedNodes);
     }
 
     // --- cleanup after a case ---
@@ -653,18 +664,18 @@ public final class TestContext {
      * Stops the workloads of the current test case, waits for the shared client's requests in flight, and closes the
      * clients that the case created.
      */
-    void stopLoads() {
-        atEnd.forEach(Runnable::run);
-        atEnd.clear();
-        until(() -> client.inFlight() == 0, 2 * lenient(CLIENT_MS));
+    void stopWorkloads() {
+        cleanupActions.forEach(Runnable::run);
+        cleanupActions.clear();
+        awaitCondition(() -> client.inFlight() == 0, 2 * lenientTimeoutMs(REQUEST_TIMEOUT_MS));
         clients.forEach(KvClient::close);
         clients.clear();
     }
 
     /** Clears the record of injected faults and killed nodes after the teardown has healed and restarted them. */
-    void forget() {
-        troubles.clear();
-        dead.clear();
+    void clearFaultState() {
+        faultHandles.clear();
+        killedNodes.clear();
     }
 
     public void close() {

@@ -8,7 +8,7 @@ import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Json;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.node.sim.FaultCoverage;
 import kvctl.node.sim.FaultCoverage.Operation;
@@ -20,8 +20,8 @@ import kvctl.sim.Fault;
  * coverage that it displays.
  */
 final class CoverageTable {
-    private static final int NAMED_MAX = 6;
-    private static final int ROW_WIDTH = FaultCoverage.FAULT_KINDS.stream()
+    private static final int MAX_LISTED_PAIRS = 6;
+    private static final int ROW_LABEL_WIDTH = FaultCoverage.FAULT_KINDS.stream()
             .mapToInt(fault -> fault.cliName().length())
             .max()
             .orElse(0);
@@ -38,19 +38,19 @@ final class CoverageTable {
     }
 
     /** Writes one output row for each pair of an operation and a fault. */
-    void rows(Shell shell) {
-        try (Rows rows = shell.rows(
+    void writeRows(Shell shell) {
+        try (RowWriter rows = shell.openRows(
                 "simulate-coverage", Column.text("operation"), Column.text("fault"), Column.number("seeds"))) {
             for (Operation operation : Operation.values()) {
                 for (Fault.Kind fault : FaultCoverage.FAULT_KINDS) {
-                    rows.row(operation.label(), fault.cliName(), coverage.overlapCount(operation, fault));
+                    rows.writeRow(operation.label(), fault.cliName(), coverage.overlapCount(operation, fault));
                 }
             }
         }
     }
 
     /** Writes a JSON array with one object for each pair of an operation and a fault. */
-    void json(Json json) {
+    void writeJson(Json json) {
         json.open('[');
         for (Operation operation : Operation.values()) {
             for (Fault.Kind fault : FaultCoverage.FAULT_KINDS) {
@@ -68,46 +68,47 @@ final class CoverageTable {
      * Prints the coverage as a matrix with a row per fault and a column per operation. The columns are split into two
      * tables so that they fit the width of a terminal.
      */
-    void matrix(Console console) {
-        console.line("");
-        console.line("The percentage of the " + String.format(Locale.ROOT, "%,d", coverage.runCount())
+    void printMatrix(Console console) {
+        console.println("");
+        console.println("The percentage of the " + String.format(Locale.ROOT, "%,d", coverage.runCount())
                 + " seeds in which an operation (column) ran while a fault (row) was active.");
         List<Operation> all = Arrays.asList(Operation.values());
-        int cut = all.indexOf(Operation.ELECTION);
-        part(console, all.subList(0, cut));
-        part(console, all.subList(cut, all.size()));
-        console.line("");
-        console.line(summary() + never());
+        int splitIndex = all.indexOf(Operation.ELECTION);
+        printColumns(console, all.subList(0, splitIndex));
+        printColumns(console, all.subList(splitIndex, all.size()));
+        console.println("");
+        console.println(summary() + formatUncoveredPairs());
     }
 
-    private void part(Console console, List<Operation> operations) {
-        console.line("");
-        StringBuilder head = new StringBuilder(" ".repeat(ROW_WIDTH));
+    private void printColumns(Console console, List<Operation> operations) {
+        console.println("");
+        StringBuilder header = new StringBuilder(" ".repeat(ROW_LABEL_WIDTH));
         for (Operation operation : operations) {
-            head.append(' ').append(right(operation.label(), width(operation)));
+            header.append(' ').append(alignRight(operation.label(), columnWidth(operation)));
         }
-        console.line(console.paint(Color.BOLD, head.toString()));
+        console.println(console.colorize(Color.BOLD, header.toString()));
         for (Fault.Kind fault : FaultCoverage.FAULT_KINDS) {
             StringBuilder line = new StringBuilder(fault.cliName());
-            line.append(" ".repeat(ROW_WIDTH - line.length()));
+            line.append(" ".repeat(ROW_LABEL_WIDTH - line.length()));
             for (Operation operation : operations) {
-                String cell = right(share(coverage.overlapCount(operation, fault)), width(operation));
-                boolean never = coverage.overlapCount(operation, fault) == 0;
-                line.append(' ').append(never ? console.paint(Color.YELLOW, cell) : cell);
+                String cell =
+                        alignRight(formatPercentage(coverage.overlapCount(operation, fault)), columnWidth(operation));
+                boolean uncovered = coverage.overlapCount(operation, fault) == 0;
+                line.append(' ').append(uncovered ? console.colorize(Color.YELLOW, cell) : cell);
             }
-            console.line(line.toString());
+            console.println(line.toString());
         }
     }
 
-    private static int width(Operation operation) {
+    private static int columnWidth(Operation operation) {
         return Math.max(4, operation.label().length());
     }
 
-    private static String right(String text, int width) {
+    private static String alignRight(String text, int width) {
         return " ".repeat(width - text.length()) + text;
     }
 
-    private String share(long seeds) {
+    private String formatPercentage(long seeds) {
         long percent = 100 * seeds / Math.max(1, coverage.runCount());
         return seeds == 0 ? "-" : percent == 0 ? "<1" : Long.toString(percent);
     }
@@ -116,7 +117,7 @@ final class CoverageTable {
      * Returns a suffix for the summary that lists the operation and fault pairs that never occurred together, or an
      * empty string if there are none or too many to list.
      */
-    private String never() {
+    private String formatUncoveredPairs() {
         List<String> names = new ArrayList<>();
         for (Operation operation : Operation.values()) {
             for (Fault.Kind fault : FaultCoverage.FAULT_KINDS) {
@@ -125,6 +126,6 @@ final class CoverageTable {
                 }
             }
         }
-        return names.isEmpty() || names.size() > NAMED_MAX ? "" : "; not seen yet: " + String.join(", ", names);
+        return names.isEmpty() || names.size() > MAX_LISTED_PAIRS ? "" : "; not seen yet: " + String.join(", ", names);
     }
 }

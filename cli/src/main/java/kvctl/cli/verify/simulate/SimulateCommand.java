@@ -43,11 +43,11 @@ import picocli.CommandLine.Option;
             "    kvctl simulate --seed 7341 --trace | less"
         })
 public final class SimulateCommand implements Callable<Integer> {
-    private static final Pattern RANGE = Pattern.compile("([0-9]{1,12})(?:\\.\\.([0-9]{1,12}))?");
-    private static final Pattern NUMBERS = Pattern.compile("[0-9]{1,6}(,[0-9]{1,6}){0,9999}");
+    private static final Pattern SEED_RANGE = Pattern.compile("([0-9]{1,12})(?:\\.\\.([0-9]{1,12}))?");
+    private static final Pattern FAULT_NUMBER_LIST = Pattern.compile("[0-9]{1,6}(,[0-9]{1,6}){0,9999}");
 
     /** The maximum number of simulation runs that are spent on shrinking the fault schedule of a failing seed. */
-    private static final int RUNS_MAX = 500;
+    private static final int MAX_SHRINK_RUNS = 500;
 
     private final Shell shell;
 
@@ -119,115 +119,115 @@ public final class SimulateCommand implements Callable<Integer> {
                     "Give either --trace or --shrink, not both.", "--shrink shows the command for the trace");
         }
         if (trace) {
-            return traced();
+            return runWithTrace();
         }
-        long first = seed != null ? seed : range(1);
-        long last = seed != null ? seed : range(2);
+        long first = seed != null ? seed : parseSeedBound(1);
+        long last = seed != null ? seed : parseSeedBound(2);
         if (last < first) {
             throw UserException.usage("--seeds must go up, for example 1..1000.", null);
         }
-        return run(first, last);
+        return runSeeds(first, last);
     }
 
-    private ClusterRun.Options options(long each) {
-        ClusterRun.Options all = ClusterRun.Options.of(each, size()).withTxn(txn);
-        return only == null ? all : all.withOnlyFaults(numbers());
+    private ClusterRun.Options optionsForSeed(long runSeed) {
+        ClusterRun.Options base = ClusterRun.Options.of(runSeed, clusterSize()).withTxn(txn);
+        return only == null ? base : base.withOnlyFaults(parseFaultNumbers());
     }
 
-    private List<Integer> numbers() {
+    private List<Integer> parseFaultNumbers() {
         if (seed == null) {
             throw UserException.usage("--only needs --seed N, because each seed numbers its own faults.", null);
         }
         if (only.equals("none")) {
             return List.of();
         }
-        if (!NUMBERS.matcher(only).matches()) {
+        if (!FAULT_NUMBER_LIST.matcher(only).matches()) {
             throw UserException.usage(
                     "'" + only + "' is not a list of fault numbers.", "write for example --only 2,17, or --only none");
         }
-        int known = ClusterRun.recordFaultSchedule(
-                        ClusterRun.Options.of(seed, size()).withTxn(txn))
+        int faultCount = ClusterRun.recordFaultSchedule(
+                        ClusterRun.Options.of(seed, clusterSize()).withTxn(txn))
                 .injectedFaults()
                 .size();
         List<Integer> numbers =
                 Arrays.stream(only.split(",")).map(Integer::valueOf).toList();
         for (int number : numbers) {
-            if (number < 1 || number > known) {
+            if (number < 1 || number > faultCount) {
                 throw UserException.usage(
-                        "Seed %d has %d faults; there is no fault %d.".formatted(seed, known, number),
-                        "kvctl simulate " + (txn ? "--txn " : "") + size().toCommandLineOptions() + "--seed " + seed
-                                + " --trace shows them");
+                        "Seed %d has %d faults; there is no fault %d.".formatted(seed, faultCount, number),
+                        "kvctl simulate " + (txn ? "--txn " : "")
+                                + clusterSize().toCommandLineOptions() + "--seed " + seed + " --trace shows them");
             }
         }
         return numbers;
     }
 
-    private ClusterSize size() {
+    private ClusterSize clusterSize() {
         return new ClusterSize(
-                within("--nodes", nodes, ClusterSize.MIN_NODES, ClusterSize.MAX_NODES),
-                within("--groups", groups, ClusterSize.MIN_GROUPS, ClusterSize.MAX_GROUPS));
+                requireInRange("--nodes", nodes, ClusterSize.MIN_NODES, ClusterSize.MAX_NODES),
+                requireInRange("--groups", groups, ClusterSize.MIN_GROUPS, ClusterSize.MAX_GROUPS));
     }
 
-    private static int within(String option, Integer number, int min, int max) {
+    private static int requireInRange(String option, Integer number, int min, int max) {
         if (number != null && (number < min || number > max)) {
             throw UserException.usage("%s must be from %d to %d, not %d.".formatted(option, min, max, number), null);
         }
         return number == null ? 0 : number;
     }
 
-    private long range(int end) {
+    private long parseSeedBound(int boundIndex) {
         String text = seeds == null ? "1..100" : seeds;
-        Matcher range = RANGE.matcher(text);
+        Matcher range = SEED_RANGE.matcher(text);
         if (!range.matches()) {
             throw UserException.usage("'" + text + "' is not a range of seeds.", "write for example 1..1000");
         }
-        return Long.parseLong(end == 2 && range.group(2) != null ? range.group(2) : range.group(1));
+        return Long.parseLong(boundIndex == 2 && range.group(2) != null ? range.group(2) : range.group(1));
     }
 
-    private int traced() {
+    private int runWithTrace() {
         if (seed == null || rows < 1) {
             throw UserException.usage(
                     seed == null ? "--trace needs --seed N." : "--rows must be 1 or more.",
                     "kvctl simulate --seed 7 --trace");
         }
-        ClusterRun.Options options = options(seed);
+        ClusterRun.Options options = optionsForSeed(seed);
         ClusterRun.recordFaultSchedule(options)
                 .injectedFaults()
-                .forEach(row -> shell.console().line(row.toString()));
-        shell.console().line("");
+                .forEach(row -> shell.console().println(row.toString()));
+        shell.console().println("");
         SeedResult outcome = ClusterRun.runWithTrace(options, rows);
         shell.console().print(outcome.trace());
         shell.console().flush();
-        shell.note(outcome.formatVerdict());
+        shell.printInfo(outcome.formatVerdict());
         return outcome.violation() == null ? 0 : ExitCode.VIOLATED.code();
     }
 
-    private int run(long first, long last) {
+    private int runSeeds(long first, long last) {
         SimulateResult result = new SimulateResult();
-        Progress progress = new Progress(shell);
+        SimulationProgress progress = new SimulationProgress(shell);
         long startNs = System.nanoTime();
         long shrinkingNs = 0;
         try (StopSignal stop = new StopSignal(shell)) {
-            for (long n = 0; n <= last - first && !stop.isAsked(); n++) {
-                ClusterRun.Options options = options(first + n);
+            for (long n = 0; n <= last - first && !stop.isStopRequested(); n++) {
+                ClusterRun.Options options = optionsForSeed(first + n);
                 SeedResult outcome = ClusterRun.run(options, result.coverage);
                 result.add(outcome);
                 if (outcome.violation() != null) {
-                    progress.say(outcome.formatReport());
-                    if (shrink && result.shortest == null) {
-                        long fromNs = System.nanoTime();
-                        result.shortest = ScheduleShrinker.shrink(options, RUNS_MAX, stop::isAsked);
-                        progress.say(result.shortest.report());
-                        shrinkingNs = System.nanoTime() - fromNs;
+                    progress.printMessage(outcome.formatReport());
+                    if (shrink && result.shrunkFailure == null) {
+                        long shrinkStartNs = System.nanoTime();
+                        result.shrunkFailure = ScheduleShrinker.shrink(options, MAX_SHRINK_RUNS, stop::isStopRequested);
+                        progress.printMessage(result.shrunkFailure.report());
+                        shrinkingNs = System.nanoTime() - shrinkStartNs;
                     }
                 }
-                progress.tell(result.progress(last - first + 1));
+                progress.update(result.formatProgress(last - first + 1));
             }
-            if (shrink && result.failed() == 0) {
-                shell.note("No seed failed, so there is nothing to shorten.");
+            if (shrink && result.failedCount() == 0) {
+                shell.printInfo("No seed failed, so there is nothing to shorten.");
             }
             result.write(shell, (System.nanoTime() - startNs - shrinkingNs) / 1_000_000, coverage);
-            return result.failed() > 0 ? ExitCode.VIOLATED.code() : stop.code();
+            return result.failedCount() > 0 ? ExitCode.VIOLATED.code() : stop.exitCode();
         }
     }
 }

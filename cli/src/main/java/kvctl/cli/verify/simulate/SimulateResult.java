@@ -5,7 +5,7 @@ import java.util.Locale;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.Json;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.node.sim.FaultCoverage;
 import kvctl.node.sim.ScheduleShrinker;
@@ -20,36 +20,36 @@ final class SimulateResult {
      * The minimized fault schedule of the first failing seed, or null if no seed failed or {@code --shrink} was not
      * given.
      */
-    ScheduleShrinker shortest;
+    ScheduleShrinker shrunkFailure;
 
-    private long seeds;
-    private long failed;
+    private long seedCount;
+    private long failedCount;
     private long events;
     private long simulatedMs;
-    private long firstFailed = -1;
+    private long firstFailedSeed = -1;
 
     void add(SeedResult outcome) {
-        seeds++;
+        seedCount++;
         events += outcome.events();
         simulatedMs += outcome.simulatedMs();
         if (outcome.violation() != null) {
-            failed++;
-            firstFailed = firstFailed < 0 ? outcome.seed() : firstFailed;
+            failedCount++;
+            firstFailedSeed = firstFailedSeed < 0 ? outcome.seed() : firstFailedSeed;
         }
     }
 
-    long failed() {
-        return failed;
+    long failedCount() {
+        return failedCount;
     }
 
     /** Returns a one-line progress report. */
-    String progress(long ofSeeds) {
+    String formatProgress(long totalSeeds) {
         return String.format(
                 Locale.ROOT,
                 "%,d of %,d seeds, %d failed; %.1f h simulated; %s",
-                seeds,
-                ofSeeds,
-                failed,
+                seedCount,
+                totalSeeds,
+                failedCount,
                 simulatedMs / 3.6e6,
                 new CoverageTable(coverage).summary());
     }
@@ -59,97 +59,98 @@ final class SimulateResult {
      *
      * @param showCoverage whether to show the coverage of each pair of an operation and a fault
      */
-    void write(Shell shell, long realMs, boolean pairs) {
-        boolean table = shell.writesTable();
-        CoverageTable covered = new CoverageTable(coverage);
+    void write(Shell shell, long realMs, boolean showCoverage) {
+        boolean table = shell.isTableOutput();
+        CoverageTable coverageTable = new CoverageTable(coverage);
         if (shell.settings().format() == Format.JSON) {
-            shell.console().line(json(realMs, covered));
+            shell.console().println(toJson(realMs, coverageTable));
         } else if (table) {
-            row(shell, realMs, false);
-            if (pairs) {
-                covered.matrix(shell.console());
+            writeSummaryRow(shell, realMs, false);
+            if (showCoverage) {
+                coverageTable.printMatrix(shell.console());
             } else {
-                shell.console().line(covered.summary());
+                shell.console().println(coverageTable.summary());
             }
-        } else if (pairs) {
-            shell.note("%d seeds, %d failed; %s".formatted(seeds, failed, covered.summary()));
-            covered.rows(shell);
+        } else if (showCoverage) {
+            shell.printInfo("%d seeds, %d failed; %s".formatted(seedCount, failedCount, coverageTable.summary()));
+            coverageTable.writeRows(shell);
         } else {
-            row(shell, realMs, true);
+            writeSummaryRow(shell, realMs, true);
         }
         shell.console().flush();
     }
 
-    private long ratio(long realMs) {
+    private long speedupOverRealTime(long realMs) {
         return simulatedMs / Math.max(1, realMs);
     }
 
-    private Object firstFailed() {
-        return firstFailed < 0 ? null : (Object) firstFailed;
+    private Object firstFailedSeedOrNull() {
+        return firstFailedSeed < 0 ? null : (Object) firstFailedSeed;
     }
 
-    private void row(Shell shell, long realMs, boolean withPairs) {
-        Column[] some = {
+    private void writeSummaryRow(Shell shell, long realMs, boolean includePairCounts) {
+        Column[] baseColumns = {
             Column.number("seeds"),
             Column.number("failed"),
             Column.number("events"),
-            Column.ms("simulated_ms", "SIMULATED"),
-            Column.ms("real_ms", "REAL"),
+            Column.durationMs("simulated_ms", "SIMULATED"),
+            Column.durationMs("real_ms", "REAL"),
             Column.number("ratio"),
             Column.number("first_failed")
         };
-        Column[] all = Arrays.copyOf(some, some.length + (withPairs ? 2 : 0));
-        if (withPairs) {
-            all[some.length] = Column.number("pairs_covered");
-            all[some.length + 1] = Column.number("pairs");
+        Column[] columns = Arrays.copyOf(baseColumns, baseColumns.length + (includePairCounts ? 2 : 0));
+        if (includePairCounts) {
+            columns[baseColumns.length] = Column.number("pairs_covered");
+            columns[baseColumns.length + 1] = Column.number("pairs");
         }
-        try (Rows result = shell.row("simulate", all)) {
-            result.row(
-                    seeds,
-                    failed,
+        try (RowWriter result = shell.openSingleRow("simulate", columns)) {
+            result.writeRow(
+                    seedCount,
+                    failedCount,
                     events,
                     simulatedMs,
                     realMs,
-                    ratio(realMs),
-                    firstFailed(),
+                    speedupOverRealTime(realMs),
+                    firstFailedSeedOrNull(),
                     coverage.coveredPairs(),
                     FaultCoverage.totalPairs());
         }
     }
 
-    private String json(long realMs, CoverageTable covered) {
+    private String toJson(long realMs, CoverageTable coverageTable) {
         Json json = new Json().open('{').name("schema").text("kvctl/simulate/1");
         json.name("seeds")
-                .number(seeds)
+                .number(seedCount)
                 .name("failed")
-                .number(failed)
+                .number(failedCount)
                 .name("events")
                 .number(events);
         json.name("simulated_ms").number(simulatedMs).name("real_ms").number(realMs);
-        json.name("ratio").number(ratio(realMs)).name("first_failed");
-        if (firstFailed < 0) {
+        json.name("ratio").number(speedupOverRealTime(realMs)).name("first_failed");
+        if (firstFailedSeed < 0) {
             json.text(null);
         } else {
-            json.number(firstFailed);
+            json.number(firstFailedSeed);
         }
         json.name("pairs_covered").number(coverage.coveredPairs()).name("pairs").number(FaultCoverage.totalPairs());
         json.name("coverage");
-        covered.json(json);
-        if (shortest != null) {
-            shortest(json.name("shortest"));
+        coverageTable.writeJson(json);
+        if (shrunkFailure != null) {
+            writeShrunkFailure(json.name("shortest"));
         }
         return json.close('}').toString();
     }
 
-    private void shortest(Json json) {
-        json.open('{').name("seed").number(shortest.outcome().seed());
-        json.name("of").number(shortest.originalFaultCount()).name("runs").number(shortest.runs());
-        json.name("minimal").bool(shortest.isMinimal());
-        json.name("broken").text(shortest.outcome().violation().getMessage());
+    private void writeShrunkFailure(Json json) {
+        json.open('{').name("seed").number(shrunkFailure.outcome().seed());
+        json.name("of").number(shrunkFailure.originalFaultCount()).name("runs").number(shrunkFailure.runs());
+        json.name("minimal").bool(shrunkFailure.isMinimal());
+        json.name("broken").text(shrunkFailure.outcome().violation().getMessage());
         json.name("again")
-                .text(shortest.outcome().rerunCommand() + shortest.outcome().seed());
+                .text(shrunkFailure.outcome().rerunCommand()
+                        + shrunkFailure.outcome().seed());
         json.name("faults").open('[');
-        for (FaultSchedule.InjectedFault row : shortest.faults()) {
+        for (FaultSchedule.InjectedFault row : shrunkFailure.faults()) {
             json.open('{').name("number").number(row.number());
             json.name("fault").text(row.kind().cliName()).name("text").text(row.description());
             if (row.atUs() != FaultSchedule.ALWAYS) {

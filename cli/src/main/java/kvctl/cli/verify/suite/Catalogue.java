@@ -10,7 +10,7 @@ import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.text.UserException;
 
@@ -20,8 +20,9 @@ import kvctl.text.UserException;
  * ({@code TestReElection3A}). Matching is case-insensitive.
  */
 public final class Catalogue {
-    private static final int NEAREST = 3;
-    private static final Pattern GO_TEST = Pattern.compile("(?:Test)?(\\w+?)(\\d[A-D])?", Pattern.CASE_INSENSITIVE);
+    private static final int MAX_SUBSTRING_SUGGESTIONS = 3;
+    private static final Pattern GO_TEST_NAME =
+            Pattern.compile("(?:Test)?(\\w+?)(\\d[A-D])?", Pattern.CASE_INSENSITIVE);
 
     private Catalogue() {}
 
@@ -44,23 +45,23 @@ public final class Catalogue {
      *
      * @throws UserException with the usage exit code if a selector matches no case
      */
-    public static List<Scenario> find(List<String> words) {
+    public static List<Scenario> find(List<String> selectors) {
         List<Scenario> all = all();
         Set<Scenario> found = new LinkedHashSet<>();
-        for (String word : words) {
-            List<Scenario> meant = all.stream()
-                    .filter(each -> word.equalsIgnoreCase(each.name())
-                            || word.equalsIgnoreCase(each.fullName())
-                            || word.equalsIgnoreCase(each.suite().word())
-                            || word.equalsIgnoreCase(each.part()))
+        for (String selector : selectors) {
+            List<Scenario> matches = all.stream()
+                    .filter(each -> selector.equalsIgnoreCase(each.name())
+                            || selector.equalsIgnoreCase(each.fullName())
+                            || selector.equalsIgnoreCase(each.suite().label())
+                            || selector.equalsIgnoreCase(each.part()))
                     .toList();
-            if (meant.isEmpty()) {
-                meant = ofCourse(word, all);
+            if (matches.isEmpty()) {
+                matches = findByGoTestName(selector, all);
             }
-            if (meant.isEmpty()) {
-                throw unknown(word, all);
+            if (matches.isEmpty()) {
+                throw unknownCaseError(selector, all);
             }
-            found.addAll(meant);
+            found.addAll(matches);
         }
         return List.copyOf(found);
     }
@@ -69,53 +70,53 @@ public final class Catalogue {
      * Returns the cases that match a Go test name such as {@code TestReElection3A}. The course has renumbered its labs
      * over the years, so a lab suffix that matches no case of that name is ignored.
      */
-    private static List<Scenario> ofCourse(String word, List<Scenario> all) {
-        Matcher test = GO_TEST.matcher(word);
-        if (!test.matches()) {
+    private static List<Scenario> findByGoTestName(String selector, List<Scenario> all) {
+        Matcher matcher = GO_TEST_NAME.matcher(selector);
+        if (!matcher.matches()) {
             return List.of();
         }
         List<Scenario> named = all.stream()
-                .filter(each -> test.group(1).equalsIgnoreCase(each.name().replaceFirst("^Test", "")))
+                .filter(each -> matcher.group(1).equalsIgnoreCase(each.name().replaceFirst("^Test", "")))
                 .toList();
         List<Scenario> exact = named.stream()
-                .filter(each -> each.part() != null && each.part().equalsIgnoreCase(test.group(2)))
+                .filter(each -> each.part() != null && each.part().equalsIgnoreCase(matcher.group(2)))
                 .toList();
         return exact.isEmpty() ? named : exact;
     }
 
-    private static UserException unknown(String word, List<Scenario> all) {
+    private static UserException unknownCaseError(String selector, List<Scenario> all) {
         TreeMap<String, String> names = new TreeMap<>();
         for (Scenario each : all) {
             for (String name :
-                    List.of(each.name(), each.fullName(), each.suite().word())) {
+                    List.of(each.name(), each.fullName(), each.suite().label())) {
                 names.put(name.toLowerCase(Locale.ROOT), name);
             }
         }
-        List<String> near = new ArrayList<>();
-        Matcher test = GO_TEST.matcher(word);
-        String lower = (test.matches() ? test.group(1) : word).toLowerCase(Locale.ROOT);
+        List<String> suggestions = new ArrayList<>();
+        Matcher matcher = GO_TEST_NAME.matcher(selector);
+        String lower = (matcher.matches() ? matcher.group(1) : selector).toLowerCase(Locale.ROOT);
         names.keySet().stream()
                 .filter(name -> lower.length() > 3 && name.contains(lower) && name.indexOf('/') < 0)
-                .limit(NEAREST)
-                .forEach(name -> near.add(names.get(name)));
-        String nearest = Words.nearest(lower, names.keySet());
-        if (nearest != null && !near.contains(names.get(nearest))) {
-            near.add(0, names.get(nearest));
+                .limit(MAX_SUBSTRING_SUGGESTIONS)
+                .forEach(name -> suggestions.add(names.get(name)));
+        String nearest = CliText.findClosest(lower, names.keySet());
+        if (nearest != null && !suggestions.contains(names.get(nearest))) {
+            suggestions.add(0, names.get(nearest));
         }
         return UserException.usage(
-                "There is no case '" + word + "'."
-                        + (near.isEmpty() ? "" : " Did you mean '" + String.join("', '", near) + "'?"),
+                "There is no case '" + selector + "'."
+                        + (suggestions.isEmpty() ? "" : " Did you mean '" + String.join("', '", suggestions) + "'?"),
                 "kvctl verify --list");
     }
 
     /** Supplies suite and case names for shell completion. */
-    public static final class Names implements Iterable<String> {
+    public static final class CompletionCandidates implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
             return Stream.concat(
-                            all().stream().map(each -> each.suite().word()).distinct(),
+                            all().stream().map(each -> each.suite().label()).distinct(),
                             all().stream()
-                                    .filter(Scenario::isReal)
+                                    .filter(Scenario::isRunnable)
                                     .map(Scenario::name)
                                     .distinct())
                     .iterator();

@@ -6,10 +6,10 @@ import kvctl.cli.core.shell.StopSignal;
 import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.CaseMetrics;
 import kvctl.cli.verify.harness.CaseOutcome;
+import kvctl.cli.verify.harness.CaseSkippedException;
 import kvctl.cli.verify.harness.Failed;
 import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
-import kvctl.cli.verify.harness.Skipped;
 import kvctl.cli.verify.harness.Teardown;
 import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.KvException;
@@ -22,103 +22,105 @@ import kvctl.text.UserException;
  */
 final class CatalogueRun {
     private final Shell shell;
-    private final TestContext lab;
-    private final CaseLog journal;
-    private final RunListener report;
+    private final TestContext context;
+    private final CaseLog caseLog;
+    private final RunListener listener;
     private final StopSignal stop;
-    private final Teardown tidy;
-    private boolean violated;
-    private boolean hurried;
-    private RuntimeException untidy;
+    private final Teardown teardown;
+    private boolean safetyViolated;
+    private boolean teardownInterrupted;
+    private RuntimeException teardownFailure;
 
     /**
      * Creates a run and locks the cluster for it.
      *
      * @throws Failed if the cluster cannot be used
      */
-    CatalogueRun(Shell shell, TestContext lab, CaseLog journal, RunListener report, StopSignal stop) {
+    CatalogueRun(Shell shell, TestContext context, CaseLog caseLog, RunListener listener, StopSignal stop) {
         this.shell = shell;
-        this.lab = lab;
-        this.journal = journal;
-        this.report = report;
+        this.context = context;
+        this.caseLog = caseLog;
+        this.listener = listener;
         this.stop = stop;
-        this.tidy = new Teardown(lab);
+        this.teardown = new Teardown(context);
     }
 
     /**
      * Runs the given test cases until all are finished, the user interrupts the run, or the cluster cannot be restored.
      */
-    void run(List<Scenario> chosen, Requirements.Stage stage) {
-        String[] left = {null};
+    void run(List<Scenario> scenarios, Requirements.ClusterCapabilities capabilities) {
+        String[] warning = {null};
         try {
-            for (Scenario scenario : chosen) {
-                if (stop.isAsked() || hurried || untidy != null) {
+            for (Scenario scenario : scenarios) {
+                if (stop.isStopRequested() || teardownInterrupted || teardownFailure != null) {
                     break;
                 }
-                String missing = scenario.isReal() ? scenario.needs().missing(stage) : "simulated";
-                if (missing == null) {
-                    done(scenario);
+                String skipReason = scenario.isRunnable()
+                        ? scenario.requirements().findUnmetRequirement(capabilities)
+                        : "simulated";
+                if (skipReason == null) {
+                    runCase(scenario);
                 } else {
-                    report.end(new CaseOutcome(
-                            scenario, CaseOutcome.Kind.SKIP, 0, new CaseMetrics(), List.of(), null, missing));
+                    listener.onCaseFinished(new CaseOutcome(
+                            scenario, CaseOutcome.Verdict.SKIP, 0, new CaseMetrics(), List.of(), null, skipReason));
                 }
             }
         } finally {
-            tidyUp(() -> left[0] = tidy.afterAll());
+            runTeardown(() -> warning[0] = teardown.afterAll());
         }
-        if (left[0] != null) {
-            report.say(left[0]);
+        if (warning[0] != null) {
+            listener.printMessage(warning[0]);
         }
     }
 
-    private void done(Scenario scenario) {
+    private void runCase(Scenario scenario) {
         try {
-            report.begin(scenario);
-            lab.begin(scenario);
-            CaseOutcome outcome = outcome(scenario);
-            violated |= outcome.failure() != null && outcome.failure().violated();
-            report.end(outcome);
-            if (stop.isAsked()) {
-                shell.note("Interrupted. Repairing the cluster first; press Ctrl-C again to leave it broken.");
+            listener.onCaseStarted(scenario);
+            context.startCase(scenario);
+            CaseOutcome outcome = executeBody(scenario);
+            safetyViolated |= outcome.failure() != null && outcome.failure().isSafetyViolation();
+            listener.onCaseFinished(outcome);
+            if (stop.isStopRequested()) {
+                shell.printInfo("Interrupted. Repairing the cluster first; press Ctrl-C again to leave it broken.");
             }
         } finally {
-            tidyUp(tidy::afterCase);
+            runTeardown(teardown::afterCase);
         }
     }
 
-    private CaseOutcome outcome(Scenario scenario) {
+    private CaseOutcome executeBody(Scenario scenario) {
         Failed failure = null;
         String reason = null;
         try {
-            scenario.body().run(lab);
+            scenario.body().run(context);
         } catch (Failed e) {
             failure = e;
-        } catch (Skipped e) {
+        } catch (CaseSkippedException e) {
             reason = e.getMessage();
         } catch (KvException e) {
             failure = new Failed("an answer", e.getMessage(), "kvctl status", false);
         }
-        CaseOutcome.Kind kind = failure != null
-                ? CaseOutcome.Kind.FAIL
-                : reason != null ? CaseOutcome.Kind.SKIP : CaseOutcome.Kind.PASS;
+        CaseOutcome.Verdict kind = failure != null
+                ? CaseOutcome.Verdict.FAIL
+                : reason != null ? CaseOutcome.Verdict.SKIP : CaseOutcome.Verdict.PASS;
         return new CaseOutcome(
-                scenario, kind, journal.elapsedMs(), journal.figures(), journal.steps(), failure, reason);
+                scenario, kind, caseLog.elapsedMs(), caseLog.metrics(), caseLog.steps(), failure, reason);
     }
 
     /**
      * Runs a teardown step and stores its exception instead of throwing it, so that it neither hides the failure of the
      * test case nor suppresses the summary.
      */
-    private void tidyUp(Runnable tidying) {
-        if (hurried) {
+    private void runTeardown(Runnable step) {
+        if (teardownInterrupted) {
             return;
         }
         try {
-            tidying.run();
-        } catch (Skipped e) {
-            hurried = true;
+            step.run();
+        } catch (CaseSkippedException e) {
+            teardownInterrupted = true;
         } catch (RuntimeException e) {
-            untidy = untidy == null ? e : untidy;
+            teardownFailure = teardownFailure == null ? e : teardownFailure;
         }
     }
 
@@ -127,22 +129,24 @@ final class CatalogueRun {
      *
      * @throws UserException if the cluster was not restored
      */
-    int code() {
-        if (hurried || untidy != null) {
+    int exitCode() {
+        if (teardownInterrupted || teardownFailure != null) {
             throw new UserException(
-                    violated ? ExitCode.VIOLATED : hurried ? ExitCode.INTERRUPTED : ExitCode.EXPECTATION,
-                    hurried
+                    safetyViolated
+                            ? ExitCode.VIOLATED
+                            : teardownInterrupted ? ExitCode.INTERRUPTED : ExitCode.EXPECTATION,
+                    teardownInterrupted
                             ? "Interrupted while the cluster was being repaired: it may still be broken."
-                            : "The cluster could not be repaired: " + untidy.getMessage() + ".",
-                    "kvctl heal; kvctl start all; kvctl query; kvctl delete " + Teardown.MARK,
-                    untidy);
-        } else if (violated) {
+                            : "The cluster could not be repaired: " + teardownFailure.getMessage() + ".",
+                    "kvctl heal; kvctl start all; kvctl query; kvctl delete " + Teardown.LOCK_KEY,
+                    teardownFailure);
+        } else if (safetyViolated) {
             return ExitCode.VIOLATED.code();
-        } else if (report.count(CaseOutcome.Kind.FAIL) > 0) {
+        } else if (listener.countOutcomes(CaseOutcome.Verdict.FAIL) > 0) {
             return ExitCode.EXPECTATION.code();
-        } else if (stop.isAsked()) {
-            return stop.code();
+        } else if (stop.isStopRequested()) {
+            return stop.exitCode();
         }
-        return report.count(CaseOutcome.Kind.PASS) == 0 ? ExitCode.UNDECIDED.code() : ExitCode.OK.code();
+        return listener.countOutcomes(CaseOutcome.Verdict.PASS) == 0 ? ExitCode.UNDECIDED.code() : ExitCode.OK.code();
     }
 }

@@ -5,10 +5,10 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.Supplier;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignal;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.TestContext;
@@ -36,15 +36,15 @@ import picocli.CommandLine.Parameters;
         })
 public final class DemoCommand implements Callable<Integer> {
     /** The factor by which time limits are extended, so that a demo does not fail just because the machine is busy. */
-    private static final double PATIENCE = 6;
+    private static final double TIMEOUT_FACTOR = 6;
 
     private final Shell shell;
-    private final Supplier<SystemUnderTest> subject;
+    private final Supplier<SystemUnderTest> clusterOpener;
 
     @Parameters(
             arity = "0..1",
             paramLabel = "NAME",
-            completionCandidates = Names.class,
+            completionCandidates = CompletionCandidates.class,
             description = "stale, lost-write or lease.")
     private String name;
 
@@ -53,28 +53,28 @@ public final class DemoCommand implements Callable<Integer> {
      *
      * @param clusterOpener opens the cluster on which the demo runs
      */
-    public DemoCommand(Shell shell, Supplier<SystemUnderTest> subject) {
+    public DemoCommand(Shell shell, Supplier<SystemUnderTest> clusterOpener) {
         this.shell = shell;
-        this.subject = subject;
+        this.clusterOpener = clusterOpener;
     }
 
     @Override
     public Integer call() {
         if (name == null) {
-            try (Rows rows = shell.rows("demo-list", Column.text("name"), Column.text("what"))) {
+            try (RowWriter rows = shell.openRows("demo-list", Column.text("name"), Column.text("what"))) {
                 Demos.all()
-                        .forEach(demo ->
-                                rows.row(demo.scenario().name(), demo.scenario().what()));
+                        .forEach(demo -> rows.writeRow(
+                                demo.scenario().name(), demo.scenario().description()));
             }
             return 0;
         }
         Demos.Demo demo = Demos.all().stream()
                 .filter(each -> each.scenario().name().equals(name))
                 .findFirst()
-                .orElseThrow(this::unknown);
+                .orElseThrow(this::unknownDemoError);
         try (StopSignal stop = new StopSignal(shell);
-                SystemUnderTest cluster = subject.get()) {
-            VerifyCommand.requireSound(shell, "A demo");
+                SystemUnderTest cluster = clusterOpener.get()) {
+            VerifyCommand.requireHealthyCluster(shell, "A demo");
             try (DemoReport report = new DemoReport(shell)) {
                 return run(demo, cluster, report, stop);
             }
@@ -82,37 +82,37 @@ public final class DemoCommand implements Callable<Integer> {
     }
 
     private int run(Demos.Demo demo, SystemUnderTest cluster, DemoReport report, StopSignal stop) {
-        CaseLog journal = new CaseLog(report::step, System::nanoTime);
-        TestContext lab = new TestContext(
-                cluster.running(),
-                journal,
-                new TestContext.Options(System.currentTimeMillis(), 0, false, PATIENCE),
-                stop::isAsked);
+        CaseLog caseLog = new CaseLog(report::onStep, System::nanoTime);
+        TestContext context = new TestContext(
+                cluster.runningCluster(),
+                caseLog,
+                new TestContext.Options(System.currentTimeMillis(), 0, false, TIMEOUT_FACTOR),
+                stop::isStopRequested);
         try {
-            Requirements.Stage stage = VerifyCommand.stage(cluster, lab);
-            CatalogueRun run = VerifyCommand.begun(shell, lab, journal, report, stop);
-            run.run(List.of(demo.scenario()), stage);
-            int code = run.code();
+            Requirements.ClusterCapabilities capabilities = VerifyCommand.detectCapabilities(cluster, context);
+            CatalogueRun run = VerifyCommand.startRun(shell, context, caseLog, report, stop);
+            run.run(List.of(demo.scenario()), capabilities);
+            int code = run.exitCode();
             if (code == ExitCode.OK.code()) {
-                report.say(demo.moral());
+                report.printMessage(demo.conclusion());
             }
             return code == ExitCode.UNDECIDED.code() ? ExitCode.EXPECTATION.code() : code;
         } finally {
-            lab.close();
+            context.close();
         }
     }
 
-    private UserException unknown() {
+    private UserException unknownDemoError() {
         List<String> names =
                 Demos.all().stream().map(each -> each.scenario().name()).toList();
-        String near = Words.nearest(name, names);
+        String suggestion = CliText.findClosest(name, names);
         return UserException.usage(
-                "There is no demo '" + name + "'." + (near == null ? "" : " Did you mean '" + near + "'?"),
+                "There is no demo '" + name + "'." + (suggestion == null ? "" : " Did you mean '" + suggestion + "'?"),
                 "kvctl demo");
     }
 
     /** Supplies demo names for shell completion. */
-    static final class Names implements Iterable<String> {
+    static final class CompletionCandidates implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
             return Demos.all().stream().map(each -> each.scenario().name()).iterator();

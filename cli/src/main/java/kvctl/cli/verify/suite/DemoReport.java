@@ -6,7 +6,7 @@ import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.verify.harness.CaseOutcome;
 import kvctl.cli.verify.harness.Scenario;
@@ -18,68 +18,71 @@ import kvctl.cli.verify.harness.Scenario;
 final class DemoReport implements RunListener, AutoCloseable {
     private final Shell shell;
     private final Console console;
-    private final Rows rows;
-    private final boolean withSteps;
+    private final RowWriter rows;
+    private final boolean includeSteps;
     private CaseOutcome outcome;
 
     DemoReport(Shell shell) {
         this.shell = shell;
         this.console = shell.console();
         Format format = shell.settings().format();
-        this.withSteps = format == Format.JSON || format == Format.NDJSON;
-        List<Column> columns = new ArrayList<>(
-                List.of(Column.text("name"), Column.flag("shown"), Column.ms("ms", "TIME"), Column.text("reason")));
-        if (withSteps) {
+        this.includeSteps = format == Format.JSON || format == Format.NDJSON;
+        List<Column> columns = new ArrayList<>(List.of(
+                Column.text("name"), Column.flag("shown"), Column.durationMs("ms", "TIME"), Column.text("reason")));
+        if (includeSteps) {
             columns.add(Column.text("steps"));
         }
         boolean asText = format == Format.AUTO && console.outIsTty();
-        this.rows = asText ? null : shell.row("demo", columns.toArray(Column[]::new));
+        this.rows = asText ? null : shell.openSingleRow("demo", columns.toArray(Column[]::new));
     }
 
     @Override
-    public void begin(Scenario scenario) {
-        say(console.paint(Color.BOLD, scenario.name()) + ": " + scenario.what());
+    public void onCaseStarted(Scenario scenario) {
+        printMessage(console.colorize(Color.BOLD, scenario.name()) + ": " + scenario.description());
     }
 
-    void step(String step) {
-        int at = step.indexOf(" s  ") + 4;
-        say(rows == null ? console.paint(Color.DIM, step.substring(0, at)) + step.substring(at) : step);
+    void onStep(String step) {
+        int timestampEnd = step.indexOf(" s  ") + 4;
+        printMessage(
+                rows == null
+                        ? console.colorize(Color.DIM, step.substring(0, timestampEnd)) + step.substring(timestampEnd)
+                        : step);
     }
 
     @Override
-    public void end(CaseOutcome ended) {
-        outcome = ended;
-        if (reason() != null) {
-            say(console.paint(Color.RED, "Not shown: ") + reason() + ".");
+    public void onCaseFinished(CaseOutcome result) {
+        outcome = result;
+        if (failureReason() != null) {
+            printMessage(console.colorize(Color.RED, "Not shown: ") + failureReason() + ".");
         }
         if (rows != null) {
             List<Object> cells = new ArrayList<>();
-            cells.add(ended.scenario().name());
-            cells.add(ended.kind() == CaseOutcome.Kind.PASS);
-            cells.add(ended.ms());
-            cells.add(reason());
-            if (withSteps) {
-                cells.add(ended.steps());
+            cells.add(result.scenario().name());
+            cells.add(result.kind() == CaseOutcome.Verdict.PASS);
+            cells.add(result.durationMs());
+            cells.add(failureReason());
+            if (includeSteps) {
+                cells.add(result.steps());
             }
-            rows.row(cells.toArray());
+            rows.writeRow(cells.toArray());
         }
     }
 
-    private String reason() {
-        return outcome.failure() != null ? outcome.failure().getMessage() : outcome.reason();
+    private String failureReason() {
+        return outcome.failure() != null ? outcome.failure().getMessage() : outcome.skipReason();
     }
 
     @Override
-    public void say(String text) {
+    public void printMessage(String text) {
         if (rows == null) {
-            console.line(text);
+            console.println(text);
         } else {
-            shell.note(text);
+            shell.printInfo(text);
         }
     }
 
     @Override
-    public long count(CaseOutcome.Kind kind) {
+    public long countOutcomes(CaseOutcome.Verdict kind) {
         return outcome != null && outcome.kind() == kind ? 1 : 0;
     }
 

@@ -1,7 +1,7 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Requirements.Power.FAULTS;
-import static kvctl.cli.verify.harness.Requirements.Power.KILLS;
+import static kvctl.cli.verify.harness.Requirements.Capability.FAULTS;
+import static kvctl.cli.verify.harness.Requirements.Capability.KILLS;
 
 import java.util.EnumSet;
 import java.util.List;
@@ -9,16 +9,16 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import kvctl.cli.verify.harness.Appends;
-import kvctl.cli.verify.harness.CaseLoad;
+import kvctl.cli.verify.harness.AppendWorkload;
+import kvctl.cli.verify.harness.CaseWorkload;
 import kvctl.cli.verify.harness.FaultHandle;
 import kvctl.cli.verify.harness.GroupFixture;
-import kvctl.cli.verify.harness.RandomKeys;
+import kvctl.cli.verify.harness.RandomKeyWorkload;
 import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
 import kvctl.cli.verify.harness.TestContext;
-import kvctl.cli.verify.workload.CheckLoad;
+import kvctl.cli.verify.workload.CheckWorkload;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 
@@ -27,22 +27,22 @@ import kvctl.client.Result;
  * under different combinations of faults, and a few have their own implementation.
  */
 public final class KvRaftCases {
-    private static final long SPEED_MS = 33_300;
-    private static final long CLIENT_MS = 10_000;
-    private static final int RANDOM_KEYS = 15;
+    private static final long SPEED_LIMIT_MS = 33_300;
+    private static final long REQUEST_TIMEOUT_MS = 10_000;
+    private static final int RANDOM_KEY_COUNT = 15;
 
     /**
      * The minimum average number of responses per client for a round to be meaningful. On a slow machine, the workload
      * keeps running until it reaches this number.
      */
-    private static final int LEAST = 5;
+    private static final int MIN_RESPONSES_PER_CLIENT = 5;
 
-    private static final long LEAST_MS = 60_000;
+    private static final long MIN_RESPONSES_TIMEOUT_MS = 60_000;
 
     private KvRaftCases() {}
 
     /** A fault or variation under which the generic workload runs. */
-    private enum With {
+    private enum Condition {
         /** Messages are delayed and dropped, including those of the clients. */
         UNRELIABLE,
         /** All members of the group are killed and restarted after each round of the workload. */
@@ -56,237 +56,265 @@ public final class KvRaftCases {
     }
 
     static List<Scenario> all() {
-        return Stream.of(Scenario.part("4B", withoutSnapshots()), Scenario.part("4C", withSnapshots()))
+        return Stream.of(
+                        Scenario.assignToPart("4B", casesWithoutSnapshots()),
+                        Scenario.assignToPart("4C", casesWithSnapshots()))
                 .flatMap(List::stream)
                 .toList();
     }
 
-    private static List<Scenario> withoutSnapshots() {
+    private static List<Scenario> casesWithoutSnapshots() {
         return List.of(
-                load("Basic", 1, 5),
-                load("Speed", Requirements.of(3), "1,000 writes, one after the other", KvRaftCases::speed),
-                load("Concurrent", 5, 5),
-                load("Unreliable", 5, 5, With.UNRELIABLE),
-                load(
+                createCase("Basic", 1, 5),
+                createCase("Speed", Requirements.of(3), "1,000 writes, one after the other", KvRaftCases::testSpeed),
+                createCase("Concurrent", 5, 5),
+                createCase("Unreliable", 5, 5, Condition.UNRELIABLE),
+                createCase(
                         "UnreliableOneKey",
                         Requirements.of(3, FAULTS),
                         "five clients append to one key",
-                        KvRaftCases::oneKey),
-                load(
+                        KvRaftCases::testUnreliableOneKey),
+                createCase(
                         "OnePartition",
                         Requirements.of(5, FAULTS),
                         "a minority accepts no writes until reconnected",
-                        KvRaftCases::onePartition),
-                load("ManyPartitionsOneClient", 1, 5, With.PARTITION),
-                load("ManyPartitionsManyClients", 5, 5, With.PARTITION),
-                load("PersistOneClient", 1, 5, With.RESTART),
-                load("PersistConcurrent", 5, 5, With.RESTART),
-                load("PersistConcurrentUnreliable", 5, 5, With.UNRELIABLE, With.RESTART),
-                load("PersistPartition", 5, 5, With.RESTART, With.PARTITION),
-                load("PersistPartitionUnreliable", 5, 5, With.UNRELIABLE, With.RESTART, With.PARTITION),
-                load(
+                        KvRaftCases::testOnePartition),
+                createCase("ManyPartitionsOneClient", 1, 5, Condition.PARTITION),
+                createCase("ManyPartitionsManyClients", 5, 5, Condition.PARTITION),
+                createCase("PersistOneClient", 1, 5, Condition.RESTART),
+                createCase("PersistConcurrent", 5, 5, Condition.RESTART),
+                createCase("PersistConcurrentUnreliable", 5, 5, Condition.UNRELIABLE, Condition.RESTART),
+                createCase("PersistPartition", 5, 5, Condition.RESTART, Condition.PARTITION),
+                createCase(
+                        "PersistPartitionUnreliable",
+                        5,
+                        5,
+                        Condition.UNRELIABLE,
+                        Condition.RESTART,
+                        Condition.PARTITION),
+                createCase(
                         "PersistPartitionUnreliableLinearizable",
                         15,
                         7,
-                        With.UNRELIABLE,
-                        With.RESTART,
-                        With.PARTITION,
-                        With.RANDOM_KEYS));
+                        Condition.UNRELIABLE,
+                        Condition.RESTART,
+                        Condition.PARTITION,
+                        Condition.RANDOM_KEYS));
     }
 
-    private static List<Scenario> withSnapshots() {
+    private static List<Scenario> casesWithSnapshots() {
         return List.of(
-                load(
+                createCase(
                         "SnapshotRPC",
                         Requirements.of(3, FAULTS),
                         "a follower that was far behind joins a majority",
-                        KvRaftCases::snapshotRpc),
-                Scenario.simulated(Suite.KVRAFT, "SnapshotSize", "logs stay short", "KvRaftScenariosTest#SnapshotSize"),
-                load("SnapshotRecover", 1, 5, With.RESTART, With.SNAPSHOT),
-                load("SnapshotRecoverManyClients", 20, 5, With.RESTART, With.SNAPSHOT),
-                load("SnapshotUnreliable", 5, 5, With.UNRELIABLE, With.SNAPSHOT),
-                load("SnapshotUnreliableRecover", 5, 5, With.UNRELIABLE, With.RESTART, With.SNAPSHOT),
-                load(
+                        KvRaftCases::testSnapshotRpc),
+                Scenario.simulatorOnly(
+                        Suite.KVRAFT, "SnapshotSize", "logs stay short", "KvRaftScenariosTest#SnapshotSize"),
+                createCase("SnapshotRecover", 1, 5, Condition.RESTART, Condition.SNAPSHOT),
+                createCase("SnapshotRecoverManyClients", 20, 5, Condition.RESTART, Condition.SNAPSHOT),
+                createCase("SnapshotUnreliable", 5, 5, Condition.UNRELIABLE, Condition.SNAPSHOT),
+                createCase(
+                        "SnapshotUnreliableRecover", 5, 5, Condition.UNRELIABLE, Condition.RESTART, Condition.SNAPSHOT),
+                createCase(
                         "SnapshotUnreliableRecoverConcurrentPartition",
                         5,
                         5,
-                        With.UNRELIABLE,
-                        With.RESTART,
-                        With.PARTITION,
-                        With.SNAPSHOT),
-                load(
+                        Condition.UNRELIABLE,
+                        Condition.RESTART,
+                        Condition.PARTITION,
+                        Condition.SNAPSHOT),
+                createCase(
                         "SnapshotUnreliableRecoverConcurrentPartitionLinearizable",
                         15,
                         7,
-                        With.UNRELIABLE,
-                        With.RESTART,
-                        With.PARTITION,
-                        With.SNAPSHOT,
-                        With.RANDOM_KEYS));
+                        Condition.UNRELIABLE,
+                        Condition.RESTART,
+                        Condition.PARTITION,
+                        Condition.SNAPSHOT,
+                        Condition.RANDOM_KEYS));
     }
 
-    private static Scenario load(String name, Requirements needs, String what, Scenario.Body body) {
-        return Scenario.real(Suite.KVRAFT, name, needs, what, body);
+    private static Scenario createCase(String name, Requirements requirements, String description, Scenario.Body body) {
+        return Scenario.runnable(Suite.KVRAFT, name, requirements, description, body);
     }
 
-    private static Scenario load(String name, int clients, int servers, With... with) {
-        Set<With> set = EnumSet.noneOf(With.class);
-        set.addAll(List.of(with));
-        Set<Requirements.Power> powers = EnumSet.noneOf(Requirements.Power.class);
-        if (set.contains(With.UNRELIABLE) || set.contains(With.PARTITION)) {
-            powers.add(FAULTS);
+    private static Scenario createCase(String name, int clients, int servers, Condition... conditions) {
+        Set<Condition> conditionSet = EnumSet.noneOf(Condition.class);
+        conditionSet.addAll(List.of(conditions));
+        Set<Requirements.Capability> capabilities = EnumSet.noneOf(Requirements.Capability.class);
+        if (conditionSet.contains(Condition.UNRELIABLE) || conditionSet.contains(Condition.PARTITION)) {
+            capabilities.add(FAULTS);
         }
-        if (set.contains(With.RESTART)) {
-            powers.add(KILLS);
+        if (conditionSet.contains(Condition.RESTART)) {
+            capabilities.add(KILLS);
         }
-        String what = (clients == 1 ? "one client" : clients + " clients")
-                + (set.contains(With.RANDOM_KEYS) ? " on " + RANDOM_KEYS + " keys" : "")
-                + (set.contains(With.UNRELIABLE) ? ", unreliable network" : "")
-                + (set.contains(With.PARTITION) ? ", partitions" : "")
-                + (set.contains(With.SNAPSHOT) ? ", snapshots" : "")
-                + (set.contains(With.RESTART) ? ", restarts" : "");
-        return load(name, new Requirements(servers, powers), what, lab -> run(lab, clients, servers, set));
+        String description = (clients == 1 ? "one client" : clients + " clients")
+                + (conditionSet.contains(Condition.RANDOM_KEYS) ? " on " + RANDOM_KEY_COUNT + " keys" : "")
+                + (conditionSet.contains(Condition.UNRELIABLE) ? ", unreliable network" : "")
+                + (conditionSet.contains(Condition.PARTITION) ? ", partitions" : "")
+                + (conditionSet.contains(Condition.SNAPSHOT) ? ", snapshots" : "")
+                + (conditionSet.contains(Condition.RESTART) ? ", restarts" : "");
+        return createCase(
+                name,
+                new Requirements(servers, capabilities),
+                description,
+                context -> runWorkloadCase(context, clients, servers, conditionSet));
     }
 
-    private static void run(TestContext lab, int clients, int servers, Set<With> with) {
-        GroupFixture team = lab.group(servers);
-        if (with.contains(With.SNAPSHOT)) {
-            RaftSnapshotCases.ensureSnapshots(team);
+    private static void runWorkloadCase(TestContext context, int clients, int servers, Set<Condition> conditions) {
+        GroupFixture group = context.selectGroup(servers);
+        if (conditions.contains(Condition.SNAPSHOT)) {
+            RaftSnapshotCases.ensureSnapshots(group);
         }
-        List<KvClient> connections = team.clients(clients, with.contains(With.UNRELIABLE));
-        CaseLoad load = with.contains(With.RANDOM_KEYS)
-                ? randomKeys(lab, team, clients, connections)
-                : ownKeys(lab, team, clients, connections);
-        int rounds = lab.pick(1, 3);
+        List<KvClient> connections = group.workloadClients(clients, conditions.contains(Condition.UNRELIABLE));
+        CaseWorkload workload = conditions.contains(Condition.RANDOM_KEYS)
+                ? createRandomKeyWorkload(context, group, clients, connections)
+                : createAppendWorkload(context, group, clients, connections);
+        int rounds = context.quickOrFull(1, 3);
         for (int round = 0; round < rounds; round++) {
-            FaultHandle net = with.contains(With.UNRELIABLE) ? team.unreliable() : null;
-            long before = load.answered();
-            load.start();
-            if (with.contains(With.PARTITION)) {
-                partitions(lab, team, lab.pick(2, 4));
+            FaultHandle networkFaults =
+                    conditions.contains(Condition.UNRELIABLE) ? group.makeNetworkUnreliable() : null;
+            long before = workload.responseCount();
+            workload.start();
+            if (conditions.contains(Condition.PARTITION)) {
+                injectRandomPartitions(context, group, context.quickOrFull(2, 4));
             } else {
-                lab.sleep(lab.pick(1_500, 5_000));
+                context.sleep(context.quickOrFull(1_500, 5_000));
             }
-            lab.until(() -> load.answered() - before >= (long) LEAST * clients, lab.lenient(LEAST_MS));
-            if (net != null) {
-                net.heal();
+            context.awaitCondition(
+                    () -> workload.responseCount() - before >= (long) MIN_RESPONSES_PER_CLIENT * clients,
+                    context.lenientTimeoutMs(MIN_RESPONSES_TIMEOUT_MS));
+            if (networkFaults != null) {
+                networkFaults.heal();
             }
-            load.stop();
-            long answered = load.answered() - before;
-            lab.say("%d requests answered", answered);
-            lab.expect(answered >= (long) LEAST * clients, LEAST + " answers for each client", answered + " in total");
-            if (with.contains(With.RESTART)) {
-                RaftCases.restart(lab, team.nodes());
+            workload.stop();
+            long responses = workload.responseCount() - before;
+            context.logStep("%d requests answered", responses);
+            context.expect(
+                    responses >= (long) MIN_RESPONSES_PER_CLIENT * clients,
+                    MIN_RESPONSES_PER_CLIENT + " answers for each client",
+                    responses + " in total");
+            if (conditions.contains(Condition.RESTART)) {
+                RaftCases.killAndRestart(context, group.nodes());
             }
         }
-        team.agree(team.size());
-        load.check();
+        group.writeAndAwaitApplied(group.size());
+        workload.checkHistory();
     }
 
     /** Splits the group into two random partitions {@code count} times, for about a second each time. */
-    private static void partitions(TestContext lab, GroupFixture team, int count) {
-        lab.sleep(lab.pick(300, 1_000));
+    private static void injectRandomPartitions(TestContext context, GroupFixture group, int count) {
+        context.sleep(context.quickOrFull(300, 1_000));
         for (int i = 0; i < count; i++) {
-            List<String> left = team.random(1 + lab.random().nextInt(team.size() - 1));
-            FaultHandle parted = team.partition(left, team.without(left));
-            lab.sleep(lab.pick(600, 1_000) + lab.random().nextInt(200));
-            parted.heal();
+            List<String> left = group.randomMembers(1 + context.random().nextInt(group.size() - 1));
+            FaultHandle partition = group.partition(left, group.membersExcept(left));
+            context.sleep(context.quickOrFull(600, 1_000) + context.random().nextInt(200));
+            partition.heal();
         }
     }
 
-    private static CaseLoad ownKeys(TestContext lab, GroupFixture team, int clients, List<KvClient> connections) {
+    private static CaseWorkload createAppendWorkload(
+            TestContext context, GroupFixture group, int clients, List<KvClient> connections) {
         List<byte[]> keys = IntStream.range(0, clients)
-                .mapToObj(i -> team.key("client-" + i))
+                .mapToObj(i -> group.keyInGroup("client-" + i))
                 .toList();
-        return new Appends(lab, clients, connections, keys, 0.5, 2);
+        return new AppendWorkload(context, clients, connections, keys, 0.5, 2);
     }
 
-    private static CaseLoad randomKeys(TestContext lab, GroupFixture team, int clients, List<KvClient> connections) {
-        return new RandomKeys(
-                lab,
+    private static CaseWorkload createRandomKeyWorkload(
+            TestContext context, GroupFixture group, int clients, List<KvClient> connections) {
+        return new RandomKeyWorkload(
+                context,
                 connections,
-                new CheckLoad.Options(
-                        clients, RANDOM_KEYS, lab.random().nextLong(), 10, TestContext.text(team.key("r"))));
+                new CheckWorkload.Options(
+                        clients,
+                        RANDOM_KEY_COUNT,
+                        context.random().nextLong(),
+                        10,
+                        TestContext.toText(group.keyInGroup("r"))));
     }
 
     // --- cases with their own implementation ---
 
-    private static void speed(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        byte[] key = team.key("x");
-        long fromNs = lab.nowNs();
+    private static void testSpeed(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        byte[] key = group.keyInGroup("x");
+        long startNs = context.nowNs();
         for (int i = 0; i < 1_000; i++) {
-            lab.append(key, "x 0 " + i + " y");
+            context.append(key, "x 0 " + i + " y");
         }
-        long ms = lab.msSince(fromNs);
-        lab.within("thousand writes", ms, lab.bound(SPEED_MS));
-        lab.say("1,000 writes, one after the other, %.2f ms each", ms / 1000.0);
+        long ms = context.msSince(startNs);
+        context.assertWithinLimit("thousand writes", ms, context.scaledLimitMs(SPEED_LIMIT_MS));
+        context.logStep("1,000 writes, one after the other, %.2f ms each", ms / 1000.0);
     }
 
-    private static void oneKey(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        FaultHandle net = team.unreliable();
-        Appends load = new Appends(lab, 5, team.clients(5, true), List.of(team.key("one")), 0, 0);
-        load.start();
-        load.more(10);
-        load.stop();
-        net.heal();
-        load.check();
+    private static void testUnreliableOneKey(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        FaultHandle networkFaults = group.makeNetworkUnreliable();
+        AppendWorkload workload =
+                new AppendWorkload(context, 5, group.workloadClients(5, true), List.of(group.keyInGroup("one")), 0, 0);
+        workload.start();
+        workload.awaitMoreAppends(10);
+        workload.stop();
+        networkFaults.heal();
+        workload.checkHistory();
     }
 
-    private static void onePartition(TestContext lab) {
-        GroupFixture team = lab.group(5);
-        byte[] key = team.key("a0");
-        lab.put(key, "13");
-        String leader = team.leader();
-        List<String> minority = IntStream.range(0, team.size() - team.majority())
-                .mapToObj(i -> team.after(leader, i))
+    private static void testOnePartition(TestContext context) {
+        GroupFixture group = context.selectGroup(5);
+        byte[] key = group.keyInGroup("a0");
+        context.put(key, "13");
+        String leader = group.awaitLeader();
+        List<String> minority = IntStream.range(0, group.size() - group.majority())
+                .mapToObj(i -> group.memberAfter(leader, i))
                 .toList();
-        FaultHandle parted = team.partition(minority, team.without(minority));
-        KvClient major = lab.clientAt(team.without(minority).get(0), CLIENT_MS);
-        lab.await(major.putAsync(key, TestContext.bytes("14")), "a put on the side of the majority");
-        lab.say("put on the side of the majority: ok");
-        KvClient minor = lab.clientAt(leader, 2 * CLIENT_MS);
-        CompletableFuture<Result> put = minor.putAsync(key, TestContext.bytes("15"));
-        CompletableFuture<Result> get = minor.getAsync(key);
-        lab.sleep(1_000);
-        lab.promise(!put.isDone() && !get.isDone(), "no answer to put and get in the minority", "an answer");
-        lab.say("put and get on the side of the minority: no answer in 1 s, as expected");
-        lab.await(major.putAsync(key, TestContext.bytes("16")), "a put on the side of the majority");
-        parted.heal();
-        long fromNs = lab.nowNs();
-        lab.await(put, "the put of the minority");
-        lab.await(get, "the get of the minority");
-        lab.within("after healing", lab.msSince(fromNs), lab.bound(1_000 + 3_000));
-        String value = lab.get(key);
-        lab.promise("15".equals(value), "15, the put that waited", value);
-        lab.say("the put that waited was applied last: %s", value);
+        FaultHandle partition = group.partition(minority, group.membersExcept(minority));
+        KvClient majorityClient =
+                context.newClientAt(group.membersExcept(minority).get(0), REQUEST_TIMEOUT_MS);
+        context.await(majorityClient.putAsync(key, TestContext.toBytes("14")), "a put on the side of the majority");
+        context.logStep("put on the side of the majority: ok");
+        KvClient minorityClient = context.newClientAt(leader, 2 * REQUEST_TIMEOUT_MS);
+        CompletableFuture<Result> put = minorityClient.putAsync(key, TestContext.toBytes("15"));
+        CompletableFuture<Result> get = minorityClient.getAsync(key);
+        context.sleep(1_000);
+        context.assertSafety(!put.isDone() && !get.isDone(), "no answer to put and get in the minority", "an answer");
+        context.logStep("put and get on the side of the minority: no answer in 1 s, as expected");
+        context.await(majorityClient.putAsync(key, TestContext.toBytes("16")), "a put on the side of the majority");
+        partition.heal();
+        long startNs = context.nowNs();
+        context.await(put, "the put of the minority");
+        context.await(get, "the get of the minority");
+        context.assertWithinLimit("after healing", context.msSince(startNs), context.scaledLimitMs(1_000 + 3_000));
+        String value = context.get(key);
+        context.assertSafety("15".equals(value), "15, the put that waited", value);
+        context.logStep("the put that waited was applied last: %s", value);
     }
 
-    private static void snapshotRpc(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        byte[] key = team.key("b");
-        String away = team.after(team.leader(), 1);
-        List<String> others = team.without(away);
-        FaultHandle cut = team.isolate(away);
+    private static void testSnapshotRpc(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        byte[] key = group.keyInGroup("b");
+        String laggingNode = group.memberAfter(group.awaitLeader(), 1);
+        List<String> others = group.membersExcept(laggingNode);
+        FaultHandle cut = group.isolate(laggingNode);
         for (int i = 0; i < 50; i++) {
-            lab.put(team.key("b" + i % 10), "v" + i);
+            context.put(group.keyInGroup("b" + i % 10), "v" + i);
         }
-        lab.put(key, "B");
-        team.cutLogs(others, team.agree(others.size()));
+        context.put(key, "B");
+        group.forceLogCompaction(others, group.writeAndAwaitApplied(others.size()));
         cut.heal();
-        List<String> out = others.subList(0, team.size() - team.majority());
-        FaultHandle parted = team.isolate(out);
-        team.leader();
-        lab.put(team.key("c"), "C");
-        lab.put(team.key("d"), "D");
-        String value = lab.get(key);
-        lab.promise("B".equals(value), "B", value);
-        lab.say(
+        List<String> excluded = others.subList(0, group.size() - group.majority());
+        FaultHandle partition = group.isolate(excluded);
+        group.awaitLeader();
+        context.put(group.keyInGroup("c"), "C");
+        context.put(group.keyInGroup("d"), "D");
+        String value = context.get(key);
+        context.assertSafety("B".equals(value), "B", value);
+        context.logStep(
                 "%s serve without %s, and have the writes that %s missed",
-                GroupFixture.list(team.without(out)), GroupFixture.list(out), away);
-        parted.heal();
-        lab.put(team.key("e"), "E");
-        team.agree(team.size());
+                GroupFixture.joinNames(group.membersExcept(excluded)), GroupFixture.joinNames(excluded), laggingNode);
+        partition.heal();
+        context.put(group.keyInGroup("e"), "E");
+        group.writeAndAwaitApplied(group.size());
     }
 }

@@ -1,18 +1,18 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Requirements.Power.FAULTS;
+import static kvctl.cli.verify.harness.Requirements.Capability.FAULTS;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import kvctl.cli.verify.harness.FaultHandle;
 import kvctl.cli.verify.harness.GroupFixture;
-import kvctl.cli.verify.harness.RandomKeys;
+import kvctl.cli.verify.harness.RandomKeyWorkload;
 import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
 import kvctl.cli.verify.harness.TestContext;
-import kvctl.cli.verify.workload.CheckLoad;
+import kvctl.cli.verify.workload.CheckWorkload;
 import kvctl.client.KvClient;
 import kvctl.client.RequestId;
 import kvctl.client.Result;
@@ -22,118 +22,123 @@ import kvctl.client.Result;
  * original suite tests a single server process, while these cases test a Raft group.
  */
 public final class KvSrvCases {
-    private static final int CLIENTS = 10;
-    private static final int ATTEMPTS = 20;
-    private static final int PUTS_MAX = 1_000;
-    private static final long UNTIL_MS = 10_000;
+    private static final int CLIENT_COUNT = 10;
+    private static final int MAX_ATTEMPTS = 20;
+    private static final int MAX_PUTS = 1_000;
+    private static final long RESPONSE_TIMEOUT_MS = 10_000;
 
     private KvSrvCases() {}
 
     static List<Scenario> all() {
         return List.of(
-                real(
+                createCase(
                         "ReliablePut",
                         Requirements.of(3),
                         "a put must name the version that the key has",
-                        KvSrvCases::reliablePut),
-                real(
+                        KvSrvCases::testReliablePut),
+                createCase(
                         "PutConcurrentReliable",
                         Requirements.of(3),
                         "ten clients write one key at the same time",
-                        KvSrvCases::concurrent),
-                Scenario.simulated(
+                        KvSrvCases::testConcurrentPuts),
+                Scenario.simulatorOnly(
                         Suite.KVSRV,
                         "MemPutManyClientsReliable",
                         "many clients use little memory",
                         "KvMachineTest#E4*"),
-                real(
+                createCase(
                         "UnreliableNet",
                         Requirements.of(3, FAULTS),
                         "each put is applied once, even if it is sent again",
-                        KvSrvCases::unreliable));
+                        KvSrvCases::testUnreliableNet));
     }
 
-    private static Scenario real(String name, Requirements needs, String what, Scenario.Body body) {
-        return Scenario.real(Suite.KVSRV, name, needs, what, body);
+    private static Scenario createCase(String name, Requirements requirements, String description, Scenario.Body body) {
+        return Scenario.runnable(Suite.KVSRV, name, requirements, description, body);
     }
 
-    private static void reliablePut(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        byte[] key = team.key("k");
-        Result absent = put(lab, key, 7, "no");
-        lab.promise(!absent.done() && lab.get(key) == null, "version 7 of a new key to be refused", "it was accepted");
-        Result first = put(lab, key, 0, "one");
-        lab.promise(first.done() && first.version() > 0, "version 0 of a new key to be accepted", "it was refused");
-        Result again = put(lab, key, 0, "no");
-        lab.promise(!again.done(), "version 0 of an existing key to be refused", "it was accepted");
-        Result second = put(lab, key, first.version(), "two");
-        lab.promise(second.version() > first.version(), "a higher version", "version " + second.version());
-        Result late = put(lab, key, first.version(), "no");
-        lab.promise(
-                !late.done() && late.version() == second.version(),
+    private static void testReliablePut(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        byte[] key = group.keyInGroup("k");
+        Result absent = versionedPut(context, key, 7, "no");
+        context.assertSafety(
+                !absent.done() && context.get(key) == null, "version 7 of a new key to be refused", "it was accepted");
+        Result first = versionedPut(context, key, 0, "one");
+        context.assertSafety(
+                first.done() && first.version() > 0, "version 0 of a new key to be accepted", "it was refused");
+        Result duplicate = versionedPut(context, key, 0, "no");
+        context.assertSafety(!duplicate.done(), "version 0 of an existing key to be refused", "it was accepted");
+        Result second = versionedPut(context, key, first.version(), "two");
+        context.assertSafety(second.version() > first.version(), "a higher version", "version " + second.version());
+        Result outdated = versionedPut(context, key, first.version(), "no");
+        context.assertSafety(
+                !outdated.done() && outdated.version() == second.version(),
                 "a refusal that names the newest version",
-                "version " + late.version());
-        lab.promise("two".equals(lab.get(key)), "two", lab.get(key));
-        lab.say("versions %d and %d; three puts at other versions refused", first.version(), second.version());
+                "version " + outdated.version());
+        context.assertSafety("two".equals(context.get(key)), "two", context.get(key));
+        context.logStep("versions %d and %d; three puts at other versions refused", first.version(), second.version());
     }
 
-    private static Result put(TestContext lab, byte[] key, long version, String value) {
-        return lab.await(lab.client().casAsync(key, version, TestContext.bytes(value)), "cas");
+    private static Result versionedPut(TestContext context, byte[] key, long version, String value) {
+        return context.await(context.client().casAsync(key, version, TestContext.toBytes(value)), "cas");
     }
 
-    private static void concurrent(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        RandomKeys load = new RandomKeys(
-                lab,
-                team.clients(CLIENTS, false),
-                new CheckLoad.Options(CLIENTS, 1, lab.random().nextLong(), 2, TestContext.text(team.key("k"))));
-        load.start();
-        lab.say("%d clients on one key", CLIENTS);
-        lab.sleep(1_000);
-        load.stop();
-        load.check();
+    private static void testConcurrentPuts(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        RandomKeyWorkload workload = new RandomKeyWorkload(
+                context,
+                group.workloadClients(CLIENT_COUNT, false),
+                new CheckWorkload.Options(
+                        CLIENT_COUNT, 1, context.random().nextLong(), 2, TestContext.toText(group.keyInGroup("k"))));
+        workload.start();
+        context.logStep("%d clients on one key", CLIENT_COUNT);
+        context.sleep(1_000);
+        workload.stop();
+        workload.checkHistory();
     }
 
-    private static void unreliable(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        FaultHandle net = team.unreliable();
-        List<KvClient> clients = team.clients(team.size(), true);
-        byte[] key = team.key("k");
+    private static void testUnreliableNet(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        FaultHandle networkFaults = group.makeNetworkUnreliable();
+        List<KvClient> clients = group.workloadClients(group.size(), true);
+        byte[] key = group.keyInGroup("k");
         long version = 0;
-        int puts = lab.pick(40, 300);
-        int done = 0;
-        int[] repeated = {0};
-        while (done < puts || repeated[0] == 0 && done < PUTS_MAX) {
-            int i = done++;
-            Result result = once(lab, clients.get(i % clients.size()), key, version, "v" + i, repeated);
-            lab.promise(result.done(), "put " + i + " to be applied once", "it found version " + result.version());
+        int puts = context.quickOrFull(40, 300);
+        int completed = 0;
+        int[] retries = {0};
+        while (completed < puts || retries[0] == 0 && completed < MAX_PUTS) {
+            int i = completed++;
+            Result result = putExactlyOnce(context, clients.get(i % clients.size()), key, version, "v" + i, retries);
+            context.assertSafety(
+                    result.done(), "put " + i + " to be applied once", "it found version " + result.version());
             version = result.version();
         }
-        net.heal();
-        lab.count("puts", done);
-        lab.count("repeated", repeated[0]);
-        lab.expect(repeated[0] > 0, "a put whose answer gets lost", "none of " + done);
-        String last = "v" + (done - 1);
-        String value = lab.get(key);
-        lab.promise(last.equals(value), last, value);
-        lab.say("%d puts, repeated %d times with the same request id: each was applied once", done, repeated[0]);
+        networkFaults.heal();
+        context.recordMetric("puts", completed);
+        context.recordMetric("repeated", retries[0]);
+        context.expect(retries[0] > 0, "a put whose answer gets lost", "none of " + completed);
+        String last = "v" + (completed - 1);
+        String value = context.get(key);
+        context.assertSafety(last.equals(value), last, value);
+        context.logStep(
+                "%d puts, repeated %d times with the same request id: each was applied once", completed, retries[0]);
     }
 
     /** Sends a versioned put and retries it with the same request id until its outcome is known. */
-    private static Result once(
-            TestContext lab, KvClient client, byte[] key, long version, String value, int[] repeated) {
+    private static Result putExactlyOnce(
+            TestContext context, KvClient client, byte[] key, long version, String value, int[] retries) {
         RequestId id = null;
-        for (int attempt = 1; attempt <= ATTEMPTS; attempt++) {
-            CompletableFuture<Result> sent = client.casAsync(key, version, TestContext.bytes(value), id);
-            lab.until(sent::isDone, 2 * UNTIL_MS);
+        for (int attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
+            CompletableFuture<Result> future = client.casAsync(key, version, TestContext.toBytes(value), id);
+            context.awaitCondition(future::isDone, 2 * RESPONSE_TIMEOUT_MS);
             try {
-                return sent.join();
+                return future.join();
             } catch (CompletionException e) {
                 id = KvClient.failure(e).requestId().orElse(id);
-                repeated[0]++;
+                retries[0]++;
             }
         }
-        lab.expect(false, "an answer to a put within " + ATTEMPTS + " attempts", "none");
+        context.expect(false, "an answer to a put within " + MAX_ATTEMPTS + " attempts", "none");
         return null;
     }
 }

@@ -1,6 +1,6 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Requirements.Power.FAULTS;
+import static kvctl.cli.verify.harness.Requirements.Capability.FAULTS;
 
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -20,134 +20,143 @@ import kvctl.client.Result;
  * once, even on an unreliable network.
  */
 public final class LockCases {
-    private static final byte[] FREE = TestContext.bytes("free");
-    private static final long STEP_MS = 10;
+    private static final byte[] FREE = TestContext.toBytes("free");
+    private static final long PAUSE_MS = 10;
 
     /** The lock must be acquired more than this many times for the test to be meaningful. */
-    private static final int LEAST = 2;
+    private static final int ACQUISITION_THRESHOLD = 2;
 
     /**
      * The timeout for clients to make progress or finish. It is long enough for a lock holder to retry a release
      * request that was lost.
      */
-    private static final long END_MS = 30_000;
+    private static final long COMPLETION_TIMEOUT_MS = 30_000;
 
-    private final TestContext lab;
-    private final byte[] lock;
-    private final AtomicInteger holders = new AtomicInteger();
-    private final AtomicInteger mostHolders = new AtomicInteger();
-    private final AtomicInteger times = new AtomicInteger();
+    private final TestContext context;
+    private final byte[] lockKey;
+    private final AtomicInteger currentHolders = new AtomicInteger();
+    private final AtomicInteger maxConcurrentHolders = new AtomicInteger();
+    private final AtomicInteger acquisitions = new AtomicInteger();
     private volatile boolean stopped;
 
-    private LockCases(TestContext lab, byte[] lock) {
-        this.lab = lab;
-        this.lock = lock;
+    private LockCases(TestContext context, byte[] lockKey) {
+        this.context = context;
+        this.lockKey = lockKey;
     }
 
     static List<Scenario> all() {
         return List.of(
-                lock("OneClientReliable", 1, false),
-                lock("ManyClientsReliable", 10, false),
-                lock("OneClientUnreliable", 1, true),
-                lock("ManyClientsUnreliable", 10, true));
+                createCase("OneClientReliable", 1, false),
+                createCase("ManyClientsReliable", 10, false),
+                createCase("OneClientUnreliable", 1, true),
+                createCase("ManyClientsUnreliable", 10, true));
     }
 
-    private static Scenario lock(String name, int clients, boolean unreliable) {
-        String what = (clients == 1 ? "one client takes a lock" : clients + " clients compete for a lock")
+    private static Scenario createCase(String name, int clients, boolean unreliable) {
+        String description = (clients == 1 ? "one client takes a lock" : clients + " clients compete for a lock")
                 + (unreliable ? ", on an unreliable network" : "");
-        return Scenario.real(
+        return Scenario.runnable(
                 Suite.LOCK,
                 name,
                 unreliable ? Requirements.of(3, FAULTS) : Requirements.of(3),
-                what,
-                lab -> run(lab, clients, unreliable));
+                description,
+                context -> runLockCase(context, clients, unreliable));
     }
 
-    private static void run(TestContext lab, int clients, boolean unreliable) {
-        GroupFixture team = lab.group(3);
-        FaultHandle net = unreliable ? team.unreliable() : null;
-        List<KvClient> connections = team.clients(clients, unreliable);
-        LockCases cases = new LockCases(lab, team.key("lock"));
-        lab.atEnd(() -> cases.stopped = true);
-        List<Holder> holders = new ArrayList<>();
+    private static void runLockCase(TestContext context, int clients, boolean unreliable) {
+        GroupFixture group = context.selectGroup(3);
+        FaultHandle networkFaults = unreliable ? group.makeNetworkUnreliable() : null;
+        List<KvClient> connections = group.workloadClients(clients, unreliable);
+        LockCases cases = new LockCases(context, group.keyInGroup("lock"));
+        context.onCaseEnd(() -> cases.stopped = true);
+        List<LockClient> lockClients = new ArrayList<>();
         for (int i = 0; i < clients; i++) {
-            holders.add(cases.new Holder(connections.get(i % connections.size()), "c" + i));
+            lockClients.add(cases.new LockClient(connections.get(i % connections.size()), "c" + i));
         }
-        holders.forEach(Holder::ask);
-        lab.sleep(unreliable ? lab.pick(2_500, 6_000) : lab.pick(1_000, 2_000));
-        lab.until(() -> cases.times.get() > LEAST, lab.lenient(END_MS));
+        lockClients.forEach(LockClient::tryAcquire);
+        context.sleep(unreliable ? context.quickOrFull(2_500, 6_000) : context.quickOrFull(1_000, 2_000));
+        context.awaitCondition(
+                () -> cases.acquisitions.get() > ACQUISITION_THRESHOLD,
+                context.lenientTimeoutMs(COMPLETION_TIMEOUT_MS));
         cases.stopped = true;
-        if (net != null) {
-            net.heal();
+        if (networkFaults != null) {
+            networkFaults.heal();
         }
-        cases.end(holders);
+        cases.awaitClientsAndCheck(lockClients);
     }
 
-    private void end(List<Holder> all) {
-        boolean ended = lab.until(() -> all.stream().noneMatch(holder -> holder.busy), lab.lenient(END_MS));
-        lab.expect(ended, "all clients to end", "some have not");
-        lab.count("taken", times.get());
-        lab.promise(mostHolders.get() <= 1, "one holder at a time", mostHolders.get() + " at once");
-        lab.expect(times.get() > LEAST, "the lock to be taken more than " + LEAST + " times", times + " times");
-        lab.say("taken %d times, never by two clients at once", times.get());
+    private void awaitClientsAndCheck(List<LockClient> lockClients) {
+        boolean finished = context.awaitCondition(
+                () -> lockClients.stream().noneMatch(holder -> holder.running),
+                context.lenientTimeoutMs(COMPLETION_TIMEOUT_MS));
+        context.expect(finished, "all clients to end", "some have not");
+        context.recordMetric("taken", acquisitions.get());
+        context.assertSafety(
+                maxConcurrentHolders.get() <= 1, "one holder at a time", maxConcurrentHolders.get() + " at once");
+        context.expect(
+                acquisitions.get() > ACQUISITION_THRESHOLD,
+                "the lock to be taken more than " + ACQUISITION_THRESHOLD + " times",
+                acquisitions + " times");
+        context.logStep("taken %d times, never by two clients at once", acquisitions.get());
     }
 
     /** A client that repeatedly acquires the lock, holds it briefly and releases it. */
-    private final class Holder {
+    private final class LockClient {
         private final KvClient client;
         private final byte[] name;
-        private volatile boolean busy = true;
+        private volatile boolean running = true;
 
-        Holder(KvClient client, String name) {
+        LockClient(KvClient client, String name) {
             this.client = client;
-            this.name = TestContext.bytes(name);
+            this.name = TestContext.toBytes(name);
         }
 
-        void ask() {
+        void tryAcquire() {
             if (stopped) {
-                busy = false;
+                running = false;
                 return;
             }
-            client.getAsync(lock).whenComplete((result, thrown) -> {
+            client.getAsync(lockKey).whenComplete((result, thrown) -> {
                 if (thrown == null && result.value() != null && Arrays.equals(result.value(), name)) {
-                    hold(result.version()); // An earlier attempt acquired the lock, but its response was lost.
+                    holdThenRelease(
+                            result.version()); // An earlier attempt acquired the lock, but its response was lost.
                 } else if (thrown == null && (result.value() == null || Arrays.equals(result.value(), FREE))) {
-                    client.casAsync(lock, result.version(), name).whenComplete(this::asked);
+                    client.casAsync(lockKey, result.version(), name).whenComplete(this::onAcquireResponse);
                 } else {
-                    later(this::ask);
+                    scheduleAfterPause(this::tryAcquire);
                 }
             });
         }
 
-        private void asked(Result result, Throwable thrown) {
+        private void onAcquireResponse(Result result, Throwable thrown) {
             if (thrown == null && result.done()) {
-                hold(result.version());
+                holdThenRelease(result.version());
             } else {
-                later(this::ask);
+                scheduleAfterPause(this::tryAcquire);
             }
         }
 
-        private void hold(long version) {
-            mostHolders.accumulateAndGet(holders.incrementAndGet(), Math::max);
-            times.incrementAndGet();
-            later(() -> {
-                holders.decrementAndGet();
+        private void holdThenRelease(long version) {
+            maxConcurrentHolders.accumulateAndGet(currentHolders.incrementAndGet(), Math::max);
+            acquisitions.incrementAndGet();
+            scheduleAfterPause(() -> {
+                currentHolders.decrementAndGet();
                 release(version);
             });
         }
 
         private void release(long version) {
-            client.casAsync(lock, version, FREE).whenComplete((result, thrown) -> {
+            client.casAsync(lockKey, version, FREE).whenComplete((result, thrown) -> {
                 if (thrown == null) {
-                    later(this::ask);
+                    scheduleAfterPause(this::tryAcquire);
                 } else {
-                    later(() -> release(version));
+                    scheduleAfterPause(() -> release(version));
                 }
             });
         }
 
-        private void later(Runnable next) {
-            lab.later(STEP_MS, next);
+        private void scheduleAfterPause(Runnable next) {
+            context.schedule(PAUSE_MS, next);
         }
     }
 }

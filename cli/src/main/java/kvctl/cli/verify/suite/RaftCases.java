@@ -1,7 +1,7 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Requirements.Power.FAULTS;
-import static kvctl.cli.verify.harness.Requirements.Power.KILLS;
+import static kvctl.cli.verify.harness.Requirements.Capability.FAULTS;
+import static kvctl.cli.verify.harness.Requirements.Capability.KILLS;
 
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -9,12 +9,12 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import kvctl.cli.verify.harness.Appends;
+import kvctl.cli.verify.harness.AppendWorkload;
+import kvctl.cli.verify.harness.CaseSkippedException;
 import kvctl.cli.verify.harness.FaultHandle;
 import kvctl.cli.verify.harness.GroupFixture;
 import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
-import kvctl.cli.verify.harness.Skipped;
 import kvctl.cli.verify.harness.Suite;
 import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.Result;
@@ -29,509 +29,517 @@ public final class RaftCases {
      * The default time for which a case observes the group to check that nothing happens, for example that a minority
      * neither elects a leader nor commits.
      */
-    private static final int QUIET_MS = 1_000;
+    private static final int QUIET_PERIOD_MS = 1_000;
 
-    private static final int SUITE_QUIET_MS = 2_000;
-    private static final long SUBMIT_MS = 3_000;
-    private static final String SIMULATED = "MitRaftScenariosTest$Logs";
+    private static final int FULL_QUIET_PERIOD_MS = 2_000;
+    private static final long SUBMIT_TIMEOUT_MS = 3_000;
+    private static final String SIMULATED_TEST_CLASS = "MitRaftScenariosTest$Logs";
 
     private RaftCases() {}
 
     static List<Scenario> all() {
         return Stream.of(
-                        Scenario.part("3A", elections()),
-                        Scenario.part("3B", agreement()),
-                        Scenario.part("3C", persistence()),
-                        Scenario.part("3D", RaftSnapshotCases.all()))
+                        Scenario.assignToPart("3A", electionCases()),
+                        Scenario.assignToPart("3B", agreementCases()),
+                        Scenario.assignToPart("3C", persistenceCases()),
+                        Scenario.assignToPart("3D", RaftSnapshotCases.all()))
                 .flatMap(List::stream)
                 .toList();
     }
 
-    private static Scenario real(String name, Requirements needs, String what, Scenario.Body body) {
-        return Scenario.real(Suite.RAFT, name, needs, what, body);
+    private static Scenario createCase(String name, Requirements requirements, String description, Scenario.Body body) {
+        return Scenario.runnable(Suite.RAFT, name, requirements, description, body);
     }
 
-    private static Scenario simulated(String name, String what) {
-        return Scenario.simulated(Suite.RAFT, name, what, SIMULATED + "#" + name);
+    private static Scenario createSimulatedCase(String name, String description) {
+        return Scenario.simulatorOnly(Suite.RAFT, name, description, SIMULATED_TEST_CLASS + "#" + name);
     }
 
-    private static List<Scenario> elections() {
+    private static List<Scenario> electionCases() {
         return List.of(
-                real(
+                createCase(
                         "InitialElection",
                         Requirements.of(3),
                         "one leader, and all nodes stay in its term",
-                        RaftCases::initialElection),
-                real(
+                        RaftCases::testInitialElection),
+                createCase(
                         "ReElection",
                         Requirements.of(3, FAULTS),
                         "cut off the leader, then the majority; reconnect them",
-                        RaftCases::reElection),
-                real(
+                        RaftCases::testReElection),
+                createCase(
                         "ManyElections",
                         Requirements.of(7, FAULTS),
                         "cut off random nodes, again and again",
-                        RaftCases::manyElections));
+                        RaftCases::testManyElections));
     }
 
-    private static List<Scenario> agreement() {
+    private static List<Scenario> agreementCases() {
         return List.of(
-                real(
+                createCase(
                         "BasicAgree",
                         Requirements.of(3),
                         "three writes get consecutive log indexes",
-                        RaftCases::basicAgree),
-                simulated("RPCBytes", "a write is sent only once to each node"),
-                real(
+                        RaftCases::testBasicAgree),
+                createSimulatedCase("RPCBytes", "a write is sent only once to each node"),
+                createCase(
                         "FollowerFailure",
                         Requirements.of(3, FAULTS),
                         "writes work without one follower, not without both",
-                        RaftCases::followerFailure),
-                real(
+                        RaftCases::testFollowerFailure),
+                createCase(
                         "LeaderFailure",
                         Requirements.of(3, FAULTS),
                         "writes work without the leader, not without the next one",
-                        RaftCases::leaderFailure),
-                real(
+                        RaftCases::testLeaderFailure),
+                createCase(
                         "FailAgree",
                         Requirements.of(3, FAULTS),
                         "a follower misses four writes and catches up",
-                        RaftCases::failAgree),
-                real(
+                        RaftCases::testFailAgree),
+                createCase(
                         "FailNoAgree",
                         Requirements.of(5, FAULTS),
                         "no commit while the majority is cut off",
-                        RaftCases::failNoAgree),
-                real(
+                        RaftCases::testFailNoAgree),
+                createCase(
                         "ConcurrentStarts",
                         Requirements.of(3),
                         "five writes at once, each at its own log index",
-                        RaftCases::concurrentStarts),
-                real(
+                        RaftCases::testConcurrentStarts),
+                createCase(
                         "Rejoin",
                         Requirements.of(3, FAULTS),
                         "an old leader returns with writes that nobody else has",
-                        RaftCases::rejoin),
-                real(
+                        RaftCases::testRejoin),
+                createCase(
                         "Backup",
                         Requirements.of(5, FAULTS),
                         "logs that differ by many entries are repaired quickly",
-                        RaftCases::backup),
-                simulated("Count", "elections and writes need few messages"));
+                        RaftCases::testBackup),
+                createSimulatedCase("Count", "elections and writes need few messages"));
     }
 
-    private static List<Scenario> persistence() {
+    private static List<Scenario> persistenceCases() {
         return List.of(
-                real(
+                createCase(
                         "Persist1",
                         Requirements.of(3, KILLS),
                         "kill -9 all nodes, then the leader, then a follower",
-                        RaftCases::persist1),
-                real(
+                        RaftCases::testPersist1),
+                createCase(
                         "Persist2",
                         Requirements.of(5, KILLS),
                         "restart nodes in turn, always with a majority",
-                        RaftCases::persist2),
-                real(
+                        RaftCases::testPersist2),
+                createCase(
                         "Persist3",
                         Requirements.of(3, KILLS),
                         "leader and follower die while the third node is behind",
-                        RaftCases::persist3),
-                real(
+                        RaftCases::testPersist3),
+                createCase(
                         "Figure8",
                         Requirements.of(5, KILLS),
                         "the leader dies right after a write, again and again",
-                        RaftCases::figure8),
-                real(
+                        RaftCases::testFigure8),
+                createCase(
                         "UnreliableAgree",
                         Requirements.of(5, FAULTS),
                         "writes on an unreliable network",
-                        RaftCases::unreliableAgree),
-                real(
+                        RaftCases::testUnreliableAgree),
+                createCase(
                         "Figure8Unreliable",
                         Requirements.of(5, FAULTS),
                         "like Figure8, with cut links and late messages",
-                        RaftCases::figure8Unreliable),
-                real(
+                        RaftCases::testFigure8Unreliable),
+                createCase(
                         "ReliableChurn",
                         Requirements.of(5, FAULTS, KILLS),
                         "clients write while nodes are cut off, killed and started",
-                        lab -> churn(lab, false)),
-                real(
+                        context -> testChurn(context, false)),
+                createCase(
                         "UnreliableChurn",
                         Requirements.of(5, FAULTS, KILLS),
                         "like ReliableChurn, on an unreliable network",
-                        lab -> churn(lab, true)));
+                        context -> testChurn(context, true)));
     }
 
     // --- elections ---
 
-    private static void initialElection(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        team.leader();
-        lab.sleep(50);
-        long term = team.term();
-        lab.expect(term >= 1, "term 1 or later", "term " + term);
-        lab.say("all %d nodes are in term %d", team.size(), term);
-        long quiet = lab.pick(QUIET_MS, SUITE_QUIET_MS);
-        lab.sleep(quiet);
-        long later = team.term(team.leader());
-        lab.count("term", later);
+    private static void testInitialElection(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        group.awaitLeader();
+        context.sleep(50);
+        long term = group.awaitCommonTerm();
+        context.expect(term >= 1, "term 1 or later", "term " + term);
+        context.logStep("all %d nodes are in term %d", group.size(), term);
+        long quietMs = context.quickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS);
+        context.sleep(quietMs);
+        long finalTerm = group.termOf(group.awaitLeader());
+        context.recordMetric("term", finalTerm);
         // The original suite also does not fail on a term change; it only warns.
-        lab.count("term changes", later - term);
+        context.recordMetric("term changes", finalTerm - term);
     }
 
-    private static void reElection(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        FaultHandle first = team.isolate(team.leader());
-        team.leader(first.sinceNs());
+    private static void testReElection(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        FaultHandle first = group.isolate(group.awaitLeader());
+        group.awaitLeader(first.injectedAtNs());
         first.heal();
-        String leader = team.leader();
-        FaultHandle followers = team.isolate(team.without(leader).subList(0, team.majority() - 1));
-        FaultHandle last = team.isolate(leader);
-        lab.sleep(lab.pick(QUIET_MS, SUITE_QUIET_MS));
-        team.noLeader();
+        String leader = group.awaitLeader();
+        FaultHandle followers = group.isolate(group.membersExcept(leader).subList(0, group.majority() - 1));
+        FaultHandle last = group.isolate(leader);
+        context.sleep(context.quickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS));
+        group.assertNoLeader();
         followers.heal();
-        team.leader();
+        group.awaitLeader();
         last.heal();
-        team.leader();
+        group.awaitLeader();
     }
 
-    private static void manyElections(TestContext lab) {
-        GroupFixture team = lab.group(7);
-        team.leader();
-        for (int round = 0; round < lab.pick(3, 9); round++) {
-            FaultHandle cut = team.isolate(team.random(team.size() - team.majority()));
-            team.leader(cut.sinceNs());
+    private static void testManyElections(TestContext context) {
+        GroupFixture group = context.selectGroup(7);
+        group.awaitLeader();
+        for (int round = 0; round < context.quickOrFull(3, 9); round++) {
+            FaultHandle cut = group.isolate(group.randomMembers(group.size() - group.majority()));
+            group.awaitLeader(cut.injectedAtNs());
             cut.heal();
         }
-        team.leader();
+        group.awaitLeader();
     }
 
     // --- agreement ---
 
-    private static void basicAgree(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        String leader = team.leader();
-        long index = team.agree(team.size());
-        long term = team.term(leader);
+    private static void testBasicAgree(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        String leader = group.awaitLeader();
+        long index = group.writeAndAwaitApplied(group.size());
+        long term = group.termOf(leader);
         for (int i = 0; i < 3; i++) {
-            long before = team.committed(leader);
-            lab.sleep(50);
-            if (team.committed(leader) != before || before != index) {
-                throw new Skipped("another client is writing to " + team.name());
+            long before = group.commitIndex(leader);
+            context.sleep(50);
+            if (group.commitIndex(leader) != before || before != index) {
+                throw new CaseSkippedException("another client is writing to " + group.name());
             }
-            long next = team.agree(team.size());
-            lab.expect(next == index + 1 || team.term(leader) != term, "index " + (index + 1), "index " + next);
+            long next = group.writeAndAwaitApplied(group.size());
+            context.expect(next == index + 1 || group.termOf(leader) != term, "index " + (index + 1), "index " + next);
             index = next;
         }
     }
 
-    private static void followerFailure(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        team.agree(team.size());
-        String leader = team.leader();
-        FaultHandle one = team.isolate(team.after(leader, 1));
-        team.agree(team.size() - 1);
-        lab.sleep(lab.pick(500, 1_000));
-        team.agree(team.size() - 1);
-        one.heal();
-        leader = team.leader();
-        team.isolate(team.without(leader));
-        team.nothing(List.of(leader), 1, lab.pick(QUIET_MS, SUITE_QUIET_MS), SUBMIT_MS);
+    private static void testFollowerFailure(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        group.writeAndAwaitApplied(group.size());
+        String leader = group.awaitLeader();
+        FaultHandle firstCut = group.isolate(group.memberAfter(leader, 1));
+        group.writeAndAwaitApplied(group.size() - 1);
+        context.sleep(context.quickOrFull(500, 1_000));
+        group.writeAndAwaitApplied(group.size() - 1);
+        firstCut.heal();
+        leader = group.awaitLeader();
+        group.isolate(group.membersExcept(leader));
+        group.assertWritesDoNotCommit(
+                List.of(leader), 1, context.quickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS), SUBMIT_TIMEOUT_MS);
     }
 
-    private static void leaderFailure(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        team.agree(team.size());
-        String first = team.leader();
-        team.isolate(first);
-        team.agree(team.majority());
-        lab.sleep(lab.pick(500, 1_000));
-        team.agree(team.majority());
-        String second = team.leader();
-        team.isolate(Stream.concat(Stream.of(second), team.without(first, second).stream())
-                .limit(team.size() - team.majority())
+    private static void testLeaderFailure(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        group.writeAndAwaitApplied(group.size());
+        String first = group.awaitLeader();
+        group.isolate(first);
+        group.writeAndAwaitApplied(group.majority());
+        context.sleep(context.quickOrFull(500, 1_000));
+        group.writeAndAwaitApplied(group.majority());
+        String second = group.awaitLeader();
+        group.isolate(Stream.concat(Stream.of(second), group.membersExcept(first, second).stream())
+                .limit(group.size() - group.majority())
                 .toList());
-        team.nothing(team.nodes(), 1, lab.pick(QUIET_MS, SUITE_QUIET_MS), SUBMIT_MS);
+        group.assertWritesDoNotCommit(
+                group.nodes(), 1, context.quickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS), SUBMIT_TIMEOUT_MS);
     }
 
-    private static void failAgree(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        team.agree(team.size());
-        FaultHandle away = team.isolate(team.after(team.leader(), 1));
-        team.agree(team.size() - 1);
-        team.agree(team.size() - 1);
-        lab.sleep(lab.pick(300, 1_000));
-        team.agree(team.size() - 1);
-        team.agree(team.size() - 1);
-        away.heal();
-        team.agree(team.size());
-        lab.sleep(lab.pick(300, 1_000));
-        team.agree(team.size());
+    private static void testFailAgree(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        group.writeAndAwaitApplied(group.size());
+        FaultHandle isolation = group.isolate(group.memberAfter(group.awaitLeader(), 1));
+        group.writeAndAwaitApplied(group.size() - 1);
+        group.writeAndAwaitApplied(group.size() - 1);
+        context.sleep(context.quickOrFull(300, 1_000));
+        group.writeAndAwaitApplied(group.size() - 1);
+        group.writeAndAwaitApplied(group.size() - 1);
+        isolation.heal();
+        group.writeAndAwaitApplied(group.size());
+        context.sleep(context.quickOrFull(300, 1_000));
+        group.writeAndAwaitApplied(group.size());
     }
 
-    private static void failNoAgree(TestContext lab) {
-        GroupFixture team = lab.group(5);
-        long index = team.agree(team.size());
-        String leader = team.leader();
-        List<String> cut = IntStream.range(1, team.majority() + 1)
-                .mapToObj(i -> team.after(leader, i))
+    private static void testFailNoAgree(TestContext context) {
+        GroupFixture group = context.selectGroup(5);
+        long index = group.writeAndAwaitApplied(group.size());
+        String leader = group.awaitLeader();
+        List<String> cut = IntStream.range(1, group.majority() + 1)
+                .mapToObj(i -> group.memberAfter(leader, i))
                 .filter(node -> !node.equals(leader))
                 .toList();
-        FaultHandle away = team.isolate(cut);
-        team.nothing(List.of(leader), 1, lab.pick(QUIET_MS, SUITE_QUIET_MS), SUBMIT_MS);
-        away.heal();
-        team.leader();
-        long next = team.agree(team.size());
-        lab.promise(next > index, "an index above " + index, "index " + next);
+        FaultHandle isolation = group.isolate(cut);
+        group.assertWritesDoNotCommit(
+                List.of(leader), 1, context.quickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS), SUBMIT_TIMEOUT_MS);
+        isolation.heal();
+        group.awaitLeader();
+        long next = group.writeAndAwaitApplied(group.size());
+        context.assertSafety(next > index, "an index above " + index, "index " + next);
     }
 
-    private static void concurrentStarts(TestContext lab) {
-        GroupFixture team = lab.group(3);
+    private static void testConcurrentStarts(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
         for (int attempt = 1; attempt <= 5; attempt++) {
-            long term = team.term(team.leader());
-            List<CompletableFuture<Result>> five = IntStream.range(0, 5)
-                    .mapToObj(i -> lab.client().putAsync(team.key("start-" + i), TestContext.bytes("x")))
+            long term = group.termOf(group.awaitLeader());
+            List<CompletableFuture<Result>> puts = IntStream.range(0, 5)
+                    .mapToObj(i -> context.client().putAsync(group.keyInGroup("start-" + i), TestContext.toBytes("x")))
                     .toList();
-            List<Long> indexes = lab.awaitAll(five, "five puts at once").stream()
+            List<Long> indexes = context.awaitAll(puts, "five puts at once").stream()
                     .map(Result::index)
                     .toList();
-            if (team.term(team.leader()) == term) {
-                lab.promise(new HashSet<>(indexes).size() == 5, "five indexes", indexes.toString());
-                lab.say("five puts at once in term %d: indexes %s", term, indexes);
+            if (group.termOf(group.awaitLeader()) == term) {
+                context.assertSafety(new HashSet<>(indexes).size() == 5, "five indexes", indexes.toString());
+                context.logStep("five puts at once in term %d: indexes %s", term, indexes);
                 return;
             }
         }
-        lab.expect(false, "a term that lasts for five writes", "a new term in each of five tries");
+        context.expect(false, "a term that lasts for five writes", "a new term in each of five tries");
     }
 
-    private static void rejoin(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        team.agree(team.size());
-        String first = team.leader();
-        FaultHandle one = team.isolate(first);
-        lost(lab, team, first, 3, 300);
-        team.agree(team.size() - 1);
-        FaultHandle other = team.isolate(team.leader());
-        one.heal();
-        team.agree(team.majority());
-        other.heal();
-        team.agree(team.size());
+    private static void testRejoin(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        group.writeAndAwaitApplied(group.size());
+        String first = group.awaitLeader();
+        FaultHandle firstCut = group.isolate(first);
+        appendUncommittedEntries(context, group, first, 3, 300);
+        group.writeAndAwaitApplied(group.size() - 1);
+        FaultHandle secondCut = group.isolate(group.awaitLeader());
+        firstCut.heal();
+        group.writeAndAwaitApplied(group.majority());
+        secondCut.heal();
+        group.writeAndAwaitApplied(group.size());
     }
 
     /**
      * Sends writes to a leader that has no majority, and asserts that it appends them to its log but does not commit
      * them.
      */
-    private static void lost(TestContext lab, GroupFixture team, String leader, int entries, long ms) {
-        long before = team.lastIndex(leader);
-        team.nothing(List.of(leader), entries, ms, SUBMIT_MS);
-        long taken = team.lastIndex(leader) - before;
-        lab.expect(taken >= entries, entries + " more entries in the log of " + leader, "" + taken);
+    private static void appendUncommittedEntries(
+            TestContext context, GroupFixture group, String leader, int entries, long durationMs) {
+        long before = group.lastLogIndex(leader);
+        group.assertWritesDoNotCommit(List.of(leader), entries, durationMs, SUBMIT_TIMEOUT_MS);
+        long appended = group.lastLogIndex(leader) - before;
+        context.expect(appended >= entries, entries + " more entries in the log of " + leader, "" + appended);
     }
 
     /**
      * Checks that diverged logs are repaired quickly. Writes go to three partitions in turn: the minority of the first
      * leader, the remaining majority, and a new majority with nodes from both.
      */
-    private static void backup(TestContext lab) {
-        GroupFixture team = lab.group(5);
+    private static void testBackup(TestContext context) {
+        GroupFixture group = context.selectGroup(5);
         int entries = 50;
-        team.agree(team.size());
-        String first = team.leader();
-        List<String> old = IntStream.rangeClosed(0, (team.size() - 3) / 2)
-                .mapToObj(i -> team.after(first, i))
+        group.writeAndAwaitApplied(group.size());
+        String first = group.awaitLeader();
+        List<String> oldMinority = IntStream.rangeClosed(0, (group.size() - 3) / 2)
+                .mapToObj(i -> group.memberAfter(first, i))
                 .toList();
-        List<String> rest = team.without(old);
-        FaultHandle side = team.isolate(rest);
-        lost(lab, team, first, entries, 500);
-        FaultHandle gone = team.isolate(old);
-        side.heal();
-        team.agree(rest.size(), entries);
-        String second = team.leader();
+        List<String> rest = group.membersExcept(oldMinority);
+        FaultHandle restCut = group.isolate(rest);
+        appendUncommittedEntries(context, group, first, entries, 500);
+        FaultHandle oldMinorityCut = group.isolate(oldMinority);
+        restCut.heal();
+        group.writeAndAwaitApplied(rest.size(), entries);
+        String second = group.awaitLeader();
         String other =
                 rest.stream().filter(node -> !node.equals(second)).findFirst().orElseThrow();
-        FaultHandle third = team.isolate(other);
-        lost(lab, team, second, entries, 500);
-        FaultHandle others =
-                team.isolate(rest.stream().filter(node -> !node.equals(other)).toList());
-        gone.heal();
-        third.heal();
-        team.agree(old.size() + 1, entries);
-        others.heal();
-        team.agree(team.size());
+        FaultHandle otherCut = group.isolate(other);
+        appendUncommittedEntries(context, group, second, entries, 500);
+        FaultHandle remainingCut =
+                group.isolate(rest.stream().filter(node -> !node.equals(other)).toList());
+        oldMinorityCut.heal();
+        otherCut.heal();
+        group.writeAndAwaitApplied(oldMinority.size() + 1, entries);
+        remainingCut.heal();
+        group.writeAndAwaitApplied(group.size());
     }
 
     // --- persistence ---
 
-    private static void persist1(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        team.agree(team.size());
-        restart(lab, team.nodes());
-        team.agree(team.size());
-        restart(lab, List.of(team.leader()));
-        team.agree(team.size());
-        String second = team.leader();
-        lab.kill(List.of(second));
-        team.agree(team.size() - 1);
-        lab.start(List.of(second));
-        team.agree(team.size());
-        String third = team.after(team.leader(), 1);
-        lab.kill(List.of(third));
-        team.agree(team.size() - 1);
-        lab.start(List.of(third));
-        team.agree(team.size());
+    private static void testPersist1(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        group.writeAndAwaitApplied(group.size());
+        killAndRestart(context, group.nodes());
+        group.writeAndAwaitApplied(group.size());
+        killAndRestart(context, List.of(group.awaitLeader()));
+        group.writeAndAwaitApplied(group.size());
+        String second = group.awaitLeader();
+        context.killNodes(List.of(second));
+        group.writeAndAwaitApplied(group.size() - 1);
+        context.startNodes(List.of(second));
+        group.writeAndAwaitApplied(group.size());
+        String third = group.memberAfter(group.awaitLeader(), 1);
+        context.killNodes(List.of(third));
+        group.writeAndAwaitApplied(group.size() - 1);
+        context.startNodes(List.of(third));
+        group.writeAndAwaitApplied(group.size());
     }
 
-    static void restart(TestContext lab, List<String> nodes) {
-        lab.kill(nodes);
-        lab.start(nodes);
+    static void killAndRestart(TestContext context, List<String> nodes) {
+        context.killNodes(nodes);
+        context.startNodes(nodes);
     }
 
-    private static void persist2(TestContext lab) {
-        GroupFixture team = lab.group(5);
-        for (int round = 0; round < lab.pick(1, 5); round++) {
-            team.agree(team.size());
-            String leader = team.leader();
-            int few = team.size() - team.majority();
-            List<String> followers = IntStream.rangeClosed(1, few)
-                    .mapToObj(i -> team.after(leader, i))
+    private static void testPersist2(TestContext context) {
+        GroupFixture group = context.selectGroup(5);
+        for (int round = 0; round < context.quickOrFull(1, 5); round++) {
+            group.writeAndAwaitApplied(group.size());
+            String leader = group.awaitLeader();
+            int minoritySize = group.size() - group.majority();
+            List<String> followers = IntStream.rangeClosed(1, minoritySize)
+                    .mapToObj(i -> group.memberAfter(leader, i))
                     .toList();
-            lab.kill(followers);
-            team.agree(team.majority());
-            List<String> rest = team.without(followers);
-            lab.kill(rest);
-            lab.start(followers);
-            lab.sleep(lab.pick(200, 1_000));
-            lab.start(rest.subList(rest.size() - 1, rest.size()));
-            team.agree(team.majority());
-            lab.start(rest.subList(0, rest.size() - 1));
+            context.killNodes(followers);
+            group.writeAndAwaitApplied(group.majority());
+            List<String> rest = group.membersExcept(followers);
+            context.killNodes(rest);
+            context.startNodes(followers);
+            context.sleep(context.quickOrFull(200, 1_000));
+            context.startNodes(rest.subList(rest.size() - 1, rest.size()));
+            group.writeAndAwaitApplied(group.majority());
+            context.startNodes(rest.subList(0, rest.size() - 1));
         }
-        team.agree(team.size());
+        group.writeAndAwaitApplied(group.size());
     }
 
-    private static void persist3(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        team.agree(team.size());
-        String leader = team.leader();
-        List<String> stale = IntStream.range(0, team.size() - team.majority())
-                .mapToObj(i -> team.after(leader, 2 + i))
+    private static void testPersist3(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        group.writeAndAwaitApplied(group.size());
+        String leader = group.awaitLeader();
+        List<String> stale = IntStream.range(0, group.size() - group.majority())
+                .mapToObj(i -> group.memberAfter(leader, 2 + i))
                 .toList();
-        lab.kill(stale);
-        team.agree(team.majority());
-        List<String> rest = team.without(stale);
-        lab.kill(rest);
+        context.killNodes(stale);
+        group.writeAndAwaitApplied(group.majority());
+        List<String> rest = group.membersExcept(stale);
+        context.killNodes(rest);
         List<String> returning = new ArrayList<>(stale);
         returning.add(leader);
-        lab.start(returning);
-        team.agree(team.majority());
-        lab.start(rest.stream().filter(node -> !node.equals(leader)).toList());
-        team.agree(team.size());
+        context.startNodes(returning);
+        group.writeAndAwaitApplied(group.majority());
+        context.startNodes(rest.stream().filter(node -> !node.equals(leader)).toList());
+        group.writeAndAwaitApplied(group.size());
     }
 
-    private static void figure8(TestContext lab) {
-        GroupFixture team = lab.group(5);
-        team.agree(team.size());
-        Appends load = load(lab, team, false);
-        load.start();
+    private static void testFigure8(TestContext context) {
+        GroupFixture group = context.selectGroup(5);
+        group.writeAndAwaitApplied(group.size());
+        AppendWorkload workload = createWorkload(context, group, false);
+        workload.start();
         List<String> down = new ArrayList<>();
-        long sinceNs = lab.nowNs();
-        for (int round = 0; round < lab.pick(4, 40); round++) {
-            String leader = team.leader(sinceNs);
-            lab.sleep(lab.random().nextInt(lab.random().nextInt(10) == 0 ? 500 : 13));
-            sinceNs = lab.kill(List.of(leader));
+        long sinceNs = context.nowNs();
+        for (int round = 0; round < context.quickOrFull(4, 40); round++) {
+            String leader = group.awaitLeader(sinceNs);
+            context.sleep(context.random().nextInt(context.random().nextInt(10) == 0 ? 500 : 13));
+            sinceNs = context.killNodes(List.of(leader));
             down.add(leader);
-            if (team.size() - down.size() < team.majority()) {
-                lab.start(List.of(down.remove(lab.random().nextInt(down.size()))));
-                sinceNs = lab.nowNs();
+            if (group.size() - down.size() < group.majority()) {
+                context.startNodes(List.of(down.remove(context.random().nextInt(down.size()))));
+                sinceNs = context.nowNs();
             }
         }
-        lab.start(down);
-        load.stop();
-        team.agree(team.size());
-        load.check();
+        context.startNodes(down);
+        workload.stop();
+        group.writeAndAwaitApplied(group.size());
+        workload.checkHistory();
     }
 
-    private static Appends load(TestContext lab, GroupFixture team, boolean unreliable) {
-        List<byte[]> keys =
-                IntStream.range(0, 3).mapToObj(i -> team.key("client-" + i)).toList();
-        return new Appends(lab, 3, team.clients(3, unreliable), keys, 0.1, 5);
+    private static AppendWorkload createWorkload(TestContext context, GroupFixture group, boolean unreliable) {
+        List<byte[]> keys = IntStream.range(0, 3)
+                .mapToObj(i -> group.keyInGroup("client-" + i))
+                .toList();
+        return new AppendWorkload(context, 3, group.workloadClients(3, unreliable), keys, 0.1, 5);
     }
 
-    private static void unreliableAgree(TestContext lab) {
-        GroupFixture team = lab.group(5);
-        FaultHandle net = team.unreliable();
-        int rounds = lab.pick(10, 49);
+    private static void testUnreliableAgree(TestContext context) {
+        GroupFixture group = context.selectGroup(5);
+        FaultHandle networkFaults = group.makeNetworkUnreliable();
+        int rounds = context.quickOrFull(10, 49);
         List<CompletableFuture<Result>> parallel = new ArrayList<>();
-        long fromNs = lab.nowNs();
+        long startNs = context.nowNs();
         for (int round = 0; round < rounds; round++) {
             for (int i = 0; i < 5; i++) {
-                parallel.add(lab.client().putAsync(team.key("agree-" + i), TestContext.bytes("v" + round)));
+                parallel.add(
+                        context.client().putAsync(group.keyInGroup("agree-" + i), TestContext.toBytes("v" + round)));
             }
-            lab.await(parallel.get(parallel.size() - 1), "a put on the unreliable network");
+            context.await(parallel.get(parallel.size() - 1), "a put on the unreliable network");
         }
-        lab.awaitAll(parallel, "puts on the unreliable network");
-        lab.say("%d puts on the unreliable network in %d ms", parallel.size(), lab.msSince(fromNs));
-        net.heal();
-        team.agree(team.size());
+        context.awaitAll(parallel, "puts on the unreliable network");
+        context.logStep("%d puts on the unreliable network in %d ms", parallel.size(), context.msSince(startNs));
+        networkFaults.heal();
+        group.writeAndAwaitApplied(group.size());
     }
 
-    private static void figure8Unreliable(TestContext lab) {
-        GroupFixture team = lab.group(5);
-        team.agree(team.size());
-        List<FaultHandle> net = new ArrayList<>(List.of(team.unreliable()));
-        Appends load = load(lab, team, true);
-        load.start();
+    private static void testFigure8Unreliable(TestContext context) {
+        GroupFixture group = context.selectGroup(5);
+        group.writeAndAwaitApplied(group.size());
+        List<FaultHandle> networkFaults = new ArrayList<>(List.of(group.makeNetworkUnreliable()));
+        AppendWorkload workload = createWorkload(context, group, true);
+        workload.start();
         List<FaultHandle> cuts = new ArrayList<>();
-        int rounds = lab.pick(8, 60);
+        int rounds = context.quickOrFull(8, 60);
         for (int round = 0; round < rounds; round++) {
             if (round == rounds / 5) {
-                net.add(team.reorder());
+                networkFaults.add(group.reorderMessages());
             }
-            cuts.add(team.isolate(team.without(lab.away()).get(lab.random().nextInt(team.size() - cuts.size()))));
-            lab.sleep(lab.random().nextInt(500));
-            if (team.size() - cuts.size() < team.majority()) {
-                cuts.remove(lab.random().nextInt(cuts.size())).heal();
+            cuts.add(group.isolate(group.membersExcept(context.unreachableNodes())
+                    .get(context.random().nextInt(group.size() - cuts.size()))));
+            context.sleep(context.random().nextInt(500));
+            if (group.size() - cuts.size() < group.majority()) {
+                cuts.remove(context.random().nextInt(cuts.size())).heal();
             }
         }
         cuts.forEach(FaultHandle::heal);
-        net.forEach(FaultHandle::heal);
-        team.agree(team.size());
-        load.stop();
-        load.check();
+        networkFaults.forEach(FaultHandle::heal);
+        group.writeAndAwaitApplied(group.size());
+        workload.stop();
+        workload.checkHistory();
     }
 
-    private static void churn(TestContext lab, boolean unreliable) {
-        GroupFixture team = lab.group(5);
-        FaultHandle net = unreliable ? team.unreliable() : null;
-        Appends load = load(lab, team, unreliable);
-        load.start();
+    private static void testChurn(TestContext context, boolean unreliable) {
+        GroupFixture group = context.selectGroup(5);
+        FaultHandle networkFaults = unreliable ? group.makeNetworkUnreliable() : null;
+        AppendWorkload workload = createWorkload(context, group, unreliable);
+        workload.start();
         List<FaultHandle> cuts = new ArrayList<>();
-        for (int round = 0; round < lab.pick(6, 20); round++) {
-            List<String> here = team.without(lab.away());
-            if (lab.random().nextInt(10) < 2 && here.size() > 1) {
-                cuts.add(team.isolate(here.get(lab.random().nextInt(here.size()))));
+        for (int round = 0; round < context.quickOrFull(6, 20); round++) {
+            List<String> reachable = group.membersExcept(context.unreachableNodes());
+            if (context.random().nextInt(10) < 2 && reachable.size() > 1) {
+                cuts.add(group.isolate(reachable.get(context.random().nextInt(reachable.size()))));
             }
-            if (lab.random().nextInt(10) < 5) {
-                lab.start(lab.dead().stream().sorted().limit(1).toList());
+            if (context.random().nextInt(10) < 5) {
+                context.startNodes(
+                        context.killedNodes().stream().sorted().limit(1).toList());
                 if (!cuts.isEmpty()) {
                     cuts.remove(0).heal();
                 }
             }
-            here = team.without(lab.away());
-            if (lab.random().nextInt(10) < 2 && here.size() > 1) {
-                lab.kill(List.of(here.get(lab.random().nextInt(here.size()))));
+            reachable = group.membersExcept(context.unreachableNodes());
+            if (context.random().nextInt(10) < 2 && reachable.size() > 1) {
+                context.killNodes(List.of(reachable.get(context.random().nextInt(reachable.size()))));
             }
-            lab.sleep(700);
+            context.sleep(700);
         }
         cuts.forEach(FaultHandle::heal);
-        lab.start(lab.dead().stream().sorted().toList());
-        if (net != null) {
-            net.heal();
+        context.startNodes(context.killedNodes().stream().sorted().toList());
+        if (networkFaults != null) {
+            networkFaults.heal();
         }
-        load.stop();
-        team.agree(team.size());
-        load.check();
+        workload.stop();
+        group.writeAndAwaitApplied(group.size());
+        workload.checkHistory();
     }
 }

@@ -1,7 +1,7 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Requirements.Power.FAULTS;
-import static kvctl.cli.verify.harness.Requirements.Power.KILLS;
+import static kvctl.cli.verify.harness.Requirements.Capability.FAULTS;
+import static kvctl.cli.verify.harness.Requirements.Capability.KILLS;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -19,85 +19,86 @@ import kvctl.client.Result;
  * entries, while a kvctl cluster uses the threshold in its topology.
  */
 final class RaftSnapshotCases {
-    private static final int KEYS = 10;
+    private static final int KEY_COUNT = 10;
 
     private RaftSnapshotCases() {}
 
     static List<Scenario> all() {
         return List.of(
-                real(
+                createCase(
                         "SnapshotBasic",
                         Requirements.of(3),
                         "snapshots replace log entries, and no write is lost",
-                        lab -> install(lab, false, false, false)),
-                real(
+                        context -> testSnapshotInstall(context, false, false, false)),
+                createCase(
                         "SnapshotInstall",
                         Requirements.of(3, FAULTS),
                         "a follower that is far behind gets a snapshot",
-                        lab -> install(lab, true, false, false)),
-                real(
+                        context -> testSnapshotInstall(context, true, false, false)),
+                createCase(
                         "SnapshotInstallUnreliable",
                         Requirements.of(3, FAULTS),
                         "like SnapshotInstall, on an unreliable network",
-                        lab -> install(lab, true, false, true)),
-                real(
+                        context -> testSnapshotInstall(context, true, false, true)),
+                createCase(
                         "SnapshotInstallCrash",
                         Requirements.of(3, KILLS),
                         "like SnapshotInstall, with the follower killed",
-                        lab -> install(lab, false, true, false)),
-                real(
+                        context -> testSnapshotInstall(context, false, true, false)),
+                createCase(
                         "SnapshotInstallUnCrash",
                         Requirements.of(3, FAULTS, KILLS),
                         "like SnapshotInstallCrash, on an unreliable network",
-                        lab -> install(lab, false, true, true)),
-                real(
+                        context -> testSnapshotInstall(context, false, true, true)),
+                createCase(
                         "SnapshotAllCrash",
                         Requirements.of(3, KILLS),
                         "kill -9 all nodes after a snapshot: nothing is lost",
-                        RaftSnapshotCases::snapshotAllCrash),
-                real(
+                        RaftSnapshotCases::testSnapshotAllCrash),
+                createCase(
                         "SnapshotInit",
                         Requirements.of(3, KILLS),
                         "kill -9 all nodes twice, with one write in between",
-                        RaftSnapshotCases::snapshotInit));
+                        RaftSnapshotCases::testSnapshotInit));
     }
 
-    private static Scenario real(String name, Requirements needs, String what, Scenario.Body body) {
-        return Scenario.real(Suite.RAFT, name, needs, what, body);
+    private static Scenario createCase(String name, Requirements requirements, String description, Scenario.Body body) {
+        return Scenario.runnable(Suite.RAFT, name, requirements, description, body);
     }
 
     /**
      * Writes to the group until its logs are compacted while one member stays connected, is cut off, or is killed. Then
      * checks that this member has a snapshot and serves the correct values.
      */
-    private static void install(TestContext lab, boolean cut, boolean crash, boolean unreliable) {
-        GroupFixture team = lab.group(3);
-        for (int round = 0; round < lab.pick(1, 3); round++) {
-            team.agree(team.size());
-            FaultHandle net = unreliable ? team.unreliable() : null;
-            String leader = team.leader();
-            String victim = round % 3 == 1 ? leader : team.after(leader, 1);
-            write(lab, team, "before-" + round, 0);
-            FaultHandle away = cut ? team.isolate(victim) : null;
+    private static void testSnapshotInstall(TestContext context, boolean cut, boolean crash, boolean unreliable) {
+        GroupFixture group = context.selectGroup(3);
+        for (int round = 0; round < context.quickOrFull(1, 3); round++) {
+            group.writeAndAwaitApplied(group.size());
+            FaultHandle networkFaults = unreliable ? group.makeNetworkUnreliable() : null;
+            String leader = group.awaitLeader();
+            String victim = round % 3 == 1 ? leader : group.memberAfter(leader, 1);
+            writeKeys(context, group, "before-" + round, 0);
+            FaultHandle isolation = cut ? group.isolate(victim) : null;
             if (crash) {
-                lab.kill(List.of(victim));
+                context.killNodes(List.of(victim));
             }
-            write(lab, team, "meanwhile-" + round, KEYS / 2);
-            long behind = team.agree(cut || crash ? team.majority() : team.size());
-            team.cutLogs(cut || crash ? team.without(victim) : team.nodes(), behind);
+            writeKeys(context, group, "meanwhile-" + round, KEY_COUNT / 2);
+            long lastWriteIndex = group.writeAndAwaitApplied(cut || crash ? group.majority() : group.size());
+            group.forceLogCompaction(cut || crash ? group.membersExcept(victim) : group.nodes(), lastWriteIndex);
             if (cut) {
-                away.heal();
+                isolation.heal();
             } else if (crash) {
-                lab.start(List.of(victim));
+                context.startNodes(List.of(victim));
             }
-            team.agree(team.size());
-            long begins = team.firstIndex(victim);
-            lab.expect(begins > behind, "a snapshot for " + victim, "its log begins at " + begins);
-            lab.say("%s has a snapshot: its log begins at index %d", victim, begins);
-            if (net != null) {
-                net.heal();
+            group.writeAndAwaitApplied(group.size());
+            long firstLogIndex = group.firstLogIndex(victim);
+            context.expect(
+                    firstLogIndex > lastWriteIndex, "a snapshot for " + victim, "its log begins at " + firstLogIndex);
+            context.logStep("%s has a snapshot: its log begins at index %d", victim, firstLogIndex);
+            if (networkFaults != null) {
+                networkFaults.heal();
             }
-            read(lab, team, victim, "before-" + round, "meanwhile-" + round);
+            assertValuesServedBy(context, group, victim, "before-" + round, "meanwhile-" + round);
         }
     }
 
@@ -105,69 +106,71 @@ final class RaftSnapshotCases {
      * Writes the test keys with indexes from {@code firstKey} on. Callers pass 0 to write all keys, or half the key
      * count to overwrite the second half.
      */
-    private static void write(TestContext lab, GroupFixture team, String value, int from) {
-        List<CompletableFuture<Result>> puts = IntStream.range(from, KEYS)
-                .mapToObj(i -> lab.client().putAsync(team.key("known-" + i), TestContext.bytes(value + "-" + i)))
+    private static void writeKeys(TestContext context, GroupFixture group, String value, int firstKey) {
+        List<CompletableFuture<Result>> puts = IntStream.range(firstKey, KEY_COUNT)
+                .mapToObj(i ->
+                        context.client().putAsync(group.keyInGroup("known-" + i), TestContext.toBytes(value + "-" + i)))
                 .toList();
-        lab.awaitAll(puts, "puts");
+        context.awaitAll(puts, "puts");
     }
 
     /**
      * Makes the given member the leader and checks the values that it serves: {@code firstHalfValue} for the first half
      * of the test keys, and {@code secondHalfValue} for the rest.
      */
-    private static void read(TestContext lab, GroupFixture team, String node, String first, String other) {
+    private static void assertValuesServedBy(
+            TestContext context, GroupFixture group, String node, String firstHalfValue, String secondHalfValue) {
         long term;
         do { // Repeat if the term has changed, because another leader may have served the reads.
-            team.lead(node);
-            term = team.term(node);
-            for (int i = 0; i < KEYS; i++) {
-                String expected = (i < KEYS / 2 ? first : other) + "-" + i;
-                String value = lab.get(team.key("known-" + i));
-                lab.promise(expected.equals(value), "'" + expected + "' from " + node, "'" + value + "'");
+            group.transferLeadershipTo(node);
+            term = group.termOf(node);
+            for (int i = 0; i < KEY_COUNT; i++) {
+                String expected = (i < KEY_COUNT / 2 ? firstHalfValue : secondHalfValue) + "-" + i;
+                String value = context.get(group.keyInGroup("known-" + i));
+                context.assertSafety(expected.equals(value), "'" + expected + "' from " + node, "'" + value + "'");
             }
-        } while (team.term(node) != term);
-        lab.say("%s leads, and its %d keys have the right values", node, KEYS);
+        } while (group.termOf(node) != term);
+        context.logStep("%s leads, and its %d keys have the right values", node, KEY_COUNT);
     }
 
-    private static void snapshotAllCrash(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        write(lab, team, "known", 0);
-        team.cutLogs(team.nodes(), team.agree(team.size()));
-        for (int round = 0; round < lab.pick(1, 5); round++) {
-            team.agree(team.size(), 5 + lab.random().nextInt(10));
-            long before = team.agree(team.size());
-            RaftCases.restart(lab, team.nodes());
-            long after = team.agree(team.size());
-            lab.promise(after > before, "an index above " + before, "index " + after);
-            team.nodes().forEach(node -> read(lab, team, node, "known", "known"));
+    private static void testSnapshotAllCrash(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        writeKeys(context, group, "known", 0);
+        group.forceLogCompaction(group.nodes(), group.writeAndAwaitApplied(group.size()));
+        for (int round = 0; round < context.quickOrFull(1, 5); round++) {
+            group.writeAndAwaitApplied(group.size(), 5 + context.random().nextInt(10));
+            long before = group.writeAndAwaitApplied(group.size());
+            RaftCases.killAndRestart(context, group.nodes());
+            long after = group.writeAndAwaitApplied(group.size());
+            context.assertSafety(after > before, "an index above " + before, "index " + after);
+            group.nodes().forEach(node -> assertValuesServedBy(context, group, node, "known", "known"));
         }
     }
 
-    private static void snapshotInit(TestContext lab) {
-        GroupFixture team = lab.group(3);
-        byte[] key = team.key("init");
+    private static void testSnapshotInit(TestContext context) {
+        GroupFixture group = context.selectGroup(3);
+        byte[] key = group.keyInGroup("init");
         StringBuilder expected = new StringBuilder();
         for (int i = 0; i < 11; i++) {
-            lab.append(key, "x");
+            context.append(key, "x");
             expected.append('x');
         }
-        team.cutLogs(team.nodes(), team.agree(team.size()));
+        group.forceLogCompaction(group.nodes(), group.writeAndAwaitApplied(group.size()));
         for (int round = 0; round < 2; round++) {
-            RaftCases.restart(lab, team.nodes());
-            lab.append(key, "y");
+            RaftCases.killAndRestart(context, group.nodes());
+            context.append(key, "y");
             expected.append('y');
         }
-        for (String node : team.nodes()) {
-            team.lead(node);
-            String value = lab.get(key);
-            lab.promise(expected.toString().equals(value), expected + " from " + node, String.valueOf(value));
+        for (String node : group.nodes()) {
+            group.transferLeadershipTo(node);
+            String value = context.get(key);
+            context.assertSafety(expected.toString().equals(value), expected + " from " + node, String.valueOf(value));
         }
-        lab.say("all %d appends survived two restarts, whichever node leads", expected.length());
+        context.logStep("all %d appends survived two restarts, whichever node leads", expected.length());
     }
 
     /** Forces every member to take a snapshot, so that a later recovery starts from one. */
-    static void ensureSnapshots(GroupFixture team) {
-        team.cutLogs(team.nodes(), 1);
+    static void ensureSnapshots(GroupFixture group) {
+        group.forceLogCompaction(group.nodes(), 1);
     }
 }

@@ -9,12 +9,12 @@ import kvctl.cli.verify.harness.Scenario;
  * separately, through {@link CaseLog}.
  */
 interface RunListener {
-    void begin(Scenario scenario);
+    void onCaseStarted(Scenario scenario);
 
-    void end(CaseOutcome outcome);
+    void onCaseFinished(CaseOutcome outcome);
 
     /** Prints a message that does not belong to a particular test case. */
-    void say(String text);
+    void printMessage(String text);
 
-    long count(CaseOutcome.Kind kind);
+    long countOutcomes(CaseOutcome.Verdict kind);
 }

@@ -1,8 +1,8 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Requirements.Power.FAULTS;
-import static kvctl.cli.verify.harness.Requirements.Power.KILLS;
-import static kvctl.cli.verify.harness.Requirements.Power.MOVES;
+import static kvctl.cli.verify.harness.Requirements.Capability.FAULTS;
+import static kvctl.cli.verify.harness.Requirements.Capability.KILLS;
+import static kvctl.cli.verify.harness.Requirements.Capability.MOVES;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -10,16 +10,16 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import kvctl.cli.verify.harness.Appends;
+import kvctl.cli.verify.harness.AppendWorkload;
+import kvctl.cli.verify.harness.CaseSkippedException;
 import kvctl.cli.verify.harness.FaultHandle;
-import kvctl.cli.verify.harness.RandomKeys;
+import kvctl.cli.verify.harness.RandomKeyWorkload;
 import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.ShardKvFixture;
-import kvctl.cli.verify.harness.Skipped;
 import kvctl.cli.verify.harness.Suite;
 import kvctl.cli.verify.harness.TestContext;
-import kvctl.cli.verify.workload.CheckLoad;
+import kvctl.cli.verify.workload.CheckWorkload;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 import kvctl.protocol.ShardStatus;
@@ -30,146 +30,154 @@ import kvctl.protocol.ShardStatus;
  * of a leaving group may migrate to any other group.
  */
 public final class ShardKvCases {
-    private static final long GET_MS = 60_000;
-    private static final int KEYS = 10;
+    private static final long GET_TIMEOUT_MS = 60_000;
+    private static final int KEY_COUNT = 10;
 
     /**
      * The time limit for a leaving group to hand over its shards. The original suite sleeps this long before it kills
      * the group.
      */
-    private static final long LEFT_MS = 1_000;
+    private static final long HANDOVER_LIMIT_MS = 1_000;
 
-    private final TestContext lab;
-    private final ShardKvFixture trio;
+    private final TestContext context;
+    private final ShardKvFixture fixture;
 
-    private ShardKvCases(TestContext lab, ShardKvFixture trio) {
-        this.lab = lab;
-        this.trio = trio;
+    private ShardKvCases(TestContext context, ShardKvFixture fixture) {
+        this.context = context;
+        this.fixture = fixture;
     }
 
     static List<Scenario> all() {
-        return Scenario.part(
+        return Scenario.assignToPart(
                 "5B",
-                Stream.of(reliable(), unreliable(), challenges())
+                Stream.of(reliableCases(), unreliableCases(), challengeCases())
                         .flatMap(List::stream)
                         .toList());
     }
 
-    private static List<Scenario> reliable() {
-        Requirements moves = Requirements.of(3, KILLS, MOVES);
+    private static List<Scenario> reliableCases() {
+        Requirements requirements = Requirements.of(3, KILLS, MOVES);
         return List.of(
-                apart(
+                createDisjointGroupsCase(
                         "StaticShards",
-                        moves,
+                        requirements,
                         "a group is killed: only its keys are unavailable",
-                        ShardKvCases::staticShards),
-                apart(
+                        ShardKvCases::testStaticShards),
+                createDisjointGroupsCase(
                         "JoinLeave",
-                        moves,
+                        requirements,
                         "a group leaves and is killed: no key is lost",
-                        cases -> cases.joinLeave(LEFT_MS)),
-                Scenario.simulated(
+                        cases -> cases.testJoinLeave(HANDOVER_LIMIT_MS)),
+                Scenario.simulatorOnly(
                         Suite.SHARDKV,
                         "Snapshot",
                         "logs stay short while shards move",
                         "ShardKvScenariosTest#Snapshot"),
-                real(
+                createCase(
                         "MissChange",
-                        moves,
+                        requirements,
                         "a node of each group is down while groups join and leave",
-                        lab -> new ShardKvCases(lab, ShardKvFixture.together(lab)).missChange()),
-                apart(
+                        context -> new ShardKvCases(context, ShardKvFixture.withOverlappingGroups(context))
+                                .testMissChange()),
+                createDisjointGroupsCase(
                         "Concurrent1",
-                        moves,
+                        requirements,
                         "appends while groups join, leave and are killed",
-                        cases -> cases.concurrent1()),
-                apart(
+                        cases -> cases.testConcurrent1()),
+                createDisjointGroupsCase(
                         "Concurrent2",
-                        moves,
+                        requirements,
                         "appends while groups change, then two are killed",
-                        cases -> cases.concurrent2()),
-                apart(
+                        cases -> cases.testConcurrent2()),
+                createDisjointGroupsCase(
                         "Concurrent3",
-                        moves,
+                        requirements,
                         "groups join, leave and are killed at random times",
-                        cases -> cases.concurrent3()));
+                        cases -> cases.testConcurrent3()));
     }
 
-    private static List<Scenario> unreliable() {
-        Requirements unreliable = Requirements.of(3, FAULTS, KILLS, MOVES);
+    private static List<Scenario> unreliableCases() {
+        Requirements withFaults = Requirements.of(3, FAULTS, KILLS, MOVES);
         return List.of(
-                apart(
+                createDisjointGroupsCase(
                         "Unreliable1",
-                        unreliable,
+                        withFaults,
                         "like JoinLeave, on an unreliable network",
-                        cases -> cases.unreliable(() -> cases.joinLeave(0))),
-                apart(
+                        cases -> cases.runOnUnreliableNetwork(() -> cases.testJoinLeave(0))),
+                createDisjointGroupsCase(
                         "Unreliable2",
-                        unreliable,
+                        withFaults,
                         "like Concurrent1, on an unreliable network",
-                        cases -> cases.unreliable(cases::concurrent1)),
-                apart(
+                        cases -> cases.runOnUnreliableNetwork(cases::testConcurrent1)),
+                createDisjointGroupsCase(
                         "Unreliable3",
-                        unreliable,
+                        withFaults,
                         "all operations while groups come and go: linearizable",
-                        cases -> cases.unreliable3()));
+                        cases -> cases.testUnreliable3()));
     }
 
-    private static List<Scenario> challenges() {
-        Requirements moves = Requirements.of(3, KILLS, MOVES);
-        Requirements unreliable = Requirements.of(3, FAULTS, KILLS, MOVES);
+    private static List<Scenario> challengeCases() {
+        Requirements requirements = Requirements.of(3, KILLS, MOVES);
+        Requirements withFaults = Requirements.of(3, FAULTS, KILLS, MOVES);
         return List.of(
-                apart(
+                createDisjointGroupsCase(
                         "Challenge1Delete",
-                        moves,
+                        requirements,
                         "a group deletes the shards that it gave away",
-                        cases -> cases.challenge1()),
-                apart(
+                        cases -> cases.testChallenge1Delete()),
+                createDisjointGroupsCase(
                         "Challenge2Unaffected",
-                        unreliable,
+                        withFaults,
                         "a moved shard is available while its old group is down",
-                        cases -> cases.challenge2Unaffected()),
-                apart(
+                        cases -> cases.testChallenge2Unaffected()),
+                createDisjointGroupsCase(
                         "Challenge2Partial",
-                        unreliable,
+                        withFaults,
                         "shards move in while another group is down",
-                        cases -> cases.challenge2Partial()));
+                        cases -> cases.testChallenge2Partial()));
     }
 
-    private static Scenario real(String name, Requirements needs, String what, Scenario.Body body) {
-        return Scenario.real(Suite.SHARDKV, name, needs, what, body);
+    private static Scenario createCase(String name, Requirements requirements, String description, Scenario.Body body) {
+        return Scenario.runnable(Suite.SHARDKV, name, requirements, description, body);
     }
 
     /**
      * Creates a test case that uses groups without common nodes, so that one group can be killed without taking down
      * the others.
      */
-    private static Scenario apart(String name, Requirements needs, String what, Consumer<ShardKvCases> body) {
-        return real(name, needs, what, lab -> body.accept(new ShardKvCases(lab, ShardKvFixture.apart(lab))));
+    private static Scenario createDisjointGroupsCase(
+            String name, Requirements requirements, String description, Consumer<ShardKvCases> body) {
+        return createCase(
+                name,
+                requirements,
+                description,
+                context -> body.accept(new ShardKvCases(context, ShardKvFixture.withDisjointGroups(context))));
     }
 
-    private void staticShards() {
-        trio.join(0, 1);
-        trio.put(trio.shards(0), KEYS / 2, 20);
-        trio.put(trio.shards(1), KEYS / 2, 20);
-        trio.check();
-        trio.kill(1);
+    private void testStaticShards() {
+        fixture.joinGroups(0, 1);
+        fixture.putRandomValues(fixture.shardsOfGroup(0), KEY_COUNT / 2, 20);
+        fixture.putRandomValues(fixture.shardsOfGroup(1), KEY_COUNT / 2, 20);
+        fixture.checkValues();
+        fixture.killGroups(1);
         // Some of these reads must wait for the killed group to restart.
-        KvClient patient = lab.client(lab.lenient(3 * GET_MS));
-        List<CompletableFuture<Result>> gets = trio.keys().stream()
-                .map(key -> patient.getAsync(TestContext.bytes(key)))
+        KvClient longTimeoutClient = context.newClient(context.lenientTimeoutMs(3 * GET_TIMEOUT_MS));
+        List<CompletableFuture<Result>> gets = fixture.writtenKeys().stream()
+                .map(key -> longTimeoutClient.getAsync(TestContext.toBytes(key)))
                 .toList();
-        lab.until(() -> TestContext.done(gets) >= KEYS / 2, lab.lenient(GET_MS));
-        lab.sleep(lab.pick(1_000, 2_000));
-        long done = TestContext.done(gets);
-        lab.promise(
-                done == KEYS / 2,
-                KEYS / 2 + " of " + KEYS + " gets to succeed without the group that was killed",
-                "" + done);
-        lab.say("%d of %d gets are answered, the others wait for the group that was killed", done, KEYS);
-        trio.start(1);
-        lab.awaitAll(gets, "gets of a group that is back");
-        trio.check();
+        context.awaitCondition(
+                () -> TestContext.countSucceeded(gets) >= KEY_COUNT / 2, context.lenientTimeoutMs(GET_TIMEOUT_MS));
+        context.sleep(context.quickOrFull(1_000, 2_000));
+        long succeeded = TestContext.countSucceeded(gets);
+        context.assertSafety(
+                succeeded == KEY_COUNT / 2,
+                KEY_COUNT / 2 + " of " + KEY_COUNT + " gets to succeed without the group that was killed",
+                "" + succeeded);
+        context.logStep(
+                "%d of %d gets are answered, the others wait for the group that was killed", succeeded, KEY_COUNT);
+        fixture.startGroups(1);
+        context.awaitAll(gets, "gets of a group that is back");
+        fixture.checkValues();
     }
 
     /**
@@ -178,174 +186,175 @@ public final class ShardKvCases {
      * @param limitMs the time allowed after the last request for the leaving group's remaining shards to migrate, or 0
      *     for no limit
      */
-    private void joinLeave(long mostMs) {
-        trio.join(0);
-        trio.put(trio.shards(0), KEYS, 5);
-        trio.check();
-        trio.join(1);
-        trio.checkAndAppend();
-        trio.leave(0);
-        trio.checkAndAppend();
-        long fromNs = lab.nowNs();
-        lab.controller().settle();
-        if (mostMs > 0) {
-            lab.within("left", lab.msSince(fromNs), lab.bound(mostMs));
+    private void testJoinLeave(long limitMs) {
+        fixture.joinGroups(0);
+        fixture.putRandomValues(fixture.shardsOfGroup(0), KEY_COUNT, 5);
+        fixture.checkValues();
+        fixture.joinGroups(1);
+        fixture.checkValuesAndAppend();
+        fixture.leaveGroups(0);
+        fixture.checkValuesAndAppend();
+        long startNs = context.nowNs();
+        context.controller().awaitAndTimeMigrations();
+        if (limitMs > 0) {
+            context.assertWithinLimit("left", context.msSince(startNs), context.scaledLimitMs(limitMs));
         }
-        trio.kill(0);
-        trio.checkAndAppend();
-        trio.start(0);
+        fixture.killGroups(0);
+        fixture.checkValuesAndAppend();
+        fixture.startGroups(0);
     }
 
-    private void missChange() {
-        trio.join(0);
-        trio.put(trio.shards(0), KEYS, 20);
-        trio.check();
-        trio.join(1);
+    private void testMissChange() {
+        fixture.joinGroups(0);
+        fixture.putRandomValues(fixture.shardsOfGroup(0), KEY_COUNT, 20);
+        fixture.checkValues();
+        fixture.joinGroups(1);
         for (int miss = 0; miss < 2; miss++) {
-            List<String> missing = List.of(trio.nodes(0).get(miss));
-            lab.kill(missing);
+            List<String> missing = List.of(fixture.nodes(0).get(miss));
+            context.killNodes(missing);
             if (miss == 0) {
-                trio.join(2);
-                trio.leave(1);
-                trio.leave(0);
-                trio.checkAndAppend();
-                trio.join(1);
+                fixture.joinGroups(2);
+                fixture.leaveGroups(1);
+                fixture.leaveGroups(0);
+                fixture.checkValuesAndAppend();
+                fixture.joinGroups(1);
             } else {
-                trio.join(0);
-                trio.leave(2);
+                fixture.joinGroups(0);
+                fixture.leaveGroups(2);
             }
-            trio.checkAndAppend();
-            lab.start(missing);
-            lab.joined();
-            trio.checkAndAppend();
+            fixture.checkValuesAndAppend();
+            context.startNodes(missing);
+            context.awaitAllLeadersKnown();
+            fixture.checkValuesAndAppend();
         }
     }
 
-    private Appends load(int group, long pauseMs) {
-        List<byte[]> keys = trio.keys(trio.shards(group), KEYS);
-        Appends load = new Appends(lab, KEYS, trio.clients(), keys, 0, pauseMs);
-        load.start();
-        return load;
+    private AppendWorkload startWorkload(int group, long pauseMs) {
+        List<byte[]> keys = fixture.generateKeys(fixture.shardsOfGroup(group), KEY_COUNT);
+        AppendWorkload workload = new AppendWorkload(context, KEY_COUNT, fixture.clients(), keys, 0, pauseMs);
+        workload.start();
+        return workload;
     }
 
-    private void concurrent1() {
-        trio.join(0);
-        Appends load = load(0, 10);
-        load.more(5);
-        trio.join(1);
-        trio.join(2);
-        load.more(5);
-        trio.leave(0);
-        trio.kill(0, 1, 2);
-        trio.start(0, 1, 2);
-        trio.join(0);
-        trio.leave(1);
-        load.more(5);
-        trio.join(1);
-        load.more(lab.pick(20, 300));
-        load.stop();
-        load.check();
+    private void testConcurrent1() {
+        fixture.joinGroups(0);
+        AppendWorkload workload = startWorkload(0, 10);
+        workload.awaitMoreAppends(5);
+        fixture.joinGroups(1);
+        fixture.joinGroups(2);
+        workload.awaitMoreAppends(5);
+        fixture.leaveGroups(0);
+        fixture.killGroups(0, 1, 2);
+        fixture.startGroups(0, 1, 2);
+        fixture.joinGroups(0);
+        fixture.leaveGroups(1);
+        workload.awaitMoreAppends(5);
+        fixture.joinGroups(1);
+        workload.awaitMoreAppends(context.quickOrFull(20, 300));
+        workload.stop();
+        workload.checkHistory();
     }
 
-    private void concurrent2() {
-        trio.join(0, 1, 2);
-        Appends load = load(0, 50);
-        int phase = lab.pick(8, 50);
-        trio.leave(0, 2);
-        load.more(phase);
-        trio.join(0, 2);
-        trio.leave(1);
-        load.more(phase);
-        trio.join(1);
-        trio.leave(0, 2);
-        trio.kill(1, 2);
-        trio.start(1, 2);
-        load.more(phase);
-        load.stop();
-        load.check();
+    private void testConcurrent2() {
+        fixture.joinGroups(0, 1, 2);
+        AppendWorkload workload = startWorkload(0, 50);
+        int appendsPerPhase = context.quickOrFull(8, 50);
+        fixture.leaveGroups(0, 2);
+        workload.awaitMoreAppends(appendsPerPhase);
+        fixture.joinGroups(0, 2);
+        fixture.leaveGroups(1);
+        workload.awaitMoreAppends(appendsPerPhase);
+        fixture.joinGroups(1);
+        fixture.leaveGroups(0, 2);
+        fixture.killGroups(1, 2);
+        fixture.startGroups(1, 2);
+        workload.awaitMoreAppends(appendsPerPhase);
+        workload.stop();
+        workload.checkHistory();
     }
 
-    private void concurrent3() {
-        trio.join(0);
-        Appends load = load(0, 10);
-        for (int round = 0; round < lab.pick(1, 4); round++) {
-            trio.join(2, 1);
-            lab.sleep(lab.random().nextInt(900));
-            trio.kill(0, 1, 2);
-            trio.start(0, 1, 2);
-            lab.sleep(lab.random().nextInt(900));
-            trio.leave(1, 2);
-            lab.sleep(lab.random().nextInt(900));
+    private void testConcurrent3() {
+        fixture.joinGroups(0);
+        AppendWorkload workload = startWorkload(0, 10);
+        for (int round = 0; round < context.quickOrFull(1, 4); round++) {
+            fixture.joinGroups(2, 1);
+            context.sleep(context.random().nextInt(900));
+            fixture.killGroups(0, 1, 2);
+            fixture.startGroups(0, 1, 2);
+            context.sleep(context.random().nextInt(900));
+            fixture.leaveGroups(1, 2);
+            context.sleep(context.random().nextInt(900));
         }
-        lab.controller().settle();
-        load.stop();
-        load.check();
+        context.controller().awaitAndTimeMigrations();
+        workload.stop();
+        workload.checkHistory();
     }
 
-    private void unreliable(Runnable body) {
-        FaultHandle net = trio.unreliable();
+    private void runOnUnreliableNetwork(Runnable body) {
+        FaultHandle networkFaults = fixture.makeNetworkUnreliable();
         body.run();
-        net.heal();
+        networkFaults.heal();
     }
 
-    private void unreliable3() {
-        trio.join(0);
-        FaultHandle net = trio.unreliable();
-        RandomKeys load = new RandomKeys(
-                lab,
-                trio.clients(),
-                new CheckLoad.Options(10, 10, lab.random().nextLong(), 10, lab.prefix() + "random-"));
-        load.start();
-        trio.join(1);
-        trio.join(2);
-        trio.leave(0);
-        trio.leave(1);
-        lab.sleep(lab.pick(500, 3_000));
-        trio.join(1, 0);
-        lab.controller().settle();
-        net.heal();
-        load.stop();
-        load.check();
+    private void testUnreliable3() {
+        fixture.joinGroups(0);
+        FaultHandle networkFaults = fixture.makeNetworkUnreliable();
+        RandomKeyWorkload workload = new RandomKeyWorkload(
+                context,
+                fixture.clients(),
+                new CheckWorkload.Options(10, 10, context.random().nextLong(), 10, context.keyPrefix() + "random-"));
+        workload.start();
+        fixture.joinGroups(1);
+        fixture.joinGroups(2);
+        fixture.leaveGroups(0);
+        fixture.leaveGroups(1);
+        context.sleep(context.quickOrFull(500, 3_000));
+        fixture.joinGroups(1, 0);
+        context.controller().awaitAndTimeMigrations();
+        networkFaults.heal();
+        workload.stop();
+        workload.checkHistory();
     }
 
-    private void challenge1() {
-        trio.join(0);
-        int least = 30 * 1_000;
-        trio.put(trio.shards(0), 30, 1_000);
-        for (int cycle = 0; cycle < lab.pick(1, 2); cycle++) {
-            trio.join(1);
-            trio.leave(0);
-            trio.join(0);
-            trio.leave(1);
-            trio.check();
+    private void testChallenge1Delete() {
+        fixture.joinGroups(0);
+        int minBytes = 30 * 1_000;
+        fixture.putRandomValues(fixture.shardsOfGroup(0), 30, 1_000);
+        for (int cycle = 0; cycle < context.quickOrFull(1, 2); cycle++) {
+            fixture.joinGroups(1);
+            fixture.leaveGroups(0);
+            fixture.joinGroups(0);
+            fixture.leaveGroups(1);
+            fixture.checkValues();
         }
-        trio.join(1, 2);
-        lab.controller().settle();
-        int[] shards = trio.shardsOfKeys();
+        fixture.joinGroups(1, 2);
+        context.controller().awaitAndTimeMigrations();
+        int[] shards = fixture.shardsOfKeys();
         long[] bytes = new long[2];
-        boolean deleted = lab.until(
+        boolean deleted = context.awaitCondition(
                 () -> {
-                    count(shards, bytes);
+                    sumShardBytes(shards, bytes);
                     return bytes[1] == 0;
                 },
-                lab.bound(10_000));
-        lab.bytes("rows", bytes[0]);
-        lab.expect(bytes[0] >= least, "at least " + least + " bytes of rows", bytes[0] + " bytes");
-        lab.expect(deleted, "no rows left in the groups that gave the shards away", bytes[1] + " bytes");
-        lab.say("%d bytes of rows in total, none left in groups that gave the shard away", bytes[0]);
-        trio.check();
+                context.scaledLimitMs(10_000));
+        context.recordBytes("rows", bytes[0]);
+        context.expect(bytes[0] >= minBytes, "at least " + minBytes + " bytes of rows", bytes[0] + " bytes");
+        context.expect(deleted, "no rows left in the groups that gave the shards away", bytes[1] + " bytes");
+        context.logStep("%d bytes of rows in total, none left in groups that gave the shard away", bytes[0]);
+        fixture.checkValues();
     }
 
     /**
      * Sums the sizes of the given shards over all nodes. Stores the bytes held by the owning groups in
      * {@code bytes[0]}, and the bytes held by other groups in {@code bytes[1]}.
      */
-    private void count(int[] shards, long[] bytes) {
-        int[] owners = lab.controller().configuration(0).shardGroups();
+    private void sumShardBytes(int[] shards, long[] bytes) {
+        int[] owners = context.controller().configuration(0).shardGroups();
         bytes[0] = 0;
         bytes[1] = 0;
-        for (String node : lab.nodes()) {
-            for (ShardStatus status : lab.await(lab.client().shardsAsync(lab.id(node)), "shards of " + node)) {
+        for (String node : context.nodes()) {
+            for (ShardStatus status :
+                    context.await(context.client().shardsAsync(context.nodeId(node)), "shards of " + node)) {
                 if (IntStream.of(shards).anyMatch(shard -> shard == status.shardId())) {
                     bytes[owners[status.shardId()] == status.groupId() ? 0 : 1] += status.bytes();
                 }
@@ -353,56 +362,58 @@ public final class ShardKvCases {
         }
     }
 
-    private void challenge2Unaffected() {
-        trio.join(0, 1);
-        List<Integer> moved = trio.shards(0);
+    private void testChallenge2Unaffected() {
+        fixture.joinGroups(0, 1);
+        List<Integer> moved = fixture.shardsOfGroup(0);
         if (moved.size() < 2) {
-            throw new Skipped("there are too few shards");
+            throw new CaseSkippedException("there are too few shards");
         }
         moved = moved.subList(0, moved.size() / 2);
-        trio.put(moved, KEYS, 5);
+        fixture.putRandomValues(moved, KEY_COUNT, 5);
         for (int shard : moved) {
-            lab.controller().move(shard, ShardKvFixture.name(1));
-            lab.controller().settle();
+            context.controller().moveShard(shard, ShardKvFixture.groupName(1));
+            context.controller().awaitAndTimeMigrations();
         }
-        FaultHandle net = trio.unreliable();
-        trio.kill(0);
-        trio.leave(0);
-        lab.sleep(lab.pick(300, 1_000));
-        trio.checkAndAppend();
-        int left = lab.controller().movesLeft();
-        lab.expect(left > 0, "shards that wait for the group that was killed", "none");
-        lab.say("%d shards wait for the group that was killed", left);
-        trio.start(0);
-        lab.controller().settle();
-        net.heal();
-        trio.check();
+        FaultHandle networkFaults = fixture.makeNetworkUnreliable();
+        fixture.killGroups(0);
+        fixture.leaveGroups(0);
+        context.sleep(context.quickOrFull(300, 1_000));
+        fixture.checkValuesAndAppend();
+        int pending = context.controller().pendingMigrationCount();
+        context.expect(pending > 0, "shards that wait for the group that was killed", "none");
+        context.logStep("%d shards wait for the group that was killed", pending);
+        fixture.startGroups(0);
+        context.controller().awaitAndTimeMigrations();
+        networkFaults.heal();
+        fixture.checkValues();
     }
 
-    private void challenge2Partial() {
-        trio.join(0, 1, 2);
-        trio.put(trio.shards(2), KEYS, 5);
-        trio.put(trio.shards(1), KEYS, 5);
-        FaultHandle net = trio.unreliable();
-        trio.kill(0);
-        List<Integer> coming = new ArrayList<>(trio.shards(2));
-        int from = trio.id(2);
-        long fromNs = lab.nowNs();
-        trio.leave(0, 2);
-        boolean came = lab.until(
+    private void testChallenge2Partial() {
+        fixture.joinGroups(0, 1, 2);
+        fixture.putRandomValues(fixture.shardsOfGroup(2), KEY_COUNT, 5);
+        fixture.putRandomValues(fixture.shardsOfGroup(1), KEY_COUNT, 5);
+        FaultHandle networkFaults = fixture.makeNetworkUnreliable();
+        fixture.killGroups(0);
+        List<Integer> migrating = new ArrayList<>(fixture.shardsOfGroup(2));
+        int sourceGroupId = fixture.groupId(2);
+        long startNs = context.nowNs();
+        fixture.leaveGroups(0, 2);
+        boolean migrated = context.awaitCondition(
                 () -> {
-                    int[] owners = lab.map().shardGroups();
-                    return coming.stream().allMatch(shard -> owners[shard] != from);
+                    int[] owners = context.fetchShardMap().shardGroups();
+                    return migrating.stream().allMatch(shard -> owners[shard] != sourceGroupId);
                 },
-                lab.lenient(10_000));
-        lab.expect(came, "the shards of a running group to arrive although another group is down", "some have not");
+                context.lenientTimeoutMs(10_000));
+        context.expect(
+                migrated, "the shards of a running group to arrive although another group is down", "some have not");
         // Not a limit: the original suite allows one second, but with fewer shards and on one machine.
-        lab.took("arrived", lab.msSince(fromNs));
-        lab.say("%d shards arrived from the running group in %d ms", coming.size(), lab.msSince(fromNs));
-        trio.checkAndAppend();
-        trio.start(0);
-        lab.controller().settle();
-        net.heal();
-        trio.check();
+        context.recordDuration("arrived", context.msSince(startNs));
+        context.logStep(
+                "%d shards arrived from the running group in %d ms", migrating.size(), context.msSince(startNs));
+        fixture.checkValuesAndAppend();
+        fixture.startGroups(0);
+        context.controller().awaitAndTimeMigrations();
+        networkFaults.heal();
+        fixture.checkValues();
     }
 }

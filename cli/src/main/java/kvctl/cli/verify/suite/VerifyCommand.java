@@ -9,7 +9,7 @@ import java.util.function.Supplier;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignal;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.Failed;
 import kvctl.cli.verify.harness.Requirements;
@@ -45,26 +45,26 @@ import picocli.CommandLine.Parameters;
             "    kvctl verify raft"
         })
 public final class VerifyCommand implements Callable<Integer> {
-    private static final int SEEDS = 1_000_000;
+    private static final int RANDOM_SEED_BOUND = 1_000_000;
 
     /**
      * The maximum time to wait for transient activity, such as an election, to finish before the cluster is considered
      * unhealthy.
      */
-    private static final long SOUND_MS = 10_000;
+    private static final long HEALTH_TIMEOUT_MS = 10_000;
 
-    private static final long STEP_MS = 50;
+    private static final long POLL_INTERVAL_MS = 50;
 
     private final Shell shell;
-    private final Supplier<SystemUnderTest> subject;
+    private final Supplier<SystemUnderTest> clusterOpener;
 
     @Parameters(
             arity = "0..*",
             paramLabel = "CASE",
-            completionCandidates = Catalogue.Names.class,
+            completionCandidates = Catalogue.CompletionCandidates.class,
             description =
                     "A name from --list, SUITE/NAME, a name that 'go test' prints, a part such as 3A, or a suite.")
-    private List<String> words = List.of();
+    private List<String> selectors = List.of();
 
     @Option(names = "--list", description = "List all cases, or only those named.")
     private boolean list;
@@ -87,66 +87,70 @@ public final class VerifyCommand implements Callable<Integer> {
      *
      * @param clusterOpener opens the cluster under test
      */
-    public VerifyCommand(Shell shell, Supplier<SystemUnderTest> subject) {
+    public VerifyCommand(Shell shell, Supplier<SystemUnderTest> clusterOpener) {
         this.shell = shell;
-        this.subject = subject;
+        this.clusterOpener = clusterOpener;
     }
 
     @Override
     public Integer call() {
-        List<Scenario> chosen = words.isEmpty() ? Catalogue.all() : Catalogue.find(words);
+        List<Scenario> scenarios = selectors.isEmpty() ? Catalogue.all() : Catalogue.find(selectors);
         if (list) {
-            VerifyReport.list(shell, chosen);
+            VerifyReport.printCaseList(shell, scenarios);
             return 0;
         }
         if (!(patience > 0 && patience <= 1_000)) {
             throw UserException.usage("--patience must be more than 0 and at most 1000, not " + patience + ".", null);
         }
         try (StopSignal stop = new StopSignal(shell);
-                SystemUnderTest cluster = subject.get()) {
-            requireSound(shell, "'verify'");
-            requireNames(cluster.map());
+                SystemUnderTest cluster = clusterOpener.get()) {
+            requireHealthyCluster(shell, "'verify'");
+            requireNoLeftoverGroups(cluster.map());
             try (VerifyReport report = new VerifyReport(shell)) {
-                return run(chosen, cluster, report, stop);
+                return run(scenarios, cluster, report, stop);
             }
         }
     }
 
-    private int run(List<Scenario> chosen, SystemUnderTest cluster, VerifyReport report, StopSignal stop) {
-        long drawn = seed == null ? ThreadLocalRandom.current().nextInt(SEEDS) : seed;
-        CaseLog journal = new CaseLog(report::step, System::nanoTime);
-        TestContext lab = new TestContext(
-                cluster.running(),
-                journal,
-                new TestContext.Options(System.currentTimeMillis(), drawn, full, patience),
-                stop::isAsked);
+    private int run(List<Scenario> scenarios, SystemUnderTest cluster, VerifyReport report, StopSignal stop) {
+        long effectiveSeed = seed == null ? ThreadLocalRandom.current().nextInt(RANDOM_SEED_BOUND) : seed;
+        CaseLog caseLog = new CaseLog(report::onStep, System::nanoTime);
+        TestContext context = new TestContext(
+                cluster.runningCluster(),
+                caseLog,
+                new TestContext.Options(System.currentTimeMillis(), effectiveSeed, full, patience),
+                stop::isStopRequested);
         try {
-            Requirements.Stage stage = stage(cluster, lab);
-            report.say(header(cluster.map(), drawn));
-            CatalogueRun run = begun(shell, lab, journal, report, stop);
-            run.run(chosen, stage);
-            report.sum(drawn);
-            return run.code();
+            Requirements.ClusterCapabilities capabilities = detectCapabilities(cluster, context);
+            report.printMessage(formatHeader(cluster.map(), effectiveSeed));
+            CatalogueRun run = startRun(shell, context, caseLog, report, stop);
+            run.run(scenarios, capabilities);
+            report.printSummary(effectiveSeed);
+            return run.exitCode();
         } finally {
-            lab.close();
+            context.close();
         }
     }
 
     /** Locks the cluster and creates a run, converting a failure into an error for the user. */
-    static CatalogueRun begun(Shell shell, TestContext lab, CaseLog journal, RunListener report, StopSignal stop) {
+    static CatalogueRun startRun(
+            Shell shell, TestContext context, CaseLog caseLog, RunListener report, StopSignal stop) {
         try {
-            return new CatalogueRun(shell, lab, journal, report, stop);
+            return new CatalogueRun(shell, context, caseLog, report, stop);
         } catch (Failed e) {
             throw new UserException(
-                    ExitCode.EXPECTATION, "The cluster can't be used: " + e.getMessage() + ".", e.lookAt(), e);
+                    ExitCode.EXPECTATION,
+                    "The cluster can't be used: " + e.getMessage() + ".",
+                    e.diagnosticCommands(),
+                    e);
         }
     }
 
-    private static String header(ShardMap map, long seed) {
+    private static String formatHeader(ShardMap map, long seed) {
         List<String> groups =
                 map.dataGroups().stream().map(ShardMap.Group::name).toList();
-        return map.clusterId() + ": " + map.nodes().size() + " nodes, " + Words.count(groups.size(), "group") + " ("
-                + String.join(", ", groups) + "), seed " + seed;
+        return map.clusterId() + ": " + map.nodes().size() + " nodes, " + CliText.formatCount(groups.size(), "group")
+                + " (" + String.join(", ", groups) + "), seed " + seed;
     }
 
     // --- preconditions ---
@@ -155,22 +159,27 @@ public final class VerifyCommand implements Callable<Integer> {
      * Rejects a cluster that is unhealthy or has active faults. Existing problems could not be distinguished from those
      * that a test case causes, and the teardown could not restore the original state.
      */
-    static void requireSound(Shell shell, String who) {
+    static void requireHealthyCluster(Shell shell, String commandName) {
         Connection connection = shell.connection();
-        ClusterView view =
-                shell.poll(SOUND_MS, STEP_MS, () -> connection.view(connection.map()), ClusterView::isHealthy);
-        String problem = view.unhealthy();
-        if (problem == null && connection.awaitReplicas(SOUND_MS, left -> left == 0) > 0) {
+        ClusterView view = shell.poll(
+                HEALTH_TIMEOUT_MS,
+                POLL_INTERVAL_MS,
+                () -> connection.fetchView(connection.map()),
+                ClusterView::isHealthy);
+        String problem = view.unhealthyReason();
+        if (problem == null && connection.awaitReplicas(HEALTH_TIMEOUT_MS, remaining -> remaining == 0) > 0) {
             problem = "shards or replicas are still moving";
         }
         if (problem != null) {
             throw new UserException(
-                    ExitCode.CONFLICT, who + " needs a healthy cluster, but " + problem + ".", "kvctl status");
+                    ExitCode.CONFLICT, commandName + " needs a healthy cluster, but " + problem + ".", "kvctl status");
         }
-        if (!view.faults().isEmpty()) {
-            String ids = String.join(", ", view.faults());
+        if (!view.faultIds().isEmpty()) {
+            String ids = String.join(", ", view.faultIds());
             throw new UserException(
-                    ExitCode.CONFLICT, who + " needs a cluster without faults. In force: " + ids + ".", "kvctl heal");
+                    ExitCode.CONFLICT,
+                    commandName + " needs a cluster without faults. In force: " + ids + ".",
+                    "kvctl heal");
         }
     }
 
@@ -178,9 +187,9 @@ public final class VerifyCommand implements Callable<Integer> {
      * Rejects a cluster that already has a group with the test name prefix, because that group would be mistaken for
      * one that a test case added.
      */
-    private static void requireNames(ShardMap map) {
+    private static void requireNoLeftoverGroups(ShardMap map) {
         for (ShardMap.Group group : map.dataGroups()) {
-            if (group.name().startsWith(TestContext.GROUP)) {
+            if (group.name().startsWith(TestContext.GROUP_NAME_PREFIX)) {
                 throw new UserException(
                         ExitCode.CONFLICT,
                         "There is a group '" + group.name() + "', probably left by a 'verify' that was killed.",
@@ -189,26 +198,26 @@ public final class VerifyCommand implements Callable<Integer> {
         }
     }
 
-    static Requirements.Stage stage(SystemUnderTest cluster, TestContext lab) {
-        Set<Requirements.Power> powers = EnumSet.noneOf(Requirements.Power.class);
-        List<String> nodes = lab.nodes();
+    static Requirements.ClusterCapabilities detectCapabilities(SystemUnderTest cluster, TestContext context) {
+        Set<Requirements.Capability> capabilities = EnumSet.noneOf(Requirements.Capability.class);
+        List<String> nodes = context.nodes();
         if (nodes.size() > 1) {
-            Fault probe = new Fault.Delay(lab.id(nodes.get(0)), lab.id(nodes.get(1)), 1, 0);
+            Fault probe = new Fault.Delay(context.nodeId(nodes.get(0)), context.nodeId(nodes.get(1)), 1, 0);
             try {
-                lab.cluster()
+                context.cluster()
                         .make(new FaultSpec("delay " + nodes.get(0) + ">" + nodes.get(1) + " 1ms", List.of(probe)), 0)
                         .heal();
-                powers.add(Requirements.Power.FAULTS);
+                capabilities.add(Requirements.Capability.FAULTS);
             } catch (UserException e) {
                 // The nodes do not accept fault injection.
             }
         }
-        if (cluster.isHere()) {
-            powers.add(Requirements.Power.KILLS);
+        if (cluster.isLocal()) {
+            capabilities.add(Requirements.Capability.KILLS);
         }
         if (!cluster.map().steering().paused()) {
-            powers.add(Requirements.Power.MOVES);
+            capabilities.add(Requirements.Capability.MOVES);
         }
-        return new Requirements.Stage(nodes.size(), powers);
+        return new Requirements.ClusterCapabilities(nodes.size(), capabilities);
     }
 }

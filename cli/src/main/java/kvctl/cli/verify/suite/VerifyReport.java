@@ -11,7 +11,7 @@ import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Rows;
+import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.verify.harness.CaseOutcome;
 import kvctl.cli.verify.harness.Failed;
@@ -27,12 +27,12 @@ public final class VerifyReport implements RunListener, AutoCloseable {
     /**
      * The maximum width of the name column in the list of test cases. A longer name is printed on a line of its own.
      */
-    private static final int NAME_MOST = 28;
+    private static final int MAX_NAME_WIDTH = 28;
 
     private final Shell shell;
     private final Console console;
-    private final Rows rows;
-    private final boolean withSteps;
+    private final RowWriter rows;
+    private final boolean includeSteps;
     private final List<CaseOutcome> outcomes = new ArrayList<>();
     private final long startNs = System.nanoTime();
 
@@ -40,102 +40,102 @@ public final class VerifyReport implements RunListener, AutoCloseable {
         this.shell = shell;
         this.console = shell.console();
         Format format = shell.settings().format();
-        this.withSteps = format == Format.JSON || format == Format.NDJSON;
+        this.includeSteps = format == Format.JSON || format == Format.NDJSON;
         List<Column> columns = new ArrayList<>(List.of(
                 Column.text("name"),
                 Column.text("suite"),
                 Column.text("verdict"),
-                Column.ms("ms", "TIME"),
+                Column.durationMs("ms", "TIME"),
                 Column.text("figures"),
                 Column.text("bounds"),
                 Column.text("expected"),
                 Column.text("seen"),
                 Column.text("reason")));
-        if (withSteps) {
+        if (includeSteps) {
             columns.add(Column.text("steps"));
         }
         boolean asText = format == Format.AUTO && console.outIsTty();
-        this.rows = asText ? null : shell.rows("verify", columns.toArray(Column[]::new));
+        this.rows = asText ? null : shell.openRows("verify", columns.toArray(Column[]::new));
     }
 
     @Override
-    public void begin(Scenario scenario) {
+    public void onCaseStarted(Scenario scenario) {
         if (rows == null && !shell.settings().quiet()) {
-            line("");
-            line(console.paint(Color.BOLD, scenario.fullName()) + "  " + scenario.what());
+            printLine("");
+            printLine(console.colorize(Color.BOLD, scenario.fullName()) + "  " + scenario.description());
         } else {
-            shell.note(scenario.fullName() + "  " + scenario.what());
+            shell.printInfo(scenario.fullName() + "  " + scenario.description());
         }
     }
 
-    void step(String step) {
+    void onStep(String step) {
         if (rows != null) {
-            shell.note(step);
+            shell.printInfo(step);
         } else if (!shell.settings().quiet()) {
-            int at = step.indexOf(" s  ") + 4;
-            line(console.paint(Color.DIM, step.substring(0, at)) + step.substring(at));
+            int timestampEnd = step.indexOf(" s  ") + 4;
+            printLine(console.colorize(Color.DIM, step.substring(0, timestampEnd)) + step.substring(timestampEnd));
         }
     }
 
     @Override
-    public void end(CaseOutcome outcome) {
+    public void onCaseFinished(CaseOutcome outcome) {
         outcomes.add(outcome);
         if (rows == null) {
-            lines(outcome);
+            printOutcome(outcome);
             return;
         }
         List<Object> cells = new ArrayList<>();
         Failed failure = outcome.failure();
         cells.add(outcome.scenario().name());
-        cells.add(outcome.scenario().suite().word());
+        cells.add(outcome.scenario().suite().label());
         cells.add(outcome.kind().name().toLowerCase(Locale.ROOT));
-        cells.add(outcome.ms());
-        cells.add(outcome.figures().values());
-        cells.add(outcome.figures().bounds());
+        cells.add(outcome.durationMs());
+        cells.add(outcome.metrics().values());
+        cells.add(outcome.metrics().limits());
         cells.add(failure == null ? null : failure.expected());
-        cells.add(failure == null ? null : failure.seen());
-        cells.add(outcome.reason());
-        if (withSteps) {
+        cells.add(failure == null ? null : failure.actual());
+        cells.add(outcome.skipReason());
+        if (includeSteps) {
             cells.add(outcome.steps());
         }
-        rows.row(cells.toArray());
+        rows.writeRow(cells.toArray());
         console.flush();
     }
 
-    private void lines(CaseOutcome outcome) {
-        Color ink = switch (outcome.kind()) {
+    private void printOutcome(CaseOutcome outcome) {
+        Color color = switch (outcome.kind()) {
             case PASS -> Color.GREEN;
             case FAIL -> Color.RED;
             case SKIP -> Color.YELLOW;
         };
-        String figures = outcome.figures().text();
-        String behind = outcome.reason() != null ? outcome.reason() : figures;
-        String time = outcome.ms() == 0 ? "" : "  " + Durations.format(outcome.ms());
-        line(console.paint(ink, outcome.kind().name()) + "  "
-                + outcome.scenario().fullName() + time + (behind.isEmpty() ? "" : "  " + behind));
+        String metrics = outcome.metrics().format();
+        String details = outcome.skipReason() != null ? outcome.skipReason() : metrics;
+        String time = outcome.durationMs() == 0 ? "" : "  " + Durations.format(outcome.durationMs());
+        printLine(console.colorize(color, outcome.kind().name()) + "  "
+                + outcome.scenario().fullName() + time + (details.isEmpty() ? "" : "  " + details));
         if (outcome.failure() != null) {
-            line("      expected  " + outcome.failure().expected());
-            line("      seen      " + outcome.failure().seen());
-            line("      look at   " + outcome.failure().lookAt());
+            printLine("      expected  " + outcome.failure().expected());
+            printLine("      seen      " + outcome.failure().actual());
+            printLine("      look at   " + outcome.failure().diagnosticCommands());
         }
     }
 
     @Override
-    public void say(String text) {
+    public void printMessage(String text) {
         if (rows == null) {
-            line(text);
+            printLine(text);
         } else {
-            shell.note(text);
+            shell.printInfo(text);
         }
     }
 
-    private void line(String text) {
-        console.line(text);
+    private void printLine(String text) {
+        console.println(text);
         console.flush();
     }
 
     @Override
-    public long count(CaseOutcome.Kind kind) {
+    public long countOutcomes(CaseOutcome.Verdict kind) {
         return outcomes.stream().filter(outcome -> outcome.kind() == kind).count();
     }
 
@@ -143,38 +143,38 @@ public final class VerifyReport implements RunListener, AutoCloseable {
      * Prints the number of passed, failed and skipped cases, the reasons for skipping, and the command that reruns the
      * failed cases.
      */
-    void sum(long seed) {
+    void printSummary(long seed) {
         if (rows == null && !shell.settings().quiet()) {
-            line("");
+            printLine("");
         }
         long ms = (System.nanoTime() - startNs) / 1_000_000;
-        say(String.format(
+        printMessage(String.format(
                 Locale.ROOT,
                 "%d passed, %d failed, %d skipped in %s, seed %d",
-                count(CaseOutcome.Kind.PASS),
-                count(CaseOutcome.Kind.FAIL),
-                count(CaseOutcome.Kind.SKIP),
+                countOutcomes(CaseOutcome.Verdict.PASS),
+                countOutcomes(CaseOutcome.Verdict.FAIL),
+                countOutcomes(CaseOutcome.Verdict.SKIP),
                 Durations.format(ms),
                 seed));
         Map<String, List<String>> skipped = new TreeMap<>();
         outcomes.stream()
-                .filter(outcome -> outcome.kind() == CaseOutcome.Kind.SKIP)
-                .forEach(outcome -> skipped.computeIfAbsent(outcome.reason(), reason -> new ArrayList<>())
+                .filter(outcome -> outcome.kind() == CaseOutcome.Verdict.SKIP)
+                .forEach(outcome -> skipped.computeIfAbsent(outcome.skipReason(), reason -> new ArrayList<>())
                         .add(outcome.scenario().fullName()));
-        skipped.forEach((reason, names) -> say("skipped, " + reason + ": " + String.join(", ", names)));
+        skipped.forEach((reason, names) -> printMessage("skipped, " + reason + ": " + String.join(", ", names)));
         String failed = outcomes.stream()
-                .filter(outcome -> outcome.kind() == CaseOutcome.Kind.FAIL)
+                .filter(outcome -> outcome.kind() == CaseOutcome.Verdict.FAIL)
                 .map(outcome -> outcome.scenario().fullName())
                 .collect(Collectors.joining(" "));
         if (!failed.isEmpty()) {
-            say("repeat what failed: kvctl verify " + failed + " --seed " + seed);
+            printMessage("repeat what failed: kvctl verify " + failed + " --seed " + seed);
         }
         if (rows != null) {
-            rows.after("passed", count(CaseOutcome.Kind.PASS));
-            rows.after("failed", count(CaseOutcome.Kind.FAIL));
-            rows.after("skipped", count(CaseOutcome.Kind.SKIP));
-            rows.after("seed", seed);
-            rows.after("total_ms", ms);
+            rows.writeTrailingField("passed", countOutcomes(CaseOutcome.Verdict.PASS));
+            rows.writeTrailingField("failed", countOutcomes(CaseOutcome.Verdict.FAIL));
+            rows.writeTrailingField("skipped", countOutcomes(CaseOutcome.Verdict.SKIP));
+            rows.writeTrailingField("seed", seed);
+            rows.writeTrailingField("total_ms", ms);
         }
     }
 
@@ -189,23 +189,23 @@ public final class VerifyReport implements RunListener, AutoCloseable {
      * Prints the list of test cases. A terminal gets free-form text, because the longest names would make a table too
      * wide, and any other output gets rows.
      */
-    static void list(Shell shell, List<Scenario> scenarios) {
+    static void printCaseList(Shell shell, List<Scenario> scenarios) {
         if (shell.settings().format() == Format.AUTO && shell.console().outIsTty()) {
-            lines(scenarios, shell.console().columns()).forEach(shell.console()::line);
+            formatCaseList(scenarios, shell.console().widthOrDefault()).forEach(shell.console()::println);
             return;
         }
-        try (Rows rows = shell.rows(
+        try (RowWriter rows = shell.openRows(
                 "verify-list", Column.text("name"), Column.text("suite"), Column.text("needs"), Column.text("what"))) {
             for (Scenario each : scenarios) {
-                rows.row(
+                rows.writeRow(
                         each.name(),
-                        each.suite().word(),
-                        each.isReal() ? each.needs().text() : "simulated",
-                        each.isReal() ? each.what() : each.what() + ": " + each.test());
+                        each.suite().label(),
+                        each.isRunnable() ? each.requirements().format() : "simulated",
+                        each.isRunnable() ? each.description() : each.description() + ": " + each.simulatedTest());
             }
         }
-        if (scenarios.stream().anyMatch(each -> !each.isReal())) {
-            shell.note(
+        if (scenarios.stream().anyMatch(each -> !each.isRunnable())) {
+            shell.printInfo(
                     "'simulated' cases run as tests of kvctl itself: mvn test -Dtest='NAME AFTER THE COLON' -Dsurefire.failIfNoSpecifiedTests=false");
         }
     }
@@ -214,30 +214,31 @@ public final class VerifyReport implements RunListener, AutoCloseable {
      * Formats the list of test cases, grouped by suite and lab part. Each description follows the case name, or is
      * printed on the next line if it does not fit.
      */
-    public static List<String> lines(List<Scenario> scenarios, int columns) {
+    public static List<String> formatCaseList(List<Scenario> scenarios, int columns) {
         Map<String, List<Scenario>> sections = new LinkedHashMap<>();
         for (Scenario each : scenarios) {
             String part = each.part() == null ? "" : " (" + each.part() + ")";
-            sections.computeIfAbsent(each.suite().word() + part, head -> new ArrayList<>())
+            sections.computeIfAbsent(each.suite().label() + part, heading -> new ArrayList<>())
                     .add(each);
         }
         List<String> lines = new ArrayList<>();
-        sections.forEach((head, cases) -> {
-            lines.add(lines.isEmpty() ? head : "\n" + head);
+        sections.forEach((heading, cases) -> {
+            lines.add(lines.isEmpty() ? heading : "\n" + heading);
             int width = cases.stream()
                     .mapToInt(each -> each.name().length())
-                    .filter(length -> length <= NAME_MOST)
+                    .filter(length -> length <= MAX_NAME_WIDTH)
                     .max()
                     .orElse(0);
             for (Scenario each : cases) {
-                String what = each.what() + (each.isReal() ? "" : " (simulated)");
+                String description = each.description() + (each.isRunnable() ? "" : " (simulated)");
                 String name = "  " + each.name();
                 String gap = " ".repeat(Math.max(0, width - each.name().length()) + 2);
-                boolean fits = each.name().length() <= width && name.length() + gap.length() + what.length() <= columns;
-                lines.add(fits ? name + gap + what : name + "\n      " + what);
+                boolean fits =
+                        each.name().length() <= width && name.length() + gap.length() + description.length() <= columns;
+                lines.add(fits ? name + gap + description : name + "\n      " + description);
             }
         });
-        if (scenarios.stream().anyMatch(each -> !each.isReal())) {
+        if (scenarios.stream().anyMatch(each -> !each.isRunnable())) {
             lines.add("\n(simulated): not run here, but by the tests of kvctl itself");
         }
         return lines;

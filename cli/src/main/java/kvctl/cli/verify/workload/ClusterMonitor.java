@@ -8,38 +8,38 @@ import kvctl.cluster.view.Time;
  * owners and faults.
  */
 public final class ClusterMonitor implements AutoCloseable {
-    private static final long LOOK_MS = 100;
+    private static final long POLL_INTERVAL_MS = 100;
 
-    private final SystemUnderTest subject;
-    private final TimelineBuilder watch = new TimelineBuilder(System::nanoTime);
-    private final Thread thread = new Thread(this::look, "kvctl-watch");
-    private volatile boolean ended;
+    private final SystemUnderTest cluster;
+    private final TimelineBuilder timelineBuilder = new TimelineBuilder(System::nanoTime);
+    private final Thread thread = new Thread(this::pollUntilStopped, "kvctl-watch");
+    private volatile boolean stopped;
 
-    public ClusterMonitor(SystemUnderTest subject) {
-        this.subject = subject;
+    public ClusterMonitor(SystemUnderTest cluster) {
+        this.cluster = cluster;
         thread.setDaemon(true);
         thread.start();
     }
 
-    private void look() {
-        Poll.until(Time.FOREVER_MS, LOOK_MS, () -> {
-            if (!ended) { // The caller that stopped the monitor may already have closed the cluster.
-                watch.saw(subject.look());
+    private void pollUntilStopped() {
+        Poll.until(Time.FOREVER_MS, POLL_INTERVAL_MS, () -> {
+            if (!stopped) { // The caller that stopped the monitor may already have closed the cluster.
+                timelineBuilder.addSnapshot(cluster.pollState());
             }
-            return ended;
+            return stopped;
         });
     }
 
     /** Stops polling and returns the timeline of events since {@code startNs}. */
-    public Timeline end(long startNs) throws InterruptedException {
-        ended = true;
+    public Timeline finish(long startNs) throws InterruptedException {
+        stopped = true;
         thread.join();
         long endNs = System.nanoTime();
-        return watch.end(startNs, endNs, subject.troubles().between(startNs, endNs));
+        return timelineBuilder.build(startNs, endNs, cluster.faultLog().faultsBetween(startNs, endNs));
     }
 
     @Override
     public void close() {
-        ended = true;
+        stopped = true;
     }
 }

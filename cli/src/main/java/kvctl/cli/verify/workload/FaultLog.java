@@ -11,35 +11,35 @@ import java.util.Map;
  * in its timeline. This class is thread-safe.
  */
 public final class FaultLog {
-    private final List<Timeline.Trouble> over = new ArrayList<>();
-    private final Map<Long, Timeline.Trouble> inForce = new LinkedHashMap<>();
-    private long begun;
+    private final List<Timeline.FaultInterval> finished = new ArrayList<>();
+    private final Map<Long, Timeline.FaultInterval> active = new LinkedHashMap<>();
+    private long lastFaultId;
 
-    /** Records the start of a fault, and returns the ID to pass to {@link #end} or {@link #forget}. */
-    public synchronized long begin(String command, long nowNs) {
-        inForce.put(++begun, new Timeline.Trouble(command, nowNs, nowNs));
-        return begun;
+    /** Records the start of a fault, and returns the ID to pass to {@link #recordEnd} or {@link #discard}. */
+    public synchronized long recordStart(String command, long nowNs) {
+        active.put(++lastFaultId, new Timeline.FaultInterval(command, nowNs, nowNs));
+        return lastFaultId;
     }
 
-    public synchronized void end(long number, long nowNs) {
-        Timeline.Trouble trouble = inForce.remove(number);
-        over.add(new Timeline.Trouble(trouble.text(), trouble.fromNs(), nowNs));
+    public synchronized void recordEnd(long faultId, long nowNs) {
+        Timeline.FaultInterval fault = active.remove(faultId);
+        finished.add(new Timeline.FaultInterval(fault.text(), fault.fromNs(), nowNs));
     }
 
     /** Removes the record of a fault whose injection failed. */
-    public synchronized void forget(long number) {
-        inForce.remove(number);
+    public synchronized void discard(long faultId) {
+        active.remove(faultId);
     }
 
     /** Returns the faults that were active between the two times, ordered by start time and clipped to that range. */
-    public synchronized List<Timeline.Trouble> between(long fromNs, long toNs) {
-        List<Timeline.Trouble> all = new ArrayList<>(over);
-        inForce.values().forEach(each -> all.add(new Timeline.Trouble(each.text(), each.fromNs(), toNs)));
+    public synchronized List<Timeline.FaultInterval> faultsBetween(long fromNs, long toNs) {
+        List<Timeline.FaultInterval> all = new ArrayList<>(finished);
+        active.values().forEach(each -> all.add(new Timeline.FaultInterval(each.text(), each.fromNs(), toNs)));
         return all.stream()
                 .filter(each -> each.toNs() >= fromNs && each.fromNs() <= toNs)
-                .map(each ->
-                        new Timeline.Trouble(each.text(), Math.max(fromNs, each.fromNs()), Math.min(toNs, each.toNs())))
-                .sorted(Comparator.comparingLong(Timeline.Trouble::fromNs))
+                .map(each -> new Timeline.FaultInterval(
+                        each.text(), Math.max(fromNs, each.fromNs()), Math.min(toNs, each.toNs())))
+                .sorted(Comparator.comparingLong(Timeline.FaultInterval::fromNs))
                 .toList();
     }
 }

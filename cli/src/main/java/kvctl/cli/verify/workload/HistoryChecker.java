@@ -9,21 +9,21 @@ import kvctl.check.Linearizability;
 import kvctl.check.MinimumLoad;
 import kvctl.check.Staleness;
 import kvctl.check.Verdict;
-import kvctl.cli.core.syntax.Words;
+import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Reads;
 import kvctl.protocol.Freshness;
 
 /** Checks a recorded client history for linearizability or, with stale reads, for bounded staleness. */
 public final class HistoryChecker {
-    private static final int RETRY = 10;
+    private static final int RETRY_BUDGET_FACTOR = 10;
 
     private HistoryChecker() {}
 
     /**
      * Checks a history for linearizability. If the search exhausts its budget, it is retried once with a larger one.
      */
-    public static Verdict verdict(History history, MinimumLoad least) {
-        return verdict(history, least, null);
+    public static Verdict check(History history, MinimumLoad minimumLoad) {
+        return check(history, minimumLoad, null);
     }
 
     /**
@@ -32,14 +32,14 @@ public final class HistoryChecker {
      * @param reads the consistency level; stale reads are checked against their staleness guarantee, and any other
      *     level, or null, requires linearizability
      */
-    public static Verdict verdict(History history, MinimumLoad least, Reads reads) {
+    public static Verdict check(History history, MinimumLoad minimumLoad, Reads reads) {
         boolean stale = reads != null && reads.level() == Freshness.Level.STALE;
-        Function<Budget, Verdict> judge = budget -> stale
-                ? Staleness.check(history, reads.maxAgeMs(), budget, least)
-                : Linearizability.check(history, budget, least);
-        Verdict verdict = judge.apply(Budget.USUAL);
-        boolean givenUp = verdict.kind() == Verdict.Kind.UNKNOWN && verdict.key() != null;
-        return givenUp ? judge.apply(Budget.USUAL.times(RETRY)) : verdict;
+        Function<Budget, Verdict> checker = budget -> stale
+                ? Staleness.check(history, reads.maxAgeMs(), budget, minimumLoad)
+                : Linearizability.check(history, budget, minimumLoad);
+        Verdict verdict = checker.apply(Budget.USUAL);
+        boolean budgetExhausted = verdict.kind() == Verdict.Kind.UNKNOWN && verdict.key() != null;
+        return budgetExhausted ? checker.apply(Budget.USUAL.times(RETRY_BUDGET_FACTOR)) : verdict;
     }
 
     /**
@@ -47,10 +47,10 @@ public final class HistoryChecker {
      * the verdict depends on such a value, the result is undecided and its reason tells the user how to specify the
      * value.
      */
-    public static Verdict unlessItBegan(History history, Verdict verdict) {
+    public static Verdict allowForUnknownInitialValue(History history, Verdict verdict) {
         return FirstValue.explaining(history, verdict, Budget.USUAL)
-                .map(first -> {
-                    String value = first.isEmpty() ? "\"\"" : Words.quoted(first);
+                .map(initialValue -> {
+                    String value = initialValue.isEmpty() ? "\"\"" : CliText.quote(initialValue);
                     String reason = "'" + verdict.key() + "' held " + value
                             + " before any write of it. If that was the value at the"
                             + " beginning, add --initial " + value

@@ -12,7 +12,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.shell.Runner;
+import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.Tokenizer;
@@ -30,7 +30,7 @@ import kvctl.protocol.ShardMap;
 
 /**
  * A handle to the cluster that a workload runs against, with methods to connect clients, run commands and poll the
- * cluster's state. Any thread may call its methods, but {@link #run} and {@link #look} must each be called by one
+ * cluster's state. Any thread may call its methods, but {@link #runCommand} and {@link #pollState} must each be called by one
  * thread at a time.
  */
 public final class SystemUnderTest implements AutoCloseable {
@@ -38,30 +38,30 @@ public final class SystemUnderTest implements AutoCloseable {
      * Timeout for one poll of the cluster. It exceeds the combined timeouts for the shard map and an unresponsive node;
      * otherwise a poll would report nothing while no node responds.
      */
-    private static final long LOOK_MS = 2 * ClusterView.NODE_MS + 1_000;
+    private static final long POLL_TIMEOUT_MS = 2 * ClusterView.NODE_TIMEOUT_MS + 1_000;
 
     private final Shell shell;
-    private final Shell quiet;
-    private final Runner commands;
-    private final FaultLog troubles;
+    private final Shell quietShell;
+    private final CommandRunner commands;
+    private final FaultLog faultLog;
     private final Function<Shell, RunningCluster.Processes> processes;
     private final Settings settings;
     private final ShardMap map;
-    private final KvClient looking;
-    private RunningCluster running;
+    private final KvClient pollClient;
+    private RunningCluster runningCluster;
 
     /** The most recent shard map that polling has returned. */
-    private ShardMap seen;
+    private ShardMap latestMap;
 
     /** The active network, disk and clock faults, by fault ID. */
-    private final Map<String, Fault> made = new HashMap<>();
+    private final Map<String, ActiveFault> activeFaults = new HashMap<>();
 
     /**
      * The nodes that did not respond to the last poll, each with the fault that is known or presumed to be the cause.
      */
-    private Map<String, Fault> silent = Map.of();
+    private Map<String, ActiveFault> unresponsiveNodes = Map.of();
 
-    private record Fault(String command, long sinceNs) {}
+    private record ActiveFault(String command, long sinceNs) {}
 
     /**
      * The state of the cluster as observed by one poll.
@@ -71,7 +71,7 @@ public final class SystemUnderTest implements AutoCloseable {
      * @param faults the active faults from any source, each as the command that would cause it and its start time on
      *     the {@link System#nanoTime} clock
      */
-    record Look(Map<String, Leader> leaders, String[] owners, Map<String, Long> faults) {}
+    record ClusterSnapshot(Map<String, Leader> leaders, String[] owners, Map<String, Long> faults) {}
 
     /**
      * The leader of a Raft group and its term.
@@ -88,18 +88,22 @@ public final class SystemUnderTest implements AutoCloseable {
      * @param processes returns the node processes of a shell's cluster
      */
     public SystemUnderTest(
-            Shell shell, Runner commands, FaultLog troubles, Function<Shell, RunningCluster.Processes> processes) {
+            Shell shell,
+            CommandRunner commands,
+            FaultLog faultLog,
+            Function<Shell, RunningCluster.Processes> processes) {
         this.shell = shell;
         this.processes = processes;
-        this.troubles = troubles;
+        this.faultLog = faultLog;
         this.settings = shell.settings();
-        this.map = shell.connection().freshMap();
-        this.seen = map;
-        this.looking = connect(0, ClusterView.NODE_MS);
-        OutputStream nobody = OutputStream.nullOutputStream();
-        this.quiet = new Shell(Console.caught(nobody, nobody, shell.console().env()), settings.withFormat(Format.TSV));
-        this.commands = commands.on(quiet);
-        quiet.enterRepl(); // Leave signal handling to the outer command.
+        this.map = shell.connection().fetchMap();
+        this.latestMap = map;
+        this.pollClient = connect(0, ClusterView.NODE_TIMEOUT_MS);
+        OutputStream discard = OutputStream.nullOutputStream();
+        this.quietShell =
+                new Shell(Console.caught(discard, discard, shell.console().env()), settings.withFormat(Format.TSV));
+        this.commands = commands.withShell(quietShell);
+        quietShell.enterRepl(); // Leave signal handling to the outer command.
     }
 
     public ShardMap map() {
@@ -110,22 +114,25 @@ public final class SystemUnderTest implements AutoCloseable {
      * Returns true if the cluster runs an external program that does not report Raft roles, so that commands cannot
      * refer to its leader.
      */
-    public boolean isUntold() {
+    public boolean lacksRoleReporting() {
         return map.isOfPrograms()
-                && shell.connection().view(map).quorum(map.groups().get(0)).rolesUnknown();
+                && shell.connection()
+                        .fetchView(map)
+                        .quorumHealth(map.groups().get(0))
+                        .rolesUnknown();
     }
 
     /**
      * Returns true if the cluster runs external programs that listen on their own ports, so that their links carry raw
      * byte streams.
      */
-    public boolean hasStreams() {
-        return ProgramHostDir.hasPorts(shell.connection().target().dir());
+    public boolean usesByteStreams() {
+        return ProgramHostDir.programHasPorts(shell.connection().target().dir());
     }
 
     /** Opens a new client connection, which the caller must close. */
     public KvClient connect() {
-        return connect(0, settings.requestMs());
+        return connect(0, settings.requestTimeoutMs());
     }
 
     /**
@@ -140,41 +147,41 @@ public final class SystemUnderTest implements AutoCloseable {
     }
 
     /** Returns a {@link RunningCluster} for controlling the cluster directly rather than through shell commands. */
-    public RunningCluster running() {
-        if (running == null) {
-            running = new RunningCluster(
-                    map, shell.connection().target().credentials(), this::connect, processes.apply(quiet));
+    public RunningCluster runningCluster() {
+        if (runningCluster == null) {
+            runningCluster = new RunningCluster(
+                    map, shell.connection().target().credentials(), this::connect, processes.apply(quietShell));
         }
-        return running;
+        return runningCluster;
     }
 
     /** Runs a kvctl command as a user would, discards its output and returns its exit code. */
-    public int run(String commandLine) {
-        return commands.run(Tokenizer.split(commandLine).words());
+    public int runCommand(String commandLine) {
+        return commands.run(Tokenizer.tokenize(commandLine).args());
     }
 
     /**
      * Returns true if the nodes are processes that kvctl started on this machine, so that they can be killed and
      * restarted.
      */
-    public boolean isHere() {
+    public boolean isLocal() {
         return shell.connection().target().dir() != null;
     }
 
     /** Polls the cluster for its leaders, shard owners and active faults. Returns null if no node responds. */
-    Look look() {
+    ClusterSnapshot pollState() {
         // Read the recorded faults first, because a pause may end while the poll is waiting for the paused node.
-        Map<String, Fault> before = new HashMap<>();
-        for (ShardMap.Node node : seen.nodes()) {
-            Fault recorded = recorded(node.name());
+        Map<String, ActiveFault> recordedFaults = new HashMap<>();
+        for (ShardMap.Node node : latestMap.nodes()) {
+            ActiveFault recorded = readRecordedFault(node.name());
             if (recorded != null) {
-                before.put(node.name(), recorded);
+                recordedFaults.put(node.name(), recorded);
             }
         }
         ClusterView view;
         try {
-            view = ClusterView.ask(looking, seen).get(LOOK_MS, TimeUnit.MILLISECONDS);
-            seen = view.map();
+            view = ClusterView.fetch(pollClient, latestMap).get(POLL_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+            latestMap = view.map();
         } catch (ExecutionException | TimeoutException e) {
             return null;
         } catch (InterruptedException e) {
@@ -187,20 +194,20 @@ public final class SystemUnderTest implements AutoCloseable {
             ShardMap.Group owner = view.map().group(owners[shard]);
             names[shard] = owner == null ? null : owner.name();
         }
-        return new Look(leaders(view), names, faults(view, before));
+        return new ClusterSnapshot(leadersByGroup(view), names, detectFaults(view, recordedFaults));
     }
 
     /** Returns the leader of each group, by group name. */
-    public static Map<String, Leader> leaders(ClusterView view) {
+    public static Map<String, Leader> leadersByGroup(ClusterView view) {
         Map<String, Leader> leaders = new LinkedHashMap<>();
         for (ShardMap.Group group : view.groups()) {
             ClusterView.Node leader = view.leader(group.groupId());
-            NodeStatus.Replica led = leader == null ? null : leader.replica(group.groupId());
+            NodeStatus.Replica leaderReplica = leader == null ? null : leader.replica(group.groupId());
             leaders.put(
                     group.name(),
                     leader == null
                             ? new Leader(null, 0)
-                            : new Leader(leader.place().name(), led.term()));
+                            : new Leader(leader.info().name(), leaderReplica.term()));
         }
         return leaders;
     }
@@ -211,37 +218,42 @@ public final class SystemUnderTest implements AutoCloseable {
      * busy. It keeps the cause inferred at the first poll, because a node that is resuming may briefly refuse
      * connections.
      */
-    private Map<String, Long> faults(ClusterView view, Map<String, Fault> before) {
+    private Map<String, Long> detectFaults(ClusterView view, Map<String, ActiveFault> recordedFaults) {
         Map<String, Long> commands = new TreeMap<>();
-        Map<String, Fault> silentNow = new HashMap<>();
-        made.keySet().retainAll(view.faults());
+        Map<String, ActiveFault> nowUnresponsive = new HashMap<>();
+        activeFaults.keySet().retainAll(view.faultIds());
         for (ClusterView.Node node : view.nodes()) {
-            String name = node.place().name();
-            if (before.containsKey(name)) {
-                commands.put(before.get(name).command(), before.get(name).sinceNs());
+            String name = node.info().name();
+            if (recordedFaults.containsKey(name)) {
+                commands.put(
+                        recordedFaults.get(name).command(),
+                        recordedFaults.get(name).sinceNs());
             }
             if (node.isUp()) {
-                if (!made.keySet().containsAll(node.status().faults())) {
-                    learnFaults(node.place().nodeId());
+                if (!activeFaults.keySet().containsAll(node.status().faults())) {
+                    fetchActiveFaults(node.info().nodeId());
                 }
                 continue;
             }
-            Fault recorded = before.getOrDefault(name, recorded(name));
-            Fault known = recorded != null ? recorded : silent.get(name);
+            ActiveFault recorded = recordedFaults.getOrDefault(name, readRecordedFault(name));
+            ActiveFault known = recorded != null ? recorded : unresponsiveNodes.get(name);
             if (known != null) {
                 commands.put(known.command(), known.sinceNs());
             }
-            boolean gone = node.problem().code() == KvException.Code.UNREACHABLE;
-            silentNow.put(
-                    name, known != null ? known : new Fault((gone ? "kill " : "pause ") + name, System.nanoTime()));
+            boolean unreachable = node.problem().code() == KvException.Code.UNREACHABLE;
+            nowUnresponsive.put(
+                    name,
+                    known != null
+                            ? known
+                            : new ActiveFault((unreachable ? "kill " : "pause ") + name, System.nanoTime()));
         }
-        silent = silentNow;
-        made.values().forEach(fault -> commands.put(fault.command(), fault.sinceNs()));
+        unresponsiveNodes = nowUnresponsive;
+        activeFaults.values().forEach(fault -> commands.put(fault.command(), fault.sinceNs()));
         return commands;
     }
 
     /** Returns the kill, stop or pause that was recorded for a local node, or null if there is none. */
-    private Fault recorded(String node) {
+    private ActiveFault readRecordedFault(String node) {
         ClusterDir dir = shell.connection().target().dir();
         try {
             NodeRun run = dir == null ? null : dir.run(node).orElse(null);
@@ -253,24 +265,27 @@ public final class SystemUnderTest implements AutoCloseable {
                         case PAUSED -> "pause ";
                         default -> null;
                     };
-            return verb == null ? null : new Fault(verb + node, ago(System.currentTimeMillis() - run.sinceMs()));
+            return verb == null
+                    ? null
+                    : new ActiveFault(verb + node, nanoTimeAgo(System.currentTimeMillis() - run.sinceMs()));
         } catch (UncheckedIOException e) { // The poll can proceed without the recorded state.
             return null;
         }
     }
 
-    private static long ago(long ms) {
+    private static long nanoTimeAgo(long ms) {
         return System.nanoTime() - Math.max(0, ms) * 1_000_000;
     }
 
-    private void learnFaults(int nodeId) {
+    private void fetchActiveFaults(int nodeId) {
         try {
-            Response response = looking.faultsAsync(nodeId, new Request.ListFaults(), ClusterView.NODE_MS)
-                    .get(LOOK_MS, TimeUnit.MILLISECONDS);
+            Response response = pollClient
+                    .faultsAsync(nodeId, new Request.ListFaults(), ClusterView.NODE_TIMEOUT_MS)
+                    .get(POLL_TIMEOUT_MS, TimeUnit.MILLISECONDS);
             if (response instanceof Response.FaultsReply reply) {
                 reply.faults()
-                        .forEach(fault ->
-                                made.putIfAbsent(fault.id(), new Fault(fault.description(), ago(fault.ageMs()))));
+                        .forEach(fault -> activeFaults.putIfAbsent(
+                                fault.id(), new ActiveFault(fault.description(), nanoTimeAgo(fault.ageMs()))));
             }
         } catch (ExecutionException | TimeoutException e) {
             // The next poll retries the request.
@@ -280,16 +295,16 @@ public final class SystemUnderTest implements AutoCloseable {
     }
 
     /** Returns the log of the faults that this shell's nemeses have injected. */
-    public FaultLog troubles() {
-        return troubles;
+    public FaultLog faultLog() {
+        return faultLog;
     }
 
     @Override
     public void close() {
-        looking.close();
-        if (running != null) {
-            running.close();
+        pollClient.close();
+        if (runningCluster != null) {
+            runningCluster.close();
         }
-        quiet.close();
+        quietShell.close();
     }
 }

@@ -16,28 +16,33 @@ import java.util.Map;
  * @param leaders the intervals during which each node led a group
  * @param owners the intervals during which each group owned a shard
  */
-public record Timeline(long startNs, long endNs, List<Trouble> faults, List<Lead> leaders, List<Owner> owners) {
+public record Timeline(
+        long startNs,
+        long endNs,
+        List<FaultInterval> faults,
+        List<LeaderInterval> leaders,
+        List<OwnerInterval> owners) {
     /**
      * A fault and the interval during which it was active.
      *
      * @param text the command that injected the fault, with roles such as {@code leader(g1)} resolved to nodes where
      *     they are known
      */
-    public record Trouble(String text, long fromNs, long toNs) {}
+    public record FaultInterval(String text, long fromNs, long toNs) {}
 
     /**
      * An interval during which a group had the same leader and term.
      *
      * @param node the leader's name, or null if the group had no leader
      */
-    public record Lead(String group, String node, long term, long fromNs, long toNs) {}
+    public record LeaderInterval(String group, String node, long term, long fromNs, long toNs) {}
 
     /**
      * An interval during which a shard had the same owner.
      *
      * @param group the name of the owning group, or null if the shard had no owner
      */
-    public record Owner(int shard, String group, long fromNs, long toNs) {}
+    public record OwnerInterval(int shard, String group, long fromNs, long toNs) {}
 
     /**
      * A change of a group's leader or of a shard's owner.
@@ -51,35 +56,36 @@ public record Timeline(long startNs, long endNs, List<Trouble> faults, List<Lead
 
     /** Returns the leader elections in chronological order. */
     public List<Change> elections() {
-        Map<String, Lead> last = new HashMap<>();
+        Map<String, LeaderInterval> last = new HashMap<>();
         List<Change> changes = new ArrayList<>();
-        for (Lead lead : leaders.stream()
-                .filter(lead -> lead.node() != null)
-                .sorted(Comparator.comparingLong(Lead::fromNs))
+        for (LeaderInterval leader : leaders.stream()
+                .filter(leader -> leader.node() != null)
+                .sorted(Comparator.comparingLong(LeaderInterval::fromNs))
                 .toList()) {
-            Lead before = last.put(lead.group(), lead);
-            if (before != null && (!before.node().equals(lead.node()) || before.term() != lead.term())) {
-                String who = before.node().equals(lead.node()) ? lead.node() : before.node() + " → " + lead.node();
-                String text = "leader of " + lead.group() + ": " + who + ", term " + lead.term();
-                long fromNs = Math.min(before.toNs(), lead.fromNs());
-                changes.add(new Change(text, lead.group(), -1, fromNs, lead.fromNs()));
+            LeaderInterval previous = last.put(leader.group(), leader);
+            if (previous != null && (!previous.node().equals(leader.node()) || previous.term() != leader.term())) {
+                String transition =
+                        previous.node().equals(leader.node()) ? leader.node() : previous.node() + " → " + leader.node();
+                String text = "leader of " + leader.group() + ": " + transition + ", term " + leader.term();
+                long fromNs = Math.min(previous.toNs(), leader.fromNs());
+                changes.add(new Change(text, leader.group(), -1, fromNs, leader.fromNs()));
             }
         }
         return changes;
     }
 
     /** Returns the shard migrations in chronological order. */
-    public List<Change> moves() {
-        Map<Integer, Owner> last = new HashMap<>();
+    public List<Change> migrations() {
+        Map<Integer, OwnerInterval> last = new HashMap<>();
         List<Change> changes = new ArrayList<>();
-        for (Owner owner : owners.stream()
+        for (OwnerInterval owner : owners.stream()
                 .filter(owner -> owner.group() != null)
-                .sorted(Comparator.comparingLong(Owner::fromNs))
+                .sorted(Comparator.comparingLong(OwnerInterval::fromNs))
                 .toList()) {
-            Owner before = last.put(owner.shard(), owner);
-            if (before != null && !before.group().equals(owner.group())) {
-                String text = "shard " + owner.shard() + ": " + before.group() + " → " + owner.group();
-                changes.add(new Change(text, owner.group(), owner.shard(), before.toNs(), owner.fromNs()));
+            OwnerInterval previous = last.put(owner.shard(), owner);
+            if (previous != null && !previous.group().equals(owner.group())) {
+                String text = "shard " + owner.shard() + ": " + previous.group() + " → " + owner.group();
+                changes.add(new Change(text, owner.group(), owner.shard(), previous.toNs(), owner.fromNs()));
             }
         }
         return changes;

@@ -15,82 +15,83 @@ import java.util.function.LongSupplier;
  */
 final class TimelineBuilder {
     /** The maximum delay between injecting a fault and first observing it. Unresponsive nodes delay a poll. */
-    private static final long SEEN_LATE_NS = 5_000_000_000L;
+    private static final long MAX_DETECTION_DELAY_NS = 5_000_000_000L;
 
     private final LongSupplier clockNs;
-    private final Map<String, Timeline.Lead> leading = new LinkedHashMap<>();
-    private final Map<Integer, Timeline.Owner> owning = new TreeMap<>();
-    private final Map<String, Long> broken = new LinkedHashMap<>();
-    private final List<Timeline.Trouble> seen = new ArrayList<>();
-    private final List<Timeline.Lead> leads = new ArrayList<>();
-    private final List<Timeline.Owner> owners = new ArrayList<>();
+    private final Map<String, Timeline.LeaderInterval> currentLeaders = new LinkedHashMap<>();
+    private final Map<Integer, Timeline.OwnerInterval> currentOwners = new TreeMap<>();
+    private final Map<String, Long> activeFaults = new LinkedHashMap<>();
+    private final List<Timeline.FaultInterval> observedFaults = new ArrayList<>();
+    private final List<Timeline.LeaderInterval> pastLeaders = new ArrayList<>();
+    private final List<Timeline.OwnerInterval> pastOwners = new ArrayList<>();
 
     TimelineBuilder(LongSupplier clockNs) {
         this.clockNs = clockNs;
     }
 
     /** Adds the next cluster snapshot. A null snapshot, which means that no node responded, is ignored. */
-    void saw(SystemUnderTest.Look look) {
-        if (look == null) {
+    void addSnapshot(SystemUnderTest.ClusterSnapshot snapshot) {
+        if (snapshot == null) {
             return;
         }
         long nowNs = clockNs.getAsLong();
-        sawFaults(look.faults(), nowNs);
-        look.leaders().forEach((group, leader) -> {
-            Timeline.Lead old = leading.get(group);
+        updateFaults(snapshot.faults(), nowNs);
+        snapshot.leaders().forEach((group, leader) -> {
+            Timeline.LeaderInterval old = currentLeaders.get(group);
             if (old == null || !Objects.equals(old.node(), leader.node()) || old.term() != leader.term()) {
                 if (old != null) {
-                    leads.add(new Timeline.Lead(group, old.node(), old.term(), old.fromNs(), nowNs));
+                    pastLeaders.add(new Timeline.LeaderInterval(group, old.node(), old.term(), old.fromNs(), nowNs));
                 }
-                leading.put(group, new Timeline.Lead(group, leader.node(), leader.term(), nowNs, nowNs));
+                currentLeaders.put(
+                        group, new Timeline.LeaderInterval(group, leader.node(), leader.term(), nowNs, nowNs));
             }
         });
-        for (int shard = 0; shard < look.owners().length; shard++) {
-            String owner = look.owners()[shard];
-            Timeline.Owner old = owning.get(shard);
+        for (int shard = 0; shard < snapshot.owners().length; shard++) {
+            String owner = snapshot.owners()[shard];
+            Timeline.OwnerInterval old = currentOwners.get(shard);
             if (old == null || !Objects.equals(old.group(), owner)) {
                 if (old != null) {
-                    owners.add(new Timeline.Owner(shard, old.group(), old.fromNs(), nowNs));
+                    pastOwners.add(new Timeline.OwnerInterval(shard, old.group(), old.fromNs(), nowNs));
                 }
-                owning.put(shard, new Timeline.Owner(shard, owner, nowNs, nowNs));
+                currentOwners.put(shard, new Timeline.OwnerInterval(shard, owner, nowNs, nowNs));
             }
         }
     }
 
-    private void sawFaults(Map<String, Long> faults, long nowNs) {
-        broken.entrySet().removeIf(each -> {
+    private void updateFaults(Map<String, Long> faults, long nowNs) {
+        activeFaults.entrySet().removeIf(each -> {
             boolean healed = !faults.containsKey(each.getKey());
             if (healed) {
-                seen.add(new Timeline.Trouble(each.getKey(), each.getValue(), nowNs));
+                observedFaults.add(new Timeline.FaultInterval(each.getKey(), each.getValue(), nowNs));
             }
             return healed;
         });
-        faults.forEach(broken::putIfAbsent);
+        faults.forEach(activeFaults::putIfAbsent);
     }
 
     /**
      * Merges the faults that this shell injected, whose times are exact, with any others that were only observed by
      * polling.
      */
-    private List<Timeline.Trouble> faults(long startNs, long endNs, List<Timeline.Trouble> made) {
-        broken.forEach((text, fromNs) -> seen.add(new Timeline.Trouble(text, fromNs, endNs)));
-        broken.clear();
-        List<Timeline.Trouble> all = new ArrayList<>(made);
-        for (Timeline.Trouble each : seen) {
-            boolean known = made.stream()
-                    .anyMatch(one -> verb(one).equals(verb(each))
+    private List<Timeline.FaultInterval> mergeFaults(long startNs, long endNs, List<Timeline.FaultInterval> injected) {
+        activeFaults.forEach((text, fromNs) -> observedFaults.add(new Timeline.FaultInterval(text, fromNs, endNs)));
+        activeFaults.clear();
+        List<Timeline.FaultInterval> all = new ArrayList<>(injected);
+        for (Timeline.FaultInterval each : observedFaults) {
+            boolean known = injected.stream()
+                    .anyMatch(one -> commandName(one).equals(commandName(each))
                             && each.fromNs() >= one.fromNs()
-                            && each.fromNs() <= one.fromNs() + SEEN_LATE_NS);
+                            && each.fromNs() <= one.fromNs() + MAX_DETECTION_DELAY_NS);
             if (!known && each.toNs() > startNs) {
-                all.add(new Timeline.Trouble(each.text(), Math.max(startNs, each.fromNs()), each.toNs()));
+                all.add(new Timeline.FaultInterval(each.text(), Math.max(startNs, each.fromNs()), each.toNs()));
             }
         }
-        all.sort(Comparator.comparingLong(Timeline.Trouble::fromNs));
+        all.sort(Comparator.comparingLong(Timeline.FaultInterval::fromNs));
         return all;
     }
 
-    private static String verb(Timeline.Trouble trouble) {
-        return trouble.text().split(" ", 2)[0];
+    private static String commandName(Timeline.FaultInterval fault) {
+        return fault.text().split(" ", 2)[0];
     }
 
     /**
@@ -100,15 +101,17 @@ final class TimelineBuilder {
      *     they may have lasted longer
      * @param injected the faults that this shell injected
      */
-    Timeline end(long startNs, long endNs, List<Timeline.Trouble> made) {
-        List<Timeline.Lead> allLeads = new ArrayList<>(leads);
-        leading.values()
-                .forEach(lead ->
-                        allLeads.add(new Timeline.Lead(lead.group(), lead.node(), lead.term(), lead.fromNs(), endNs)));
-        List<Timeline.Owner> allOwners = new ArrayList<>(owners);
-        owning.values()
+    Timeline build(long startNs, long endNs, List<Timeline.FaultInterval> injected) {
+        List<Timeline.LeaderInterval> allLeaders = new ArrayList<>(pastLeaders);
+        currentLeaders
+                .values()
+                .forEach(last -> allLeaders.add(
+                        new Timeline.LeaderInterval(last.group(), last.node(), last.term(), last.fromNs(), endNs)));
+        List<Timeline.OwnerInterval> allOwners = new ArrayList<>(pastOwners);
+        currentOwners
+                .values()
                 .forEach(owner ->
-                        allOwners.add(new Timeline.Owner(owner.shard(), owner.group(), owner.fromNs(), endNs)));
-        return new Timeline(startNs, endNs, faults(startNs, endNs, made), allLeads, allOwners);
+                        allOwners.add(new Timeline.OwnerInterval(owner.shard(), owner.group(), owner.fromNs(), endNs)));
+        return new Timeline(startNs, endNs, mergeFaults(startNs, endNs, injected), allLeaders, allOwners);
     }
 }

@@ -14,12 +14,12 @@ final class VersionCheckTest {
     Path temp;
 
     @Test
-    void whoIsTooOldIsNamedAndAskedForNothingElse() throws Exception {
+    void backupNamesOutdatedNodeAndWritesNoFile() throws Exception {
         TestConsole kv = new TestConsole();
         kv.env.put("KVCTL_HOME", temp.toString());
         Path file = temp.resolve("x.backup");
         try (FakeNode node = new FakeNode()) {
-            node.mood(FakeNode.Mood.OLD);
+            node.setMode(FakeNode.Mode.OLD_RELEASE);
             kv.env.put("KVCTL_CLUSTER", node.address());
             assertThat(kv.run("backup", file.toString())).isEqualTo(7);
             assertThat(kv.err()).startsWith("solo runs a release without 'backup'.\nhint: ");

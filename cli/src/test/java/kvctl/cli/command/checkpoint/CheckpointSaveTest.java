@@ -18,7 +18,7 @@ final class CheckpointSaveTest {
     @TempDir
     Path home;
 
-    private static ShardMap map(int nodes) {
+    private static ShardMap shardMap(int nodes) {
         List<ShardMap.Node> all = IntStream.rangeClosed(1, nodes)
                 .mapToObj(id -> new ShardMap.Node(id, "n" + id, "10.0.0." + id, 7101))
                 .toList();
@@ -30,14 +30,15 @@ final class CheckpointSaveTest {
      * differently.
      */
     @Test
-    void aNodeOnAnotherMachineCantBeTakenBack() throws Exception {
+    void clusterWithRemoteNodesIsRejected() throws Exception {
         ClusterDir dir = new ClusterDir(home.resolve("demo"));
         ClusterDir.createDirectories(dir.root());
         dir.write(new Endpoints("id", 1, 1, "", "", List.of(new Endpoints.Node(1, "n1", "10.0.0.1", 7101))));
-        assertThatCode(() -> CheckpointSaveCommand.refuseOthers(dir, map(1))).doesNotThrowAnyException();
-        assertThatThrownBy(() -> CheckpointSaveCommand.refuseOthers(dir, null))
+        assertThatCode(() -> CheckpointSaveCommand.requireAllNodesLocal(dir, shardMap(1)))
+                .doesNotThrowAnyException();
+        assertThatThrownBy(() -> CheckpointSaveCommand.requireAllNodesLocal(dir, null))
                 .hasMessageContaining("may have nodes on other machines");
-        assertThatThrownBy(() -> CheckpointSaveCommand.refuseOthers(dir, map(2)))
+        assertThatThrownBy(() -> CheckpointSaveCommand.requireAllNodesLocal(dir, shardMap(2)))
                 .isInstanceOf(UserException.class)
                 .hasMessageContaining("nodes on other machines (n2)");
     }

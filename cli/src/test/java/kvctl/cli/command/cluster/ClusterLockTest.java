@@ -18,40 +18,40 @@ final class ClusterLockTest {
      * process.
      */
     @Test
-    void aSecondCommandOfTheSameProcessDoesNotFreeTheLock() throws Exception {
-        try (ClusterLock first = ClusterLock.take(dir()).orElseThrow()) {
+    void failedAcquireInSameProcessDoesNotReleaseLock() throws Exception {
+        try (ClusterLock first = ClusterLock.tryAcquire(clusterDir()).orElseThrow()) {
             assertThat(first).isNotNull();
-            assertThat(ClusterLock.take(dir())).isEmpty();
-            assertThat(isFreeForOthers()).isFalse();
+            assertThat(ClusterLock.tryAcquire(clusterDir())).isEmpty();
+            assertThat(canOtherProcessAcquireLock()).isFalse();
         }
-        assertThat(isFreeForOthers()).isTrue();
+        assertThat(canOtherProcessAcquireLock()).isTrue();
     }
 
-    private boolean isFreeForOthers() throws Exception {
+    private boolean canOtherProcessAcquireLock() throws Exception {
         String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
         String classes = System.getProperty("java.class.path");
         Process other = new ProcessBuilder(
                         java,
                         "-cp",
                         classes,
-                        Other.class.getName(),
-                        dir().root().toString())
+                        LockProbe.class.getName(),
+                        clusterDir().root().toString())
                 .inheritIO()
                 .start();
         assertThat(other.waitFor(60, TimeUnit.SECONDS)).isTrue();
         return other.exitValue() == 0;
     }
 
-    private ClusterDir dir() {
+    private ClusterDir clusterDir() {
         return new ClusterDir(home.resolve("demo"));
     }
 
     /** A separate process that tries to acquire the cluster lock and exits with code 1 if it cannot. */
-    static final class Other {
-        private Other() {}
+    static final class LockProbe {
+        private LockProbe() {}
 
         public static void main(String[] args) throws Exception {
-            System.exit(ClusterLock.take(new ClusterDir(Path.of(args[0]))).isPresent() ? 0 : 1);
+            System.exit(ClusterLock.tryAcquire(new ClusterDir(Path.of(args[0]))).isPresent() ? 0 : 1);
         }
     }
 }

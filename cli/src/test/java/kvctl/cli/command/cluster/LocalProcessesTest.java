@@ -25,15 +25,16 @@ final class LocalProcessesTest {
      * cluster can continue with the next node.
      */
     @Test
-    void aFileThatCannotBeUsedIsAnErrorInOurWords() throws Exception {
+    void unusableLockFileIsReportedAsUserException() throws Exception {
         TestConsole kv = new TestConsole();
         kv.env.put("KVCTL_HOME", home.toString());
         ClusterDir dir = ClusterDir.of(home, "demo");
         Topology topology = Topology.defaults("demo", 1, 1, 7101);
         StoredTopology.write(dir, topology);
-        dir.write(StoredTopology.endpoints(topology, 1));
+        dir.write(StoredTopology.toEndpoints(topology, 1));
         Files.createDirectory(dir.root().resolve("lock"));
-        try (Shell shell = new Shell(kv.console(), Settings.of(kv.env).withCluster("demo"))) {
+        try (Shell shell =
+                new Shell(kv.console(), Settings.fromEnvironment(kv.env).withCluster("demo"))) {
             assertThatThrownBy(() -> new LocalProcesses(shell).kill(List.of("n1")))
                     .isInstanceOf(UserException.class)
                     .hasMessageContaining("lock");

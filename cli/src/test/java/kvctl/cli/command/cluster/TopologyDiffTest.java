@@ -8,28 +8,29 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the commands and changed settings that {@link TopologyDiff} derives from an edited topology file. */
 class TopologyDiffTest {
-    private static final String BEFORE = """
+    private static final String ORIGINAL_TOPOLOGY = """
             cluster: lab
             nodes: { a: { port: 7201 }, b: { port: 7202 }, c: { port: 7203 } }
             groups: { g1: [a, b, c], g2: [a, b, c] }
             """;
 
-    private static List<String> commands(String after) {
-        Topology now = Topology.parse("t.yaml", BEFORE);
-        Topology wanted = Topology.parse("t.yaml", after);
-        return TopologyDiff.commands(now.shardMap(), wanted, List.of("a", "b", "c")::contains, "b"::equals).stream()
-                .map(words -> String.join(" ", words))
+    private static List<String> commandsFor(String after) {
+        Topology current = Topology.parse("t.yaml", ORIGINAL_TOPOLOGY);
+        Topology desired = Topology.parse("t.yaml", after);
+        return TopologyDiff.planCommands(current.shardMap(), desired, List.of("a", "b", "c")::contains, "b"::equals)
+                .stream()
+                .map(args -> String.join(" ", args))
                 .toList();
     }
 
     @Test
-    void aFileThatSaysTheSameWantsNothing() {
-        assertThat(commands(BEFORE)).as("but a node that is down").containsExactly("start b");
+    void unchangedFileOnlyStartsStoppedNodes() {
+        assertThat(commandsFor(ORIGINAL_TOPOLOGY)).as("but a node that is down").containsExactly("start b");
     }
 
     @Test
-    void aNodeInPlaceOfAnotherComesBeforeThatOneGoes() {
-        assertThat(commands("""
+    void replacementNodeIsAddedBeforeOldNodeIsRemoved() {
+        assertThat(commandsFor("""
                         cluster: lab
                         nodes: { a: { port: 7201 }, b: { port: 7202 }, d: { port: 7204 } }
                         groups: { g1: [a, b, d], g2: [a, b, d] }
@@ -43,23 +44,24 @@ class TopologyDiffTest {
     }
 
     @Test
-    void theControllerIsAGroupLikeTheOthers() {
-        assertThat(commands(BEFORE + "controller: [b]\n"))
+    void controllerReplicasChangeLikeThoseOfOtherGroups() {
+        assertThat(commandsFor(ORIGINAL_TOPOLOGY + "controller: [b]\n"))
                 .containsExactly("start b", "replica remove controller a c --yes --wait");
     }
 
     @Test
-    void whatTakesAStartIsNamed() {
-        Topology now = Topology.parse("t.yaml", BEFORE);
-        assertThat(TopologyDiff.settings(now, Topology.parse("t.yaml", BEFORE))).isEmpty();
-        String after = BEFORE.replace("7202", "7302") + "node: { heap: 256m }\nread: stale\nack: leader\n";
-        assertThat(TopologyDiff.settings(now, Topology.parse("t.yaml", after)))
+    void settingsThatNeedRestartAreListed() {
+        Topology current = Topology.parse("t.yaml", ORIGINAL_TOPOLOGY);
+        assertThat(TopologyDiff.changedSettings(current, Topology.parse("t.yaml", ORIGINAL_TOPOLOGY)))
+                .isEmpty();
+        String after = ORIGINAL_TOPOLOGY.replace("7202", "7302") + "node: { heap: 256m }\nread: stale\nack: leader\n";
+        assertThat(TopologyDiff.changedSettings(current, Topology.parse("t.yaml", after)))
                 .containsExactly("ack", "address of b", "heap", "read");
     }
 
     @Test
-    void groupsGrowShrinkComeAndGo() {
-        assertThat(commands("""
+    void groupsCanGrowShrinkJoinAndLeave() {
+        assertThat(commandsFor("""
                         cluster: lab
                         nodes: { a: { port: 7201 }, b: { port: 7202 }, c: { port: 7203 }, d: { port: 7204 }, e: { port: 7205 } }
                         groups: { g1: [a, b, c, d, e], g3: [c, d, e] }
@@ -71,7 +73,7 @@ class TopologyDiffTest {
                         "replica add g1 d e --wait",
                         "join g3 c d e --wait",
                         "leave g2 --wait");
-        assertThat(commands("cluster: lab\nnodes: { a: { port: 7201 } }\ngroups: { g1: [a], g2: [a] }\n"))
+        assertThat(commandsFor("cluster: lab\nnodes: { a: { port: 7201 } }\ngroups: { g1: [a], g2: [a] }\n"))
                 .containsExactly(
                         "replica remove g1 b c --yes --wait",
                         "replica remove g2 b c --yes --wait",

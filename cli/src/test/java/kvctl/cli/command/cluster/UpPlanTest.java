@@ -22,74 +22,74 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests how {@link UpPlan} resolves and validates the options of {@code cluster up}. */
 class UpPlanTest {
-    private static final UpPlan.UpRequest NOTHING = new UpPlan.UpRequest(null, null, null, null, null, null);
+    private static final UpPlan.UpRequest EMPTY_REQUEST = new UpPlan.UpRequest(null, null, null, null, null, null);
 
     @TempDir
     Path home;
 
     @Test
-    void withoutAnyWishItIsThreeNodesOnFixedPorts() {
-        UpPlan plan = UpPlan.of(home, NOTHING);
+    void defaultPlanHasThreeNodesOnFixedPorts() {
+        UpPlan plan = UpPlan.of(home, EMPTY_REQUEST);
         assertThat(plan.dir().name()).isEqualTo("demo");
-        assertThat(plan.known()).isFalse();
+        assertThat(plan.existing()).isFalse();
         assertThat(plan.topology().nodes()).extracting(Topology.Node::port).containsExactly(7101, 7102, 7103);
         assertThat(home).isEmptyDirectory();
     }
 
     @Test
-    void aClusterThatWasUpKeepsItsPorts() throws IOException {
+    void existingClusterKeepsItsPorts() throws IOException {
         UpPlan first = UpPlan.of(home, new UpPlan.UpRequest(null, null, 2, 1, 7300, null));
-        first.record(Launch.PLAIN);
-        UpPlan again = UpPlan.of(home, NOTHING);
-        assertThat(again.known()).isTrue();
+        first.persist(Launch.PLAIN);
+        UpPlan again = UpPlan.of(home, EMPTY_REQUEST);
+        assertThat(again.existing()).isTrue();
         assertThat(again.topology()).isEqualTo(first.topology());
         UpPlan sameShape = UpPlan.of(home, new UpPlan.UpRequest(null, null, 2, null, null, null));
         assertThat(sameShape.topology().nodes().get(1).port()).isEqualTo(7301);
-        assertThat(sameShape.sameAsRecorded()).isTrue();
+        assertThat(sameShape.matchesStoredTopology()).isTrue();
         UpPlan moved = UpPlan.of(home, new UpPlan.UpRequest(null, null, null, null, 7400, null));
         assertThat(moved.topology().nodes().get(1).port()).isEqualTo(7401);
-        assertThat(moved.sameAsRecorded()).isFalse();
+        assertThat(moved.matchesStoredTopology()).isFalse();
     }
 
     @Test
-    void dataOfOtherMembersIsNotUsedForANewShape() throws IOException {
-        UpPlan.of(home, NOTHING).record(Launch.PLAIN);
+    void existingClusterRejectsDifferentNodeCount() throws IOException {
+        UpPlan.of(home, EMPTY_REQUEST).persist(Launch.PLAIN);
         assertThatThrownBy(() -> UpPlan.of(home, new UpPlan.UpRequest(null, null, 5, null, null, null)))
                 .hasMessageContaining(
                         "Cluster 'demo' was created with different nodes (n1, n2, n3; now n1, n2, n3, " + "n4, n5)")
-                .satisfies(UpPlanTest::isConfig);
+                .satisfies(UpPlanTest::assertConfigError);
         assertThat(UpPlan.of(home, new UpPlan.UpRequest(null, "other", 5, null, null, null))
-                        .known())
+                        .existing())
                 .isFalse();
     }
 
     /** The option that deletes the data must be listed last and carry a warning. */
     @Test
-    void aNodeMoreIsAnsweredWithWaysThatKeepTheData() throws IOException {
+    void mismatchHintListsOptionsThatKeepDataFirst() throws IOException {
         String three =
                 "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}, c: {port: 7203}}\ngroups: {g: [a, b, c]}\n";
         Path file = Files.writeString(home.resolve("my lab.yaml"), three);
-        UpPlan.UpRequest wish = new UpPlan.UpRequest(file, null, null, null, null, null);
-        UpPlan first = UpPlan.of(home, wish);
-        first.record(Launch.PLAIN);
+        UpPlan.UpRequest request = new UpPlan.UpRequest(file, null, null, null, null, null);
+        UpPlan first = UpPlan.of(home, request);
+        first.persist(Launch.PLAIN);
         Files.writeString(file, three.replace("}}", "}, d: {port: 7204}}"));
-        assertThat(hint(wish).lines())
+        assertThat(errorHint(request).lines())
                 .satisfiesExactly(
                         keep -> assertThat(keep)
                                 .isEqualTo(
                                         "kvctl cluster up lab starts it unchanged, with its data; then kvctl cluster "
                                                 + "up -f '" + file + "' --apply changes its nodes and groups to "
                                                 + "match the file"),
-                        beside -> assertThat(beside.strip())
+                        secondCluster -> assertThat(secondCluster.strip())
                                 .isEqualTo("kvctl cluster up --name lab2 -f '" + file
                                         + "' starts a new, empty cluster beside it"),
                         purge -> assertThat(purge.strip())
                                 .startsWith("kvctl cluster down lab --purge deletes all data of 'lab' " + "for good"));
         first.dir().write("a", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
-        assertThat(hint(wish))
+        assertThat(errorHint(request))
                 .startsWith("it keeps running unchanged: kvctl -c lab status")
                 .contains("so first stop the old one, which keeps its data: kvctl cluster down lab");
-        assertThat(hint(new UpPlan.UpRequest(null, "lab", 4, null, null, null)))
+        assertThat(errorHint(new UpPlan.UpRequest(null, "lab", 4, null, null, null)))
                 .contains("kvctl cluster up --name lab2 --nodes 4 --groups 1 --base-port 7204 ");
     }
 
@@ -97,38 +97,38 @@ class UpPlanTest {
      * The cluster can be started both from its original topology file and from the file that was last applied to it.
      */
     @Test
-    void aClusterWhoseNodesCameAndWentStartsFromItsFile() throws IOException {
+    void clusterStartsFromItsFileAfterMembershipChanges() throws IOException {
         String two = "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}}\ngroups: {g: [a, b]}\n";
         Path file = Files.writeString(home.resolve("lab.yaml"), two);
-        UpPlan.UpRequest wish = new UpPlan.UpRequest(file, null, null, null, null, null);
-        UpPlan first = UpPlan.of(home, wish);
+        UpPlan.UpRequest request = new UpPlan.UpRequest(file, null, null, null, null, null);
+        UpPlan first = UpPlan.of(home, request);
         Topology grown =
                 first.topology().adding(3, "c", "127.0.0.1", 7203).removing(1).adding(4, "a", "127.0.0.1", 7204);
-        new UpPlan(first.dir(), grown, true).record(Launch.PLAIN);
+        new UpPlan(first.dir(), grown, true).persist(Launch.PLAIN);
         Files.writeString(file, two.replace("7202", "7302"));
-        assertThat(UpPlan.of(home, wish).topology().present())
+        assertThat(UpPlan.of(home, request).topology().present())
                 .extracting(Topology.Node::address)
                 .containsExactly("127.0.0.1:7302", "127.0.0.1:7203", "127.0.0.1:7204");
-        new UpPlan(first.dir(), grown.removing(4), true).record(Launch.PLAIN);
+        new UpPlan(first.dir(), grown.removing(4), true).persist(Launch.PLAIN);
 
         String after = "cluster: lab\nnodes: {b: {port: 7402}, c: {port: 7203}}\ngroups: {g: [b, c]}\n";
         Files.writeString(first.dir().appliedFile(), after);
         Files.writeString(file, after);
-        assertThat(UpPlan.of(home, wish).topology().present())
+        assertThat(UpPlan.of(home, request).topology().present())
                 .extracting(Topology.Node::address)
                 .containsExactly("127.0.0.1:7402", "127.0.0.1:7203");
     }
 
-    private String hint(UpPlan.UpRequest wish) {
-        return assertThrows(UserException.class, () -> UpPlan.of(home, wish)).hint();
+    private String errorHint(UpPlan.UpRequest request) {
+        return assertThrows(UserException.class, () -> UpPlan.of(home, request)).hint();
     }
 
     @Test
-    void withoutAnyWishItIsTheCurrentClusterIfThereIsOne() throws IOException {
-        UpPlan.of(home, new UpPlan.UpRequest(null, "lab", 2, 1, 7300, null)).record(Launch.PLAIN);
-        UpPlan again = UpPlan.of(home, NOTHING);
+    void emptyRequestUsesCurrentClusterIfOneExists() throws IOException {
+        UpPlan.of(home, new UpPlan.UpRequest(null, "lab", 2, 1, 7300, null)).persist(Launch.PLAIN);
+        UpPlan again = UpPlan.of(home, EMPTY_REQUEST);
         assertThat(again.dir().name()).isEqualTo("lab");
-        assertThat(again.known()).isTrue();
+        assertThat(again.existing()).isTrue();
         assertThat(UpPlan.of(home, new UpPlan.UpRequest(null, null, 3, null, null, null))
                         .dir()
                         .name())
@@ -136,7 +136,7 @@ class UpPlanTest {
     }
 
     @Test
-    void theFilesNameHoldsUnlessAnotherIsGiven() throws IOException {
+    void clusterNameFromFileAppliesUnlessOverridden() throws IOException {
         Path file = Files.writeString(
                 home.resolve("t.yaml"), "cluster: filed\nnodes: {a: {port: 7201}}\ngroups: {g: [a]}\n");
         assertThat(UpPlan.of(home, new UpPlan.UpRequest(file, null, null, null, null, null))
@@ -151,53 +151,53 @@ class UpPlanTest {
     }
 
     @Test
-    void mistakesInTheFileAreAllToldAtOnce() throws IOException {
+    void allTopologyFileErrorsAreReportedTogether() throws IOException {
         Path file = Files.writeString(
                 home.resolve("t.yaml"), "cluster: x\nnodez: {}\nnodes: {a: {prot: 1}}\ngroups: {g: [a]}\n");
         assertThatThrownBy(() -> UpPlan.of(home, new UpPlan.UpRequest(file, null, null, null, null, null)))
                 .hasMessageContaining("nodez")
                 .hasMessageContaining("prot")
-                .satisfies(UpPlanTest::isConfig);
+                .satisfies(UpPlanTest::assertConfigError);
     }
 
     @Test
-    void aPortInUseNamesItsHolder() throws IOException {
+    void portInUseErrorNamesOwningProcess() throws IOException {
         try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
             UpPlan plan = UpPlan.of(home, new UpPlan.UpRequest(null, null, 1, 1, socket.getLocalPort(), null));
-            assertThatThrownBy(() -> plan.checkFree(Launch.PLAIN))
+            assertThatThrownBy(() -> plan.checkResourcesAvailable(Launch.PLAIN))
                     .hasMessage(
                             "Port %d for n1 is in use by pid %d (java).",
                             socket.getLocalPort(), ProcessHandle.current().pid())
-                    .satisfies(UpPlanTest::isConfig);
+                    .satisfies(UpPlanTest::assertConfigError);
         }
     }
 
     @Test
-    void onlyLoopbackIsListenedOn() throws IOException {
+    void nonLoopbackAddressIsRejectedWithoutTlsAndTokens() throws IOException {
         for (String host : List.of("0.0.0.0", "192.0.2.7")) {
             Path file = Files.writeString(
                     home.resolve("t.yaml"),
                     "cluster: x\nnodes: {a: {port: 7201, host: " + host + "}}\ngroups: {g: [a]}\n");
             UpPlan plan = UpPlan.of(home, new UpPlan.UpRequest(file, null, null, null, null, null));
-            assertThatThrownBy(() -> plan.checkFree(Launch.PLAIN))
+            assertThatThrownBy(() -> plan.checkResourcesAvailable(Launch.PLAIN))
                     .hasMessageContaining(host + ":7201")
-                    .satisfies(UpPlanTest::isConfig);
+                    .satisfies(UpPlanTest::assertConfigError);
         }
     }
 
     @Test
-    void aNodeProcessIsKnownByItsCommandLine() {
+    void nodeProcessIsRecognizedByItsCommandLine() {
         String[] command = {
             "/usr/bin/java", "-Xmx1", "-jar", "/x/kvctl", "node", "run", "--node", "a b", "--data", "/d/x y"
         };
-        assertThat(OrphanProcess.dataDir(command)).contains(Path.of("/d/x y"));
-        assertThat(OrphanProcess.dataDir(new String[] {"vi", "node", "--data", "/d"}))
+        assertThat(OrphanProcess.parseDataDir(command)).contains(Path.of("/d/x y"));
+        assertThat(OrphanProcess.parseDataDir(new String[] {"vi", "node", "--data", "/d"}))
                 .isEmpty();
-        assertThat(OrphanProcess.dataDir(new String[] {"kvctl", "node", "run", "--data"}))
+        assertThat(OrphanProcess.parseDataDir(new String[] {"kvctl", "node", "run", "--data"}))
                 .isEmpty();
     }
 
-    private static void isConfig(Throwable e) {
+    private static void assertConfigError(Throwable e) {
         assertThat(((UserException) e).code()).isEqualTo(ExitCode.CONFIG);
     }
 }

@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import kvctl.cli.AtFakeNode;
+import kvctl.cli.FakeNodeTestBase;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.RequestId;
 import kvctl.protocol.Limits;
@@ -16,99 +16,103 @@ import org.junit.jupiter.api.Test;
 /**
  * Tests the commands for TTLs, counters, transactions and watches against a fake node whose clock the test controls.
  */
-final class TransactionsTest extends AtFakeNode {
+final class TransactionsTest extends FakeNodeTestBase {
 
     @BeforeEach
-    void keepTime() {
-        node.withTime();
+    void enableManualClock() {
+        node.enableTxnAndTtl();
     }
 
-    private String out(String line) {
-        assertThat(kv.run(Tokenizer.split(line).words()))
+    private String runAndGetOutput(String line) {
+        assertThat(kv.run(Tokenizer.tokenize(line).args()))
                 .as("%s: %s", line, kv.err())
                 .isZero();
         return kv.out();
     }
 
-    private String error(int code, String line) {
-        assertThat(kv.run(Tokenizer.split(line).words())).as(line).isEqualTo(code);
+    private String runAndGetError(int code, String line) {
+        assertThat(kv.run(Tokenizer.tokenize(line).args())).as(line).isEqualTo(code);
         return kv.err().lines().findFirst().orElseThrow();
     }
 
     @Test
-    void aKeyEndsUnlessItsEndIsMovedOrTakenAway() {
-        out(
+    void keyExpiresUnlessItsTtlIsExtendedOrRemoved() {
+        runAndGetOutput(
                 "-e 'put a 1 --ttl 30s' -e 'cas b 0 2 --ttl 30s' -e 'put c 3 --if-version 0 --ttl 30s' -e 'put d 4 --ttl 30'");
-        node.pass(10_500);
-        assertThat(out("ttl a")).isEqualTo("20\n");
-        assertThat(out("ttl a -o json")).contains("\"ttl_ms\":19500,");
-        assertThat(error(7, "cas b 0 x --ttl 1s")).startsWith("Key 'b' exists already, with version ");
-        out("ttl b 40d");
-        assertThat(out("persist c -o json")).contains("\"changed\":true");
-        assertThat(out("persist c -o json")).contains("\"changed\":false");
-        out("put d 5");
-        node.pass(19_500);
-        assertThat(out("keys")).isEqualTo("b\nc\nd\n");
-        assertThat(out("ttl c")).isEqualTo("none\n");
+        node.advanceClock(10_500);
+        assertThat(runAndGetOutput("ttl a")).isEqualTo("20\n");
+        assertThat(runAndGetOutput("ttl a -o json")).contains("\"ttl_ms\":19500,");
+        assertThat(runAndGetError(7, "cas b 0 x --ttl 1s")).startsWith("Key 'b' exists already, with version ");
+        runAndGetOutput("ttl b 40d");
+        assertThat(runAndGetOutput("persist c -o json")).contains("\"changed\":true");
+        assertThat(runAndGetOutput("persist c -o json")).contains("\"changed\":false");
+        runAndGetOutput("put d 5");
+        node.advanceClock(19_500);
+        assertThat(runAndGetOutput("keys")).isEqualTo("b\nc\nd\n");
+        assertThat(runAndGetOutput("ttl c")).isEqualTo("none\n");
         for (String line : List.of("ttl a", "ttl a 1s", "persist a")) {
-            assertThat(error(3, line)).startsWith("Key 'a' not found");
+            assertThat(runAndGetError(3, line)).startsWith("Key 'a' not found");
         }
-        kv.onTerminal();
-        assertThat(out("ttl b")).isEqualTo("39 d 23 h\n");
+        kv.simulateTerminal();
+        assertThat(runAndGetOutput("ttl b")).isEqualTo("39 d 23 h\n");
     }
 
     @Test
-    void noTimeToLiveIsGuessedAt() {
+    void invalidTtlIsRejected() {
         for (String time : List.of("0", "0.1ms", "-5", "soon", "''")) {
-            assertThat(error(2, "put a 1 --ttl " + time)).endsWith("is not a time to live.");
+            assertThat(runAndGetError(2, "put a 1 --ttl " + time)).endsWith("is not a time to live.");
         }
-        assertThat(error(2, "put a 1 --ttl 1s --ack leader")).contains("needs --ack quorum");
-        assertThat(out("keys")).isEmpty();
+        assertThat(runAndGetError(2, "put a 1 --ttl 1s --ack leader")).contains("needs --ack quorum");
+        assertThat(runAndGetOutput("keys")).isEmpty();
     }
 
     @Test
-    void theTimeLeftIsShownWhereNoProgramCountsColumns() {
-        out("-e 'put {t}a 1 --ttl 30s' -e 'put {t}b 2'");
-        assertThat(out("scan")).isEqualTo("key\tversion\tvalue\n{t}a\t1\t1\n{t}b\t2\t2\n");
-        assertThat(out("get {t}a -o csv")).startsWith("key,value,version,shard,group,index\n");
-        assertThat(out("scan -o json")).containsOnlyOnce("ttl_ms").contains("\"ttl_ms\":30000");
-        assertThat(out("get {t}b {t}a -o ndjson")).containsOnlyOnce("ttl_ms").contains("\"ttl_ms\":30000");
-        kv.onTerminal();
-        assertThat(out("scan")).contains("TTL", "30.0 s");
-        assertThat(out("scan {t}b")).doesNotContain("TTL");
-        assertThat(out("get {t}a") + kv.err()).isEqualTo("1\nends in 30.0 s\n");
+    void ttlIsShownInTablesAndJsonButNotInCsvOrTsv() {
+        runAndGetOutput("-e 'put {t}a 1 --ttl 30s' -e 'put {t}b 2'");
+        assertThat(runAndGetOutput("scan")).isEqualTo("key\tversion\tvalue\n{t}a\t1\t1\n{t}b\t2\t2\n");
+        assertThat(runAndGetOutput("get {t}a -o csv")).startsWith("key,value,version,shard,group,index\n");
+        assertThat(runAndGetOutput("scan -o json")).containsOnlyOnce("ttl_ms").contains("\"ttl_ms\":30000");
+        assertThat(runAndGetOutput("get {t}b {t}a -o ndjson"))
+                .containsOnlyOnce("ttl_ms")
+                .contains("\"ttl_ms\":30000");
+        kv.simulateTerminal();
+        assertThat(runAndGetOutput("scan")).contains("TTL", "30.0 s");
+        assertThat(runAndGetOutput("scan {t}b")).doesNotContain("TTL");
+        assertThat(runAndGetOutput("get {t}a") + kv.err()).isEqualTo("1\nends in 30.0 s\n");
     }
 
     @Test
-    void incrPrintsItsSumAndCountsOnceForAnId() {
-        assertThat(out("incr n")).isEqualTo("1\n");
-        assertThat(out("-e 'incr n -5' -e 'incr n'")).isEqualTo("-4\n-3\n");
-        String again = "incr n 10 -o json --request-id " + new RequestId(System.currentTimeMillis(), 7, 1);
-        assertThat(out(again)).contains("\"sum\":7,");
-        assertThat(out(again)).contains("\"sum\":7,");
-        out("put word x");
-        assertThat(error(2, "incr word")).contains("not an integer");
-        assertThat(error(2, "incr n " + Long.MAX_VALUE)).contains("does not fit");
-        assertThat(out("get n")).isEqualTo("7");
+    void incrPrintsSumAndAppliesOncePerRequestId() {
+        assertThat(runAndGetOutput("incr n")).isEqualTo("1\n");
+        assertThat(runAndGetOutput("-e 'incr n -5' -e 'incr n'")).isEqualTo("-4\n-3\n");
+        String retriedCommand = "incr n 10 -o json --request-id " + new RequestId(System.currentTimeMillis(), 7, 1);
+        assertThat(runAndGetOutput(retriedCommand)).contains("\"sum\":7,");
+        assertThat(runAndGetOutput(retriedCommand)).contains("\"sum\":7,");
+        runAndGetOutput("put word x");
+        assertThat(runAndGetError(2, "incr word")).contains("not an integer");
+        assertThat(runAndGetError(2, "incr n " + Long.MAX_VALUE)).contains("does not fit");
+        assertThat(runAndGetOutput("get n")).isEqualTo("7");
     }
 
     @Test
-    void thePlaceOfAWordDecidesWhatItIs() {
-        out("-e 'txn put {t}a then --ttl 5s put {t}b put incr {t}n incr {t}n -3 append {t}b -1' -e 'txn put {t}c if'");
-        out("txn -- if {t}a is then and {t}x absent if {t}c version 2 put {t}d -x --ttl 7s ttl {t}c 9s persist {t}a");
-        assertThat(out("export --no-header").lines())
+    void txnKeywordsCanBeUsedAsValues() {
+        runAndGetOutput(
+                "-e 'txn put {t}a then --ttl 5s put {t}b put incr {t}n incr {t}n -3 append {t}b -1' -e 'txn put {t}c if'");
+        runAndGetOutput(
+                "txn -- if {t}a is then and {t}x absent if {t}c version 2 put {t}d -x --ttl 7s ttl {t}c 9s persist {t}a");
+        assertThat(runAndGetOutput("export --no-header").lines())
                 .containsExactly(
                         "{t}a\t3\tthen",
                         "{t}b\t1\tput-1",
                         "{t}c\t3\tif\tttl_ms=9000",
                         "{t}d\t3\t-x\tttl_ms=7000",
                         "{t}n\t1\t-2");
-        assertThat(out("txn delete {t}a incr {t}n 4 -o json")).contains("\"version\":4,\"sum\":2,");
+        assertThat(runAndGetOutput("txn delete {t}a incr {t}n 4 -o json")).contains("\"version\":4,\"sum\":2,");
     }
 
     @Test
-    void aConditionThatFailsIsNamedAndNothingIsWritten() {
-        out("put {t}a 1");
+    void failedConditionIsReportedAndNothingIsWritten() {
+        runAndGetOutput("put {t}a 1");
         for (String[] each : new String[][] {
             {"{t}a version 9", "Key '{t}a' has version 1, not 9"},
             {"{t}a absent", "Key '{t}a' exists already, with version 1"},
@@ -116,60 +120,61 @@ final class TransactionsTest extends AtFakeNode {
             {"{t}a is-not 1", "Key '{t}a' holds '1'"},
             {"{t}a exists and {t}b exists", "Key '{t}b' does not exist"}
         }) {
-            assertThat(error(7, "txn if " + each[0] + " then put {t}c 3"))
+            assertThat(runAndGetError(7, "txn if " + each[0] + " then put {t}c 3"))
                     .isEqualTo(each[1] + "; nothing was changed.");
         }
-        assertThat(out("keys")).isEqualTo("{t}a\n");
+        assertThat(runAndGetOutput("keys")).isEqualTo("{t}a\n");
     }
 
     @Test
-    void theWordThatDoesNotFitIsNamed() {
-        assertThat(error(2, "txn put a")).isEqualTo("After 'a', 'txn' needs a VALUE.");
-        assertThat(error(2, "txn put a two words")).startsWith("'words' after 'two' is not a write");
-        assertThat(error(2, "txn if a = 1")).startsWith("'=' after 'a' is not a test");
-        assertThat(error(2, "txn if a exists then")).startsWith("After 'then', 'txn' needs a write");
-        assertThat(error(2, "txn incr a 1.5")).startsWith("'1.5' after 'a' is not an integer");
-        assertThat(error(2, "txn put a 1 if a absent")).contains("stand before all its writes");
-        assertThat(error(2, "txn --ttl 1s put a 1")).contains("directly after the put");
-        assertThat(error(2, "txn put a 1 delete a --ttl 1s")).contains("directly after the put");
-        assertThat(out("keys")).isEmpty();
+    void txnSyntaxErrorNamesTheInvalidArgument() {
+        assertThat(runAndGetError(2, "txn put a")).isEqualTo("After 'a', 'txn' needs a VALUE.");
+        assertThat(runAndGetError(2, "txn put a two words")).startsWith("'words' after 'two' is not a write");
+        assertThat(runAndGetError(2, "txn if a = 1")).startsWith("'=' after 'a' is not a test");
+        assertThat(runAndGetError(2, "txn if a exists then")).startsWith("After 'then', 'txn' needs a write");
+        assertThat(runAndGetError(2, "txn incr a 1.5")).startsWith("'1.5' after 'a' is not an integer");
+        assertThat(runAndGetError(2, "txn put a 1 if a absent")).contains("stand before all its writes");
+        assertThat(runAndGetError(2, "txn --ttl 1s put a 1")).contains("directly after the put");
+        assertThat(runAndGetError(2, "txn put a 1 delete a --ttl 1s")).contains("directly after the put");
+        assertThat(runAndGetOutput("keys")).isEmpty();
     }
 
     @Test
-    void aWatchGoesOnWhereItSaysAndSplitsNoTransaction() {
-        out("-e 'txn put {t}a 1 put {t}b 2 --ttl 1s' -e 'delete {t}a'");
-        node.pass(1_000);
-        assertThat(out("watch --prefix {t} --from 0 --count 1 --no-header"))
+    void watchResumesAtPrintedPositionAndNeverSplitsTransaction() {
+        runAndGetOutput("-e 'txn put {t}a 1 put {t}b 2 --ttl 1s' -e 'delete {t}a'");
+        node.advanceClock(1_000);
+        assertThat(runAndGetOutput("watch --prefix {t} --from 0 --count 1 --no-header"))
                 .isEqualTo("1\tput\t{t}a\t1\t\n1\tput\t{t}b\t2\t1\n");
         assertThat(kv.err()).endsWith(" watch --from 1 --prefix '{t}'\n");
-        assertThat(out("watch {t}b --from 1 --count 1 -o json"))
+        assertThat(runAndGetOutput("watch {t}b --from 1 --count 1 -o json"))
                 .contains("\"event\":\"expire\",\"key\":\"{t}b\",\"value\":null")
                 .endsWith("],\"position\":\"3\"}\n");
-        assertThat(out("watch --prefix '' --for 50ms -o ndjson")).isEmpty();
-        assertThat(error(2, "watch a -o json")).contains("never ends");
-        assertThat(error(2, "watch a --from soon")).contains("is no position");
-        kv.onTerminal();
-        assertThat(out("watch --from 1 --prefix '{t}' --count 2"))
+        assertThat(runAndGetOutput("watch --prefix '' --for 50ms -o ndjson")).isEmpty();
+        assertThat(runAndGetError(2, "watch a -o json")).contains("never ends");
+        assertThat(runAndGetError(2, "watch a --from soon")).contains("is no position");
+        kv.simulateTerminal();
+        assertThat(runAndGetOutput("watch --from 1 --prefix '{t}' --count 2"))
                 .isEqualTo("version 2  delete  {t}a\nversion 3  expire  {t}b\n");
     }
 
     @Test
-    void everyExportKeepsTheTimeLeft() throws IOException {
+    void everyExportFormatPreservesRemainingTtl() throws IOException {
         for (String format : List.of("tsv", "csv", "json", "ndjson")) {
-            for (String way : List.of("", " --no-header", " --out FILE")) {
+            for (String exportOptions : List.of("", " --no-header", " --out FILE")) {
                 Path file = dir.resolve("keys");
-                out("txn put {t}a 'x,\\y' put {t}b ttl_ms=5 --ttl 30s");
-                node.pass(10_000);
-                String printed = out("export -o " + format + way.replace("FILE", file.toString()));
+                runAndGetOutput("txn put {t}a 'x,\\y' put {t}b ttl_ms=5 --ttl 30s");
+                node.advanceClock(10_000);
+                String printed =
+                        runAndGetOutput("export -o " + format + exportOptions.replace("FILE", file.toString()));
                 if (!printed.isEmpty()) {
                     Files.writeString(file, printed);
                 }
-                out("txn delete {t}a delete {t}b");
-                node.pass(60_000);
-                out("import " + file + (way.contains("header") ? " --format " + format : ""));
+                runAndGetOutput("txn delete {t}a delete {t}b");
+                node.advanceClock(60_000);
+                runAndGetOutput("import " + file + (exportOptions.contains("header") ? " --format " + format : ""));
                 assertThat(kv.err()).isEqualTo("2 keys written.\n");
-                assertThat(out("-e 'get {t}a {t}b' -e 'ttl {t}a' -e 'ttl {t}b'"))
-                        .as(format + way)
+                assertThat(runAndGetOutput("-e 'get {t}a {t}b' -e 'ttl {t}a' -e 'ttl {t}b'"))
+                        .as(format + exportOptions)
                         .isEqualTo("x,\\y\nttl_ms=5\nnone\n20\n");
             }
         }
@@ -179,31 +184,32 @@ final class TransactionsTest extends AtFakeNode {
     void longestTtlSurvivesExportAndImport() throws IOException {
         Path file = dir.resolve("keys");
         Files.writeString(file, "key,value,ttl_ms\na,1," + Limits.MAX_TTL_MS + "\n");
-        out("import " + file);
-        String exported = out("export -o csv");
+        runAndGetOutput("import " + file);
+        String exported = runAndGetOutput("export -o csv");
         assertThat(exported).endsWith(Limits.MAX_TTL_MS + "\n");
         for (String format : List.of("tsv", "csv", "json", "ndjson")) {
-            Files.writeString(file, out("export -o " + format));
-            out("delete a");
-            out("import " + file);
+            Files.writeString(file, runAndGetOutput("export -o " + format));
+            runAndGetOutput("delete a");
+            runAndGetOutput("import " + file);
             assertThat(kv.err()).isEqualTo("1 key written.\n");
-            assertThat(out("export")).as(format).endsWith(Limits.MAX_TTL_MS + "\n");
+            assertThat(runAndGetOutput("export")).as(format).endsWith(Limits.MAX_TTL_MS + "\n");
         }
         for (String tooLong : List.of(Long.toString(Limits.MAX_TTL_MS + 1), "9".repeat(30))) {
             Files.writeString(file, "key,value,ttl_ms\na,1," + tooLong + "\n");
-            assertThat(error(2, "import " + file)).contains(":2:1: ttl_ms is ", "the limit is");
+            assertThat(runAndGetError(2, "import " + file)).contains(":2:1: ttl_ms is ", "the limit is");
         }
     }
 
     @Test
-    void aFileHasTheColumnOnlyIfAKeyHasAnEnd() throws IOException {
+    void exportedFileHasTtlColumnOnlyIfSomeKeyHasTtl() throws IOException {
         Path file = dir.resolve("keys.csv");
-        out("-e 'put {t}a 1' -e 'export --out " + file + "'");
+        runAndGetOutput("-e 'put {t}a 1' -e 'export --out " + file + "'");
         assertThat(file).hasContent("key,version,value\n{t}a,1,1\n");
-        out("-e 'put {t}b 2 --ttl 1s' -e 'export --out " + file + "'");
+        runAndGetOutput("-e 'put {t}b 2 --ttl 1s' -e 'export --out " + file + "'");
         assertThat(file).hasContent("key,version,value,ttl_ms\n{t}a,1,1,\n{t}b,2,2,1000\n");
         Files.writeString(file, "ttl_ms,key,value\n5,c,3\n-1,d,4\n");
-        assertThat(error(2, "import " + file)).contains(":3:1: ttl_ms is '-1', which is not a number of milliseconds.");
+        assertThat(runAndGetError(2, "import " + file))
+                .contains(":3:1: ttl_ms is '-1', which is not a number of milliseconds.");
         assertThat(dir).isDirectoryNotContaining("glob:**.part");
     }
 }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Checks what {@code kvctl watch} reports when nodes fail while it runs. */
 final class WatchOutageTest {
-    private static final List<String> ALL = List.of("n1", "n2", "n3");
+    private static final List<String> ALL_NODES = List.of("n1", "n2", "n3");
 
     private SimulatedShell kvctl;
     private SimulatedCluster cluster;
@@ -33,17 +33,17 @@ final class WatchOutageTest {
 
     @Test
     void deadClusterIsReportedOnceAndFailsTheWatch() {
-        cluster.later(1000, () -> cluster.kill(ALL));
-        SimulatedShell.Ran ran =
-                kvctl.run("watch --timeout 2s --prefix '' --for 20s").fails(4);
-        assertThat(ran.err()).containsOnlyOnce("No node answers").contains("watch --from 0.0.");
+        cluster.later(1000, () -> cluster.kill(ALL_NODES));
+        SimulatedShell.CommandResult result =
+                kvctl.run("watch --timeout 2s --prefix '' --for 20s").exitsWith(4);
+        assertThat(result.err()).containsOnlyOnce("No node answers").contains("watch --from 0.0.");
     }
 
     @Test
-    void outageJustBeforeTheEndFailsTheWatchAndLeavesValidJson() {
-        cluster.later(4900, () -> cluster.kill(ALL));
+    void outageJustBeforeDeadlineFailsTheWatchAndLeavesValidJson() {
+        cluster.later(4900, () -> cluster.kill(ALL_NODES));
         assertThat(kvctl.run("watch --timeout 2s city --for 5s -o json")
-                        .fails(4)
+                        .exitsWith(4)
                         .out())
                 .endsWith("\"position\":\"0\"}\n");
     }
@@ -51,31 +51,33 @@ final class WatchOutageTest {
     @Test
     void lostQuorumFailsTheWatch() {
         cluster.later(1000, () -> cluster.kill(List.of("n1", "n2")));
-        assertThat(kvctl.run("watch --timeout 2s city --for 10s").fails(5).err())
+        assertThat(kvctl.run("watch --timeout 2s city --for 10s").exitsWith(5).err())
                 .contains("no quorum");
     }
 
     @Test
     void failoverIsNotReported() {
-        String leader = cluster.look(ALL, 1000).leader("g1");
+        String leader = cluster.look(ALL_NODES, 1000).leader("g1");
         cluster.later(1000, () -> cluster.kill(List.of(leader)));
-        putLater(5000);
-        SimulatedShell.Ran ran = kvctl.run("watch --timeout 2s city --for 10s").succeeds();
-        assertThat(ran.out()).contains("Delhi");
-        assertThat(ran.err().lines()).hasSize(2);
+        schedulePut(5000);
+        SimulatedShell.CommandResult result =
+                kvctl.run("watch --timeout 2s city --for 10s").succeeds();
+        assertThat(result.out()).contains("Delhi");
+        assertThat(result.err().lines()).hasSize(2);
     }
 
     @Test
     void watchResumesAfterAnOutage() {
-        cluster.later(1000, () -> cluster.kill(ALL));
-        cluster.later(10_000, () -> cluster.start(ALL));
-        putLater(15_000);
-        SimulatedShell.Ran ran = kvctl.run("watch --timeout 2s city --count 1").succeeds();
-        assertThat(ran.out()).contains("Delhi");
-        assertThat(ran.err()).containsSubsequence("No node answers", "The watch has resumed.");
+        cluster.later(1000, () -> cluster.kill(ALL_NODES));
+        cluster.later(10_000, () -> cluster.start(ALL_NODES));
+        schedulePut(15_000);
+        SimulatedShell.CommandResult result =
+                kvctl.run("watch --timeout 2s city --count 1").succeeds();
+        assertThat(result.out()).contains("Delhi");
+        assertThat(result.err()).containsSubsequence("No node answers", "The watch has resumed.");
     }
 
-    private void putLater(long delayMs) {
+    private void schedulePut(long delayMs) {
         KvClient writer = cluster.client(null, 10_000);
         cluster.later(
                 delayMs,

@@ -11,12 +11,12 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests the {@code faults} command against a fake node. */
 final class FaultsCommandTest {
     @Test
-    void aNodeThatIsBusyHasAsLongAsForAnyRequest(@TempDir Path home) throws Exception {
+    void waitsFullRequestTimeoutForSlowNode(@TempDir Path home) throws Exception {
         try (FakeNode node = new FakeNode()) {
             TestConsole kv = new TestConsole();
             kv.env.put("KVCTL_CLUSTER", node.address());
             kv.env.put("KVCTL_HOME", home.toString());
-            node.answerFaultsAfter(1_500);
+            node.setFaultResponseDelay(1_500);
             assertThat(kv.run("faults", "--no-header", "--timeout", "60s"))
                     .as(kv.err())
                     .isZero();

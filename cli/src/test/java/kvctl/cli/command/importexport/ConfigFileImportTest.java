@@ -52,15 +52,15 @@ final class ConfigFileImportTest extends ImportFixture {
 
     @Test
     void trailingBackslashDoesNotSwallowAnAssignmentWithAColonInItsName() throws IOException {
-        assertThat(imported(".env", "DIR=C:\\temp\\\nuser:1=Ann\n"))
+        assertThat(importAndDrain(".env", "DIR=C:\\temp\\\nuser:1=Ann\n"))
                 .isEqualTo(Map.of("DIR", "C:\\temp\\", "user:1", "Ann"));
     }
 
     @Test
     void noteExplainsThatThePropertiesFormatOverridesTheSeparator() throws IOException {
-        imported("users.properties", "user:1=Ann\n", "--separator", "=");
-        assertThat(notes).contains("properties format", "--format csv");
-        assertThat(imported("users.properties", "user:1=Ann\n", "--separator", "=", "--format", "csv"))
+        importAndDrain("users.properties", "user:1=Ann\n", "--separator", "=");
+        assertThat(importStderr).contains("properties format", "--format csv");
+        assertThat(importAndDrain("users.properties", "user:1=Ann\n", "--separator", "=", "--format", "csv"))
                 .isEqualTo(Map.of("user:1", "Ann"));
     }
 
@@ -80,18 +80,19 @@ final class ConfigFileImportTest extends ImportFixture {
                 entry("DIR", "C:\\temp\\"),
                 entry("APP_KEY", "base64:YQ=="));
         for (String name : List.of(".env", ".env.local", "prod.ENV", "settings.txt", "-")) {
-            assertThat(imported(name, ENV)).as(name).isEqualTo(expected);
-            assertThat(imported(name, ENV, "--separator", "=")).as(name).isEqualTo(expected);
+            assertThat(importAndDrain(name, ENV)).as(name).isEqualTo(expected);
+            assertThat(importAndDrain(name, ENV, "--separator", "=")).as(name).isEqualTo(expected);
         }
-        assertThat(imported("-", ENV.replace("\n", "\r"), "--format", "env")).isEqualTo(expected);
-        assertThat(imported(".env", ("\ufeff" + ENV.replace("\n", "\r\n")).getBytes(UTF_16LE)))
+        assertThat(importAndDrain("-", ENV.replace("\n", "\r"), "--format", "env"))
+                .isEqualTo(expected);
+        assertThat(importAndDrain(".env", ("\ufeff" + ENV.replace("\n", "\r\n")).getBytes(UTF_16LE)))
                 .isEqualTo(expected);
     }
 
     @Test
-    void variablesAreNotExpandedAndANoteSaysSo() throws IOException {
-        assertThat(imported(".env", "A='$B'\nURL=http://${HOST}/\n")).containsEntry("URL", "http://${HOST}/");
-        assertThat(notes).contains("line 2", "not expanded");
+    void variablesAreNotExpandedAndAWarningIsPrinted() throws IOException {
+        assertThat(importAndDrain(".env", "A='$B'\nURL=http://${HOST}/\n")).containsEntry("URL", "http://${HOST}/");
+        assertThat(importStderr).contains("line 2", "not expanded");
     }
 
     @Test
@@ -115,12 +116,13 @@ final class ConfigFileImportTest extends ImportFixture {
                 "a b", "\"quoted\"",
                 "list", "one, two",
                 "empty", "");
-        assertThat(imported("app.properties", PROPERTIES)).isEqualTo(expected);
-        assertThat(imported("app.properties", PROPERTIES, "--separator", "=")).isEqualTo(expected);
-        assertThat(imported("-", PROPERTIES.replace("\n", "\r\n"), "--format", "properties"))
+        assertThat(importAndDrain("app.properties", PROPERTIES)).isEqualTo(expected);
+        assertThat(importAndDrain("app.properties", PROPERTIES, "--separator", "="))
+                .isEqualTo(expected);
+        assertThat(importAndDrain("-", PROPERTIES.replace("\n", "\r\n"), "--format", "properties"))
                 .isEqualTo(expected);
         for (var charset : List.of(UTF_8, UTF_16LE, ISO_8859_1)) {
-            assertThat(imported(
+            assertThat(importAndDrain(
                             "app.properties", PROPERTIES.replace("\\u00fc", "ü").getBytes(charset)))
                     .isEqualTo(expected);
         }
@@ -132,7 +134,7 @@ final class ConfigFileImportTest extends ImportFixture {
 
     @Test
     void propertiesAreReadAsJavaReadsThem() throws IOException {
-        String[] pieces = {
+        String[] fragments = {
             "a", "b", "é", "=", ":", " ", "\t", "\f", "#", "!", "\\", "\\", "\\\n", "\n", "\n", "\r\n", "\r", "\"", "n",
             "\\u0041", "\\u"
         };
@@ -141,7 +143,7 @@ final class ConfigFileImportTest extends ImportFixture {
             SplittableRandom random = new SplittableRandom(seed);
             StringBuilder text = new StringBuilder();
             for (int i = random.nextInt(25); i >= 0; i--) {
-                text.append(pieces[random.nextInt(pieces.length)]);
+                text.append(fragments[random.nextInt(fragments.length)]);
             }
             // End with blank lines, because {@code Properties} returns a spurious empty key for a lone backslash at the
             // end of the file.
@@ -171,12 +173,12 @@ final class ConfigFileImportTest extends ImportFixture {
 
     /** Parses the text with the import command's properties reader. Returns null if the text is rejected. */
     private static Map<?, ?> readWithImport(String text) throws IOException {
-        FormatDetector.Choice choice = FormatDetector.Choice.of("properties", null, "x");
+        FormatDetector.FormatOptions options = FormatDetector.FormatOptions.of("properties", null, "x");
         Map<String, String> read = new HashMap<>();
         try {
-            Entries entries =
-                    FormatDetector.read(new SourceReader("x", new StringReader(text)), choice, new HashSet<>());
-            for (Entry each = entries.next(); each != null; each = entries.next()) {
+            EntryReader entries =
+                    FormatDetector.openReader(new SourceReader("x", new StringReader(text)), options, new HashSet<>());
+            for (ImportEntry each = entries.next(); each != null; each = entries.next()) {
                 read.put(new String(each.key(), UTF_8), new String(each.value(), UTF_8));
             }
         } catch (UserException e) {
@@ -187,10 +189,11 @@ final class ConfigFileImportTest extends ImportFixture {
 
     @Test
     void assignmentsAreDetectedWithoutAFileName() throws IOException {
-        assertThat(imported("-", "db.host = localhost\n! note\ndb.port=5432\n"))
+        assertThat(importAndDrain("-", "db.host = localhost\n! note\ndb.port=5432\n"))
                 .isEqualTo(Map.of("db.host", "localhost", "db.port", "5432"));
-        assertThat(imported("-", "NAME='shop'\npath=a\\b # note\n")).isEqualTo(Map.of("NAME", "shop", "path", "a\\b"));
-        assertThat(imported("-", "HOSTS=a,b\nPORT=80\n")).isEqualTo(Map.of("HOSTS", "a,b", "PORT", "80"));
+        assertThat(importAndDrain("-", "NAME='shop'\npath=a\\b # note\n"))
+                .isEqualTo(Map.of("NAME", "shop", "path", "a\\b"));
+        assertThat(importAndDrain("-", "HOSTS=a,b\nPORT=80\n")).isEqualTo(Map.of("HOSTS", "a,b", "PORT", "80"));
     }
 
     @Test
@@ -209,19 +212,19 @@ final class ConfigFileImportTest extends ImportFixture {
     }
 
     @Test
-    void otherFormatsAreNotTakenForAssignments() throws IOException {
+    void otherFormatsAreNotMistakenForAssignments() throws IOException {
         for (String name : List.of("x.env", "x.properties")) {
             for (String text : List.of("key\tversion\tvalue\na\t7\t1\n", "a 1\n", "{\"key\":\"a\",\"value\":1}")) {
-                assertThat(imported(name, text)).isEqualTo(Map.of("a", "1"));
+                assertThat(importAndDrain(name, text)).isEqualTo(Map.of("a", "1"));
             }
         }
-        assertThat(imported("x.csv", "id=5,Ann\n")).isEqualTo(Map.of("id=5", "Ann"));
-        assertThat(imported("-", "id=5\tAnn\n")).isEqualTo(Map.of("id=5", "Ann"));
-        assertThat(imported("-", "YQ==,1\nYWJj,2\n")).isEqualTo(Map.of("YQ==", "1", "YWJj", "2"));
-        assertThat(imported("-", "a 1\nsum =1+2\n")).isEqualTo(Map.of("a", "1", "sum", "=1+2"));
-        assertThat(imported("-", "my dir=C:\\temp\n  \nb=\"5\"\" pipe\"\n", "--separator", "="))
+        assertThat(importAndDrain("x.csv", "id=5,Ann\n")).isEqualTo(Map.of("id=5", "Ann"));
+        assertThat(importAndDrain("-", "id=5\tAnn\n")).isEqualTo(Map.of("id=5", "Ann"));
+        assertThat(importAndDrain("-", "YQ==,1\nYWJj,2\n")).isEqualTo(Map.of("YQ==", "1", "YWJj", "2"));
+        assertThat(importAndDrain("-", "a 1\nsum =1+2\n")).isEqualTo(Map.of("a", "1", "sum", "=1+2"));
+        assertThat(importAndDrain("-", "my dir=C:\\temp\n  \nb=\"5\"\" pipe\"\n", "--separator", "="))
                 .isEqualTo(Map.of("my dir", "C:\\temp", "b", "5\" pipe"));
-        assertThat(imported("x.env", "export A='1'\n", "--format", "csv", "--separator", "="))
+        assertThat(importAndDrain("x.env", "export A='1'\n", "--format", "csv", "--separator", "="))
                 .isEqualTo(Map.of("export A", "'1'"));
     }
 }

@@ -10,31 +10,32 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import kvctl.cli.AtFakeNode;
+import kvctl.cli.FakeNodeTestBase;
 
 /** Base class for tests that import a text and check what was stored. The file name {@code -} is standard input. */
-abstract class ImportFixture extends AtFakeNode {
+abstract class ImportFixture extends FakeNodeTestBase {
     /** The standard error output of the most recent import. */
-    protected String notes;
+    protected String importStderr;
 
-    protected final Map<String, String> imported(String name, String text, String... options) throws IOException {
-        return imported(name, text.getBytes(UTF_8), options);
+    protected final Map<String, String> importAndDrain(String name, String text, String... options) throws IOException {
+        return importAndDrain(name, text.getBytes(UTF_8), options);
     }
 
     /** Imports the content, then returns and deletes all stored keys. */
-    protected final Map<String, String> imported(String name, byte[] content, String... options) throws IOException {
+    protected final Map<String, String> importAndDrain(String name, byte[] content, String... options)
+            throws IOException {
         assertThat(runImport(name, content, options))
-                .as("%s: %s", new String(content, UTF_8), notes)
+                .as("%s: %s", new String(content, UTF_8), importStderr)
                 .isZero();
-        return takeAll();
+        return drainStoredEntries();
     }
 
     /** Checks that the import fails with the message and stores nothing. */
     protected final void assertRejected(String name, String text, String message, String... options)
             throws IOException {
         assertThat(runImport(name, text.getBytes(UTF_8), options)).as(text).isEqualTo(2);
-        assertThat(notes).as(text).contains(message);
-        assertThat(takeAll()).as(text).isEmpty();
+        assertThat(importStderr).as(text).contains(message);
+        assertThat(drainStoredEntries()).as(text).isEmpty();
     }
 
     protected final int runImport(String name, byte[] content, String... options) throws IOException {
@@ -43,12 +44,12 @@ abstract class ImportFixture extends AtFakeNode {
         List<String> args = new ArrayList<>(List.of("import", file.toString()));
         args.addAll(List.of(options));
         int code = kv.run(args.toArray(String[]::new));
-        notes = kv.err();
+        importStderr = kv.err();
         return code;
     }
 
     /** Returns all keys and values that the fake node stores, and deletes them. */
-    protected final Map<String, String> takeAll() {
+    protected final Map<String, String> drainStoredEntries() {
         assertThat(kv.run("export", "--no-header")).isZero();
         Map<String, String> stored = new LinkedHashMap<>();
         for (String row : kv.out().lines().toList()) {

@@ -17,8 +17,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.zip.GZIPOutputStream;
-import kvctl.cli.AtFakeNode;
 import kvctl.cli.FakeNode;
+import kvctl.cli.FakeNodeTestBase;
 import kvctl.text.UserException;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
@@ -27,20 +27,20 @@ import org.junit.jupiter.api.Test;
  * Tests {@code import} and {@code export} with hand-written and generated files. Either the content is stored
  * correctly, or the error gives the line and the reason.
  */
-final class ImportTest extends AtFakeNode {
+final class ImportTest extends FakeNodeTestBase {
 
-    private void anotherNode() throws IOException {
+    private void replaceWithEmptyNode() throws IOException {
         node.close();
         node = new FakeNode();
-        connect();
+        configureEnvironment();
     }
 
-    private Path file(String name, String text) throws IOException {
+    private Path writeFile(String name, String text) throws IOException {
         return Files.writeString(dir.resolve(name), text);
     }
 
     /** The same two entries in many different file formats. */
-    private static final List<String> TABLES = List.of(
+    private static final List<String> EQUIVALENT_FILES = List.of(
             "key,value\ncity,\"Zürich, CH\"\nsize,\"5\"\" pipe\"\n",
             "\"key\",\"value\"\n\"city\",\"Zürich, CH\"\n\"size\",\"5\"\" pipe\"\n",
             "Key;Value\ncity;Zürich, CH\nsize;\"5\"\" pipe\"\n",
@@ -56,13 +56,13 @@ final class ImportTest extends AtFakeNode {
                     + "{\"key\":\"size\",\"version\":2,\"value\":\"5\\\" pipe\"}],\"more\":false}\n");
 
     @Test
-    void tablesArriveHoweverTheyWereSaved() throws IOException {
-        for (String table : TABLES) {
+    void everyFormatIsImportedInEveryEncodingAndLineEnding() throws IOException {
+        for (String table : EQUIVALENT_FILES) {
             for (String lines : new String[] {table, table.replace("\n", "\r\n"), table.replace("\n", "\r")}) {
-                for (String marked : new String[] {lines, "\ufeff" + lines}) {
+                for (String content : new String[] {lines, "\ufeff" + lines}) {
                     for (Charset charset : new Charset[] {UTF_8, UTF_16LE, UTF_16BE}) {
                         Path file = dir.resolve("saved");
-                        Files.write(file, marked.getBytes(charset));
+                        Files.write(file, content.getBytes(charset));
                         kv.run("delete", "city", "size");
                         assertThat(kv.run("import", file.toString()))
                                 .as("%s: %s", table, kv.err())
@@ -81,10 +81,10 @@ final class ImportTest extends AtFakeNode {
      * spreadsheet.
      */
     @Test
-    void whatWasExportedIsReadAlsoWithOtherLineEnds() throws IOException {
+    void exportedTsvIsImportedAfterConversionToCrlf() throws IOException {
         assertThat(kv.run(
                         "import",
-                        file("all.tsv", "key\tversion\tvalue\r\nlines\t1\tone\\ntwo\r\n")
+                        writeFile("all.tsv", "key\tversion\tvalue\r\nlines\t1\tone\\ntwo\r\n")
                                 .toString()))
                 .as(kv.err())
                 .isZero();
@@ -92,30 +92,31 @@ final class ImportTest extends AtFakeNode {
         assertThat(kv.out()).isEqualTo("one\ntwo");
         kv.run(
                 "import",
-                file("saved.txt", "key\tversion\tvalue\r\ncity\t1\t\"Z\u00fcrich, CH\"\r\n")
+                writeFile("saved.txt", "key\tversion\tvalue\r\ncity\t1\t\"Z\u00fcrich, CH\"\r\n")
                         .toString());
         kv.run("get", "city");
         assertThat(kv.out()).as("perhaps asked back, but never with the quotes").doesNotContain("\"");
     }
 
     @Test
-    void withoutAHeaderTheSeparatorMustBeClear() throws IOException {
+    void fileWithoutHeaderNeedsUnambiguousSeparator() throws IOException {
         for (String text : List.of(
                 "a,1\nb,2 3\n", "a;1\nb;2 3\n", "a\t1\nb\t2 3\n", "a 1\nb 2 3\n", "a|1\nb|2 3\n", "a, 1\nb, 2 3\n")) {
-            assertThat(kv.run("import", file("x", text).toString()))
+            assertThat(kv.run("import", writeFile("x", text).toString()))
                     .as(kv.err())
                     .isZero();
             kv.run("get", "a", "b");
             assertThat(kv.out()).as(text).isEqualTo("1\n2 3\n");
         }
-        assertThat(kv.run("import", file("x.csv", "a,New Delhi\n").toString())).isZero();
+        assertThat(kv.run("import", writeFile("x.csv", "a,New Delhi\n").toString()))
+                .isZero();
         assertThat(kv.err()).isEqualTo("There is no header, so the first line was read as data.\n1 key written.\n");
-        refused("a,New Delhi\n", "1:1: Where does the key end: at a comma or a blank?");
-        refused("a;1,5\n", "1:1: Where does the key end: at a comma or a semicolon?");
-        refused("a\n", "1:1: Nothing separates the key from its value here.");
-        refused("1,Alice,Delhi\n", "1:1: The line has 3 cells. Which ones are the key and its value?");
-        refused("key,city\na,Delhi\n", "1:1: Is this a header? It has no column 'value'.");
-        assertThat(kv.run("import", file("x", "a;1,5\n").toString(), "--separator", ";"))
+        assertRejected("a,New Delhi\n", "1:1: Where does the key end: at a comma or a blank?");
+        assertRejected("a;1,5\n", "1:1: Where does the key end: at a comma or a semicolon?");
+        assertRejected("a\n", "1:1: Nothing separates the key from its value here.");
+        assertRejected("1,Alice,Delhi\n", "1:1: The line has 3 cells. Which ones are the key and its value?");
+        assertRejected("key,city\na,Delhi\n", "1:1: Is this a header? It has no column 'value'.");
+        assertThat(kv.run("import", writeFile("x", "a;1,5\n").toString(), "--separator", ";"))
                 .isZero();
         kv.run("get", "a");
         assertThat(kv.out()).isEqualTo("1,5");
@@ -123,22 +124,23 @@ final class ImportTest extends AtFakeNode {
 
     /** Each of these inputs has two plausible interpretations, and either one would surprise some users. */
     @Test
-    void whatCouldMeanTwoThingsIsAskedBack() throws IOException {
-        refused("a 1\nput b 2\n", "2:1: Is 'put' a command or a key?");
-        refused("a 1\nPORT=8080 now\n", "2:1: Does the key end at the = or at the blank?");
-        refused("city: Delhi\n", "1:1: Is the colon part of the key?");
-        refused("city 'New Delhi'\n", "1:1: Are the quotes part of the value?");
-        refused("key,value\na,'x'\n", "2:3: Does ' belong to the text?");
-        refused("key,value\na,\u201cx\u201d\n", "2:3: Does \u201c (U+201C) belong to the text?");
-        refused("key,value\n# a note,x\n", "2:1: Is this a comment?");
-        refused("key\tvalue\npath\tC:\\new\n", "2:6: Is this backslash a plain character");
-        refused("key\tvalue\na\t\"x\"\n", "2:3: Are the quotes part of the text?");
+    void ambiguousInputIsRejectedUnlessAnOptionResolvesIt() throws IOException {
+        assertRejected("a 1\nput b 2\n", "2:1: Is 'put' a command or a key?");
+        assertRejected("a 1\nPORT=8080 now\n", "2:1: Does the key end at the = or at the blank?");
+        assertRejected("city: Delhi\n", "1:1: Is the colon part of the key?");
+        assertRejected("city 'New Delhi'\n", "1:1: Are the quotes part of the value?");
+        assertRejected("key,value\na,'x'\n", "2:3: Does ' belong to the text?");
+        assertRejected("key,value\na,\u201cx\u201d\n", "2:3: Does \u201c (U+201C) belong to the text?");
+        assertRejected("key,value\n# a note,x\n", "2:1: Is this a comment?");
+        assertRejected("key\tvalue\npath\tC:\\new\n", "2:6: Is this backslash a plain character");
+        assertRejected("key\tvalue\na\t\"x\"\n", "2:3: Are the quotes part of the text?");
 
-        assertThat(kv.run("import", file("x", "PORT=8080\nHOST=a b\n").toString(), "--separator", "="))
+        assertThat(kv.run("import", writeFile("x", "PORT=8080\nHOST=a b\n").toString(), "--separator", "="))
                 .isZero();
-        assertThat(kv.run("import", file("x", "key\tvalue\npath\tC:\\new\n").toString(), "--separator", "tab"))
+        assertThat(kv.run(
+                        "import", writeFile("x", "key\tvalue\npath\tC:\\new\n").toString(), "--separator", "tab"))
                 .isZero();
-        assertThat(kv.run("import", file("x", "set 'x'\n").toString(), "--format", "lines"))
+        assertThat(kv.run("import", writeFile("x", "set 'x'\n").toString(), "--format", "lines"))
                 .isZero();
         kv.run("get", "PORT", "HOST", "path", "set");
         assertThat(kv.out()).isEqualTo("8080\na b\nC:\\new\n'x'\n");
@@ -146,53 +148,53 @@ final class ImportTest extends AtFakeNode {
 
     /** Text that is copied from slides, emails or terminals often includes bullets, quote markers or prompts. */
     @Test
-    void whatWasCopiedAlongIsNoKey() throws IOException {
-        refused("$ kvctl put a Delhi\n", "1:1: Is '$' the prompt of a terminal, or a key?");
-        refused("a 1\nann@home:~$ kvctl put b 2\n", "2:1: Is 'ann@home:~$' the prompt of a terminal");
-        refused("1. a Delhi\n2. b Agra\n", "1:1: Is '1.' a key, or a mark in front of the line");
-        refused("\u2022 a Delhi\n", "1:1: Is '\u2022' a key");
-        refused("> a Delhi\n", "1:1: Is '>' a key");
-        refused("# Cities\n\n| city | color |\n|---|---|\n", "3:1: Is this a row of a table?");
-        refused("> key,value\n> a,Delhi\n", "1:1: Is '>' a key");
-        refused("\u200ba Delhi\n", "1:1: Does U+200B (zero width space) belong to the key? It is invisible.");
-        refused("a 1\nb Delhi\u00a0\n", "2:8: Does U+00A0 (no-break space) belong to the value?");
-        refused("a Delhi\u000bb Agra\n", "1:8: Does U+000B (line tabulation) belong to the value?");
-        refused("key,value\na\u00a0,Delhi\n", "2:2: Does U+00A0 (no-break space) belong to the key?");
-        refused("a \u201cNew Delhi\u201d\n", "1:1: Are the quotes part of the value?");
-        refused("\u2018a\u2019 Delhi\n", "1:1: Are the quotes part of the key?");
-        refused("KEY   VERSION  VALUE\na     1        Delhi\n", "1:1: Are these column names?");
+    void pastedPromptsBulletsAndInvisibleCharactersAreRejected() throws IOException {
+        assertRejected("$ kvctl put a Delhi\n", "1:1: Is '$' the prompt of a terminal, or a key?");
+        assertRejected("a 1\nann@home:~$ kvctl put b 2\n", "2:1: Is 'ann@home:~$' the prompt of a terminal");
+        assertRejected("1. a Delhi\n2. b Agra\n", "1:1: Is '1.' a key, or a mark in front of the line");
+        assertRejected("\u2022 a Delhi\n", "1:1: Is '\u2022' a key");
+        assertRejected("> a Delhi\n", "1:1: Is '>' a key");
+        assertRejected("# Cities\n\n| city | color |\n|---|---|\n", "3:1: Is this a row of a table?");
+        assertRejected("> key,value\n> a,Delhi\n", "1:1: Is '>' a key");
+        assertRejected("\u200ba Delhi\n", "1:1: Does U+200B (zero width space) belong to the key? It is invisible.");
+        assertRejected("a 1\nb Delhi\u00a0\n", "2:8: Does U+00A0 (no-break space) belong to the value?");
+        assertRejected("a Delhi\u000bb Agra\n", "1:8: Does U+000B (line tabulation) belong to the value?");
+        assertRejected("key,value\na\u00a0,Delhi\n", "2:2: Does U+00A0 (no-break space) belong to the key?");
+        assertRejected("a \u201cNew Delhi\u201d\n", "1:1: Are the quotes part of the value?");
+        assertRejected("\u2018a\u2019 Delhi\n", "1:1: Are the quotes part of the key?");
+        assertRejected("KEY   VERSION  VALUE\na     1        Delhi\n", "1:1: Are these column names?");
         kv.run("keys");
         assertThat(kv.out()).isEmpty();
-        assertThat(kv.run("import", file("x", "1. \u201cx\u201d\u00a0\n").toString(), "--format", "lines"))
+        assertThat(kv.run("import", writeFile("x", "1. \u201cx\u201d\u00a0\n").toString(), "--format", "lines"))
                 .isZero();
         kv.run("get", "1.");
         assertThat(kv.out()).isEqualTo("\u201cx\u201d\u00a0");
     }
 
     @Test
-    void tablesThatAreDrawnAreRead() throws IOException {
+    void markdownAndAsciiTablesAreImported() throws IOException {
         for (String text : List.of(
                 "| key | value |\n|---|---|\n| a | 5\" \\| x |\n| b | |\n",
                 "|key|value|\n|:-|-:|\n| a | 5\" \\| x |\n| b |  |\n",
                 "```\n key | value\n-----+------\n a   | 5\" \\| x\n b   |\n```\n",
                 "+-----+--------+\n| key | value  |\n+-----+--------+\n| a   | 5\" \\| x |\n| b   |        |\n+-----+--------+\n")) {
             kv.run("delete", "a", "b");
-            assertThat(kv.run("import", file("x", text).toString()))
+            assertThat(kv.run("import", writeFile("x", text).toString()))
                     .as("%s: %s", text, kv.err())
                     .isZero();
             assertThat(kv.err()).isEqualTo("2 keys written.\n");
             kv.run("get", "a", "b");
             assertThat(kv.out()).as(text).isEqualTo("5\" | x\n\n");
         }
-        refused(
+        assertRejected(
                 "| city | color |\n|---|---|\n| a | b |\n",
                 "1:1: The line has 2 cells. Which ones are the key and its value?");
-        refused("| key | value |\n|---|---|\n| a | `b` |\n", "3:7: Does ` belong to the text?");
+        assertRejected("| key | value |\n|---|---|\n| a | `b` |\n", "3:7: Does ` belong to the text?");
     }
 
     /** A character that looks like a separator on screen must either act as one or be named in the error. */
     @Test
-    void noMessageContradictsTheScreen() throws IOException {
+    void lookalikeSeparatorsAreAcceptedOrNamedInTheError() throws IOException {
         for (String text : List.of(
                 "a\u00a0New Delhi\n",
                 "a\u2003New Delhi\n",
@@ -203,59 +205,60 @@ final class ImportTest extends AtFakeNode {
                 "\n```csv\nkey,value\na,New Delhi\n```\n",
                 "```json\n{\n\u00a0\"key\": \"a\", \"value\": \"New Delhi\"}\n```\n")) {
             kv.run("delete", "a");
-            assertThat(kv.run("import", file("x", text).toString()))
+            assertThat(kv.run("import", writeFile("x", text).toString()))
                     .as("%s: %s", text, kv.err())
                     .isZero();
             assertThat(kv.err()).endsWith("1 key written.\n");
             kv.run("get", "a");
             assertThat(kv.out()).as(text).isEqualTo("New Delhi");
         }
-        refused("a\uff0cDelhi\n", "1:2: \uff0c (U+FF0C) has no meaning here: type , instead.");
-        refused("a\uff0cNew Delhi\n", "1:2: \uff0c (U+FF0C) has no meaning here");
-        refused("key\uff0cvalue\na\uff0cDelhi\n", "1:4: \uff0c (U+FF0C) has no meaning here");
-        refused("key,value\na\uff0cDelhi\n", "2:2: \uff0c (U+FF0C) has no meaning here");
-        assertThat(kv.run("import", file("x", "a 5\u00a0km\nb 6\u00a0km\n").toString()))
+        assertRejected("a\uff0cDelhi\n", "1:2: \uff0c (U+FF0C) has no meaning here: type , instead.");
+        assertRejected("a\uff0cNew Delhi\n", "1:2: \uff0c (U+FF0C) has no meaning here");
+        assertRejected("key\uff0cvalue\na\uff0cDelhi\n", "1:4: \uff0c (U+FF0C) has no meaning here");
+        assertRejected("key,value\na\uff0cDelhi\n", "2:2: \uff0c (U+FF0C) has no meaning here");
+        assertThat(kv.run("import", writeFile("x", "a 5\u00a0km\nb 6\u00a0km\n").toString()))
                 .isZero();
         assertThat(kv.err())
                 .isEqualTo("The value in line 1 contains U+00A0 (no-break space), which was kept.\n2 keys written.\n");
-        refused(
+        assertRejected(
                 "key,value\na,\"x\u201d\n",
                 "2:3: The quote that begins here is never closed. \u201d (U+201D) does not close it.");
-        refused("{\"key\u201d: 1}\n", "1:2: The quote that begins here is not closed on its line. \u201d (U+201D)");
-        refused("a 1\nb\uff1a2\n", "2:2: \uff1a (U+FF1A) has no meaning here: type : instead.");
+        assertRejected(
+                "{\"key\u201d: 1}\n", "1:2: The quote that begins here is not closed on its line. \u201d (U+201D)");
+        assertRejected("a 1\nb\uff1a2\n", "2:2: \uff1a (U+FF1A) has no meaning here: type : instead.");
     }
 
     @Test
-    void aMistakeNamesItsLineAndNothingIsWritten() throws IOException {
-        refused("key,value\na,1\nb\n", "3:1: The line has no value: the key is not followed by a comma.");
-        refused("key,value\na,1\nb,2,3\n", "3:1: The line has 3 cells where 2 are expected.");
-        refused("key,value\na,1\n,2\n", "3:1: A key cannot be empty.");
-        refused("key,value\na,\"1\nb,2\n", "2:3: The quote that begins here is never closed.");
-        refused("key,value\na,\"1\nb,\"2\"\n", "3:4: The quote that closes the one in line 2 is followed by 2.");
-        refused("key,value\na, \"1\"\n", "2:3: A quote must follow the separator directly.");
-        refused("key,value,key\n", "1:1: The header has two columns 'key'.");
-        refused("key,value\n" + "k".repeat(1025) + ",2\n", "2:1: Key has 1025 bytes; limit is 1024.");
-        refused("key,value\na,base64:?\n", "2:1: This is marked as base64, but it is not valid base64.");
-        refused("key\tversion\tvalue\na\t1\t\\d\n", "2:5: A backslash before d has no meaning");
-        refused("a 1\nb\n", "2:1: There is no value after the key.");
-        refused("{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\"}\n", "2:1: The object has no field 'value'.");
-        refused("{\"city\":\"Delhi\"}", "1:1: The object has no field 'key', only city.");
-        refused("{\"key\":\"a\",\"value\":null}", "1:12: The value is null, which can't be stored.");
-        refused("{\"key\":\"a\",\"value\":x}", "1:20: Expected a value; text needs double quotes.");
-        refused("{'key':'a'}", "1:2: Expected text in double quotes, not '.");
-        refused("{\"key\":\"a\",\"value\":\"\\ud800\"}", "1:20: The text has half a character");
-        refused("[{\"key\":\"a\",\"value\":\"1\"},", "1:1: The array that begins here is never closed.");
-        refused("{\"key\":\"a\",\"value\":\"1", "1:20: The quote that begins here is not closed on its line.");
+    void syntaxErrorReportsItsLineAndNothingIsWritten() throws IOException {
+        assertRejected("key,value\na,1\nb\n", "3:1: The line has no value: the key is not followed by a comma.");
+        assertRejected("key,value\na,1\nb,2,3\n", "3:1: The line has 3 cells where 2 are expected.");
+        assertRejected("key,value\na,1\n,2\n", "3:1: A key cannot be empty.");
+        assertRejected("key,value\na,\"1\nb,2\n", "2:3: The quote that begins here is never closed.");
+        assertRejected("key,value\na,\"1\nb,\"2\"\n", "3:4: The quote that closes the one in line 2 is followed by 2.");
+        assertRejected("key,value\na, \"1\"\n", "2:3: A quote must follow the separator directly.");
+        assertRejected("key,value,key\n", "1:1: The header has two columns 'key'.");
+        assertRejected("key,value\n" + "k".repeat(1025) + ",2\n", "2:1: Key has 1025 bytes; limit is 1024.");
+        assertRejected("key,value\na,base64:?\n", "2:1: This is marked as base64, but it is not valid base64.");
+        assertRejected("key\tversion\tvalue\na\t1\t\\d\n", "2:5: A backslash before d has no meaning");
+        assertRejected("a 1\nb\n", "2:1: There is no value after the key.");
+        assertRejected("{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\"}\n", "2:1: The object has no field 'value'.");
+        assertRejected("{\"city\":\"Delhi\"}", "1:1: The object has no field 'key', only city.");
+        assertRejected("{\"key\":\"a\",\"value\":null}", "1:12: The value is null, which can't be stored.");
+        assertRejected("{\"key\":\"a\",\"value\":x}", "1:20: Expected a value; text needs double quotes.");
+        assertRejected("{'key':'a'}", "1:2: Expected text in double quotes, not '.");
+        assertRejected("{\"key\":\"a\",\"value\":\"\\ud800\"}", "1:20: The text has half a character");
+        assertRejected("[{\"key\":\"a\",\"value\":\"1\"},", "1:1: The array that begins here is never closed.");
+        assertRejected("{\"key\":\"a\",\"value\":\"1", "1:20: The quote that begins here is not closed on its line.");
         Path latin = dir.resolve("latin.csv");
         Files.write(latin, "key,value\ncity,Zürich\n".getBytes(ISO_8859_1));
-        refused(latin, "2:7: The byte 0xFC is not UTF-8: save the text as UTF-8.");
-        ByteArrayOutputStream packed = new ByteArrayOutputStream();
-        try (GZIPOutputStream out = new GZIPOutputStream(packed)) {
+        assertRejected(latin, "2:7: The byte 0xFC is not UTF-8: save the text as UTF-8.");
+        ByteArrayOutputStream compressed = new ByteArrayOutputStream();
+        try (GZIPOutputStream out = new GZIPOutputStream(compressed)) {
             out.write("a 1\n".getBytes(UTF_8));
         }
         Path gzip = dir.resolve("x.gz");
-        Files.write(gzip, packed.toByteArray());
-        refused(gzip, "1:1: This file is compressed: unpack it first, with gunzip.");
+        Files.write(gzip, compressed.toByteArray());
+        assertRejected(gzip, "1:1: This file is compressed: unpack it first, with gunzip.");
         assertThat(kv.run("import", dir.resolve("none").toString())).isEqualTo(2);
         assertThat(kv.err()).isEqualTo("Cannot read " + dir.resolve("none") + ": there is no such file or folder.\n");
         assertThat(kv.run("import", dir.toString())).isEqualTo(2);
@@ -264,20 +267,20 @@ final class ImportTest extends AtFakeNode {
         assertThat(kv.out()).isEmpty();
     }
 
-    private void refused(String text, String message) throws IOException {
-        refused(file("bad", text), message);
+    private void assertRejected(String text, String message) throws IOException {
+        assertRejected(writeFile("bad", text), message);
     }
 
-    private void refused(Path file, String message) {
+    private void assertRejected(Path file, String message) {
         assertThat(kv.run("import", file.toString())).as(message).isEqualTo(2);
         assertThat(kv.err()).startsWith(file + ":" + message);
     }
 
     @Test
-    void whatIsLeftOutIsTold() throws IOException {
+    void warnsAboutIgnoredColumnsDuplicateKeysAndPaddedKeys() throws IOException {
         assertThat(kv.run(
                         "import",
-                        file("x", "key,value,age\na,1,5\nb,2,6\na,3,7\n").toString()))
+                        writeFile("x", "key,value,age\na,1,5\nb,2,6\na,3,7\n").toString()))
                 .isZero();
         assertThat(kv.err()).isEqualTo("""
                 Only key and value were read, not 'age'.
@@ -286,15 +289,15 @@ final class ImportTest extends AtFakeNode {
                 """);
         kv.run("get", "a");
         assertThat(kv.out()).isEqualTo("3");
-        assertThat(kv.run("import", file("x", "key,value\nc ,1\n d,2\n").toString()))
+        assertThat(kv.run("import", writeFile("x", "key,value\nc ,1\n d,2\n").toString()))
                 .isZero();
         assertThat(kv.err()).isEqualTo("The blanks around the key in line 2 are part of it.\n2 keys written.\n");
-        assertThat(kv.run("import", file("x", "").toString())).isZero();
+        assertThat(kv.run("import", writeFile("x", "").toString())).isZero();
         assertThat(kv.err()).isEqualTo("0 keys written.\n");
     }
 
     /** Sample output of {@code consul kv export}, Consul's HTTP API and {@code etcdctl get --prefix / -w json}. */
-    private static final List<String> OTHER_STORES = List.of(
+    private static final List<String> CONSUL_AND_ETCD_EXPORTS = List.of(
             "[\n\t{\n\t\t\"key\": \"/city\",\n\t\t\"flags\": 0,\n\t\t\"value\": \"QWdyYQ==\"\n\t},\n"
                     + "\t{\"key\": \"/none\", \"flags\": 0, \"value\": \"\"}]",
             "[{\"LockIndex\":0,\"Key\":\"/none\",\"Flags\":0,\"Value\":\"\",\"CreateIndex\":9},"
@@ -303,10 +306,10 @@ final class ImportTest extends AtFakeNode {
                     + "{\"key\":\"L25vbmU=\",\"mod_revision\":3,\"value\":\"\"}],\"count\":2}");
 
     @Test
-    void exportsOfOtherStoresAreDecoded() throws IOException {
-        for (String export : OTHER_STORES) {
-            anotherNode();
-            assertThat(kv.run("import", file("export.json", export).toString()))
+    void consulAndEtcdExportsAreDecodedFromBase64() throws IOException {
+        for (String export : CONSUL_AND_ETCD_EXPORTS) {
+            replaceWithEmptyNode();
+            assertThat(kv.run("import", writeFile("export.json", export).toString()))
                     .as(kv.err())
                     .isZero();
             assertThat(kv.err())
@@ -317,95 +320,98 @@ final class ImportTest extends AtFakeNode {
             assertThat(kv.out()).as(export).isEqualTo("Agra\n\n");
         }
         String text = "{\"key\":\"a\",\"flags\":0,\"value\":\"Delhi\"}\n{\"key\":\"b\",\"flags\":0,\"value\":\"Agra\"}";
-        assertThat(kv.run("import", file("texts.json", text).toString())).isZero();
+        assertThat(kv.run("import", writeFile("texts.json", text).toString())).isZero();
         kv.run("get", "a", "b");
         assertThat(kv.out()).as("texts that are none of Consul's").isEqualTo("Delhi\nAgra\n");
-        for (String word : List.of(
+        for (String json : List.of(
                 "{\"key\":\"a\",\"flags\":1,\"value\":\"Pune\"}",
                 "[{\"key\":\"a\",\"flags\":1,\"country\":\"in\",\"value\":\"Pune\"}]")) {
-            assertThat(kv.run("import", file("word.json", word).toString())).isZero();
+            assertThat(kv.run("import", writeFile("word.json", json).toString()))
+                    .isZero();
             kv.run("get", "a");
-            assertThat(kv.out()).as("could be base64: %s", word).isEqualTo("Pune");
+            assertThat(kv.out()).as("could be base64: %s", json).isEqualTo("Pune");
         }
     }
 
     @Test
-    void exportsOfOtherStoresThatCanMeanTwoThingsAreRefused() throws IOException {
-        String mixed = OTHER_STORES.get(0).replace("\"value\": \"\"", "\"value\": \"Delhi\"");
-        assertThat(kv.run("import", file("mixed.json", mixed).toString())).isEqualTo(2);
+    void ambiguousConsulAndEtcdExportsAreRejected() throws IOException {
+        String mixed = CONSUL_AND_ETCD_EXPORTS.get(0).replace("\"value\": \"\"", "\"value\": \"Delhi\"");
+        assertThat(kv.run("import", writeFile("mixed.json", mixed).toString())).isEqualTo(2);
         assertThat(kv.err())
                 .contains("mixed.json:7:2: The value is not valid base64", "jq -c '.[] | {key: .key, value: .value}'");
-        mixed = OTHER_STORES
+        mixed = CONSUL_AND_ETCD_EXPORTS
                 .get(1)
                 .replace("\"Value\":\"\"", "\"Value\":\"QWdyYQ==\"")
                 .replace("QWdyYQ==\",\"CreateIndex\":7", "Delhi\",\"CreateIndex\":7");
-        assertThat(kv.run("import", file("mixed.json", mixed).toString())).isEqualTo(2);
+        assertThat(kv.run("import", writeFile("mixed.json", mixed).toString())).isEqualTo(2);
         assertThat(kv.err()).contains("jq -c '.[] | {key: .Key, value: .Value}'");
-        String keysOnly = OTHER_STORES.get(2).replace(",\"value\":\"\"", "");
-        assertThat(kv.run("import", file("keys.json", keysOnly).toString())).isEqualTo(2);
+        String keysOnly = CONSUL_AND_ETCD_EXPORTS.get(2).replace(",\"value\":\"\"", "");
+        assertThat(kv.run("import", writeFile("keys.json", keysOnly).toString()))
+                .isEqualTo(2);
         assertThat(kv.err()).contains("no field 'value'", "jq -c '.kvs[] | {key_base64: .key");
         assertThat(kv.run(
                         "import",
-                        file("empty.json", "{\"header\":{\"revision\":5}}").toString()))
+                        writeFile("empty.json", "{\"header\":{\"revision\":5}}").toString()))
                 .isEqualTo(2);
         assertThat(kv.err()).doesNotContain("jq");
     }
 
     @Test
-    void valuesThatAreNoTextsInJsonAreStoredAsTheyAreWritten() throws IOException {
+    void nonStringJsonValuesAreStoredVerbatim() throws IOException {
         String text = "{\"key\":\"a\",\"value\":12345678901234567890.10}{\"key\":\"b\",\"value\":{\"x\": [1, \"}\"]}}";
-        assertThat(kv.run("import", file("x", text).toString())).as(kv.err()).isZero();
+        assertThat(kv.run("import", writeFile("x", text).toString()))
+                .as(kv.err())
+                .isZero();
         kv.run("get", "a", "b");
         assertThat(kv.out()).isEqualTo("12345678901234567890.10\n{\"x\": [1, \"}\"]}\n");
     }
 
     @Test
-    void standardInputIsReadAsItComes() throws IOException {
-        kv.input("a 1\nb 2\n");
+    void standardInputIsImportedAsAStream() throws IOException {
+        kv.setInput("a 1\nb 2\n");
         assertThat(kv.run("import", "-")).isZero();
         assertThat(kv.err()).isEqualTo("2 keys written.\n");
         assertThat(kv.run("import", "--dry-run")).isZero();
         assertThat(kv.err()).isEqualTo("2 keys can be written.\n");
         assertThat(kv.run("import", "-", "-o", "json")).isZero();
         assertThat(kv.out()).isEqualTo("{\"schema\":\"kvctl/import/1\",\"keys\":2,\"written\":true}\n");
-        kv.input("a 3\nb\n");
+        kv.setInput("a 3\nb\n");
         assertThat(kv.run("import")).isEqualTo(2);
         assertThat(kv.err())
                 .startsWith("stdin:2:1: There is no value after the key.")
                 .contains("everything before that line was written");
         kv.run("get", "a");
         assertThat(kv.out()).isEqualTo("3");
-        kv.input("import\n");
+        kv.setInput("import\n");
         assertThat(kv.run()).isEqualTo(2);
-        kv.onTerminal();
+        kv.simulateTerminal();
         assertThat(kv.run("import")).isEqualTo(2);
         assertThat(kv.err()).startsWith("'import' needs FILE; - is standard input.\n");
     }
 
     @Test
-    void aClusterThatFailsIsToldWithTheLine() throws IOException {
-        node.mood(FakeNode.Mood.LEADERLESS);
-        String words = "import '" + file("x", "a 1\nb 2\n") + "' --timeout 300ms";
-        Awaitility
-                .await() // Repeat the command, because one of the client's retries may be in flight when the timeout
-                         // expires, which gives another exit code.
-                .untilAsserted(() -> assertThat(kv.runConnected(words)).isEqualTo(5));
+    void leaderlessClusterFailsImportWithShardError() throws IOException {
+        node.setMode(FakeNode.Mode.LEADERLESS);
+        String commandLine = "import '" + writeFile("x", "a 1\nb 2\n") + "' --timeout 300ms";
+        Awaitility.await() // Repeat the command, because one of the client's retries may be in flight when the timeout
+                // expires, which gives another exit code.
+                .untilAsserted(() -> assertThat(kv.connectAndRun(commandLine)).isEqualTo(5));
         assertThat(kv.err()).contains(": Shard ").doesNotContain("written");
     }
 
     /** Export and import must round-trip every byte value, in keys and in values. */
     @Test
-    void whatIsExportedComesBack() throws IOException {
+    void exportAndImportRoundTripArbitraryBytes() throws IOException {
         StringBuilder rows = new StringBuilder();
         byte[] all = new byte[256];
         for (int i = 0; i < 256; i++) {
             all[i] = (byte) i;
             // Test each byte both alone and next to other bytes.
-            rows.append(row(new byte[] {'k', (byte) i}, new byte[] {(byte) i}));
-            rows.append(row(new byte[] {(byte) i}, new byte[] {'a', (byte) i, 'b'}));
+            rows.append(toBase64JsonLine(new byte[] {'k', (byte) i}, new byte[] {(byte) i}));
+            rows.append(toBase64JsonLine(new byte[] {(byte) i}, new byte[] {'a', (byte) i, 'b'}));
         }
-        rows.append(row("all".getBytes(UTF_8), all));
-        for (String odd : List.of(
+        rows.append(toBase64JsonLine("all".getBytes(UTF_8), all));
+        for (String tricky : List.of(
                 "",
                 "base64:YQ==",
                 "base64:",
@@ -425,32 +431,32 @@ final class ImportTest extends AtFakeNode {
                 "```",
                 "|--|--|",
                 "1. x")) {
-            rows.append(row(("odd " + odd).getBytes(UTF_8), odd.getBytes(UTF_8)));
+            rows.append(toBase64JsonLine(("odd " + tricky).getBytes(UTF_8), tricky.getBytes(UTF_8)));
         }
-        kv.input(rows.toString());
+        kv.setInput(rows.toString());
         assertThat(kv.run("import", "-")).as(kv.err()).isZero();
-        String before = values();
+        String before = exportWithoutVersions();
         assertThat(before.lines()).hasSize(532);
         for (List<String> format :
                 List.of(List.<String>of(), List.of("-o", "csv"), List.of("-o", "ndjson"), List.of("-o", "json"))) {
-            String[] words = new String[format.size() + 1];
-            words[0] = "export";
-            System.arraycopy(format.toArray(), 0, words, 1, format.size());
-            assertThat(kv.run(words)).isZero();
+            String[] args = new String[format.size() + 1];
+            args[0] = "export";
+            System.arraycopy(format.toArray(), 0, args, 1, format.size());
+            assertThat(kv.run(args)).isZero();
             Path file = dir.resolve("export");
             Files.write(file, kv.outBytes.toByteArray());
-            anotherNode();
+            replaceWithEmptyNode();
             assertThat(kv.run("import", file.toString()))
                     .as("%s: %s", format, kv.err())
                     .isZero();
             assertThat(kv.err()).endsWith("532 keys written.\n");
-            assertThat(values()).as(format.toString()).isEqualTo(before);
+            assertThat(exportWithoutVersions()).as(format.toString()).isEqualTo(before);
         }
         assertThat(kv.run("export", "-o", "table")).isEqualTo(2);
     }
 
     @Test
-    void aPrefixThatLooksLikeAFileIsToldFromOne() {
+    void exportPrefixThatLooksLikeFileNameGetsHint() {
         kv.run("put", "a.b", "1");
         assertThat(kv.run("export", "all.tsv")).isZero();
         assertThat(kv.out()).isEqualTo("key\tversion\tvalue\n");
@@ -464,18 +470,18 @@ final class ImportTest extends AtFakeNode {
     }
 
     @Test
-    void aFileIsWrittenWholeOrNotAtAll() throws IOException {
+    void exportWritesFileAtomically() throws IOException {
         kv.run("put", "a", "x,y");
         Path file = dir.resolve("all.csv");
         assertThat(kv.run("export", "--out", file.toString())).as(kv.err()).isZero();
         assertThat(kv.out()).isEmpty();
         assertThat(kv.err()).isEqualTo("1 key written to " + file + ".\n");
-        String whole = Files.readString(file);
-        assertThat(whole).startsWith("key,version,value\na,").endsWith(",\"x,y\"\n");
-        node.mood(FakeNode.Mood.LEADERLESS);
+        String original = Files.readString(file);
+        assertThat(original).startsWith("key,version,value\na,").endsWith(",\"x,y\"\n");
+        node.setMode(FakeNode.Mode.LEADERLESS);
         assertThat(kv.run("export", "--out", file.toString(), "--timeout", "3s"))
                 .isEqualTo(5);
-        assertThat(file).hasContent(whole);
+        assertThat(file).hasContent(original);
         assertThat(dir.toFile().list()).containsExactly("all.csv");
         for (String format : List.of("tsv", "json")) {
             assertThat(kv.run("export", "-o", format, "--timeout", "3s")).isEqualTo(5);
@@ -485,21 +491,21 @@ final class ImportTest extends AtFakeNode {
         assertThat(kv.err()).startsWith("Cannot write " + dir.resolve("none/x") + ": ");
     }
 
-    private static String row(byte[] key, byte[] value) {
+    private static String toBase64JsonLine(byte[] key, byte[] value) {
         Base64.Encoder base64 = Base64.getEncoder();
         return "{\"key_base64\":\"" + base64.encodeToString(key) + "\",\"value_base64\":\""
                 + base64.encodeToString(value) + "\"}\n";
     }
 
-    private String values() {
+    private String exportWithoutVersions() {
         assertThat(kv.run("export", "-o", "ndjson")).isZero();
         return kv.out().replaceAll("\"version\":\\d+,", "");
     }
 
     /** Fuzzes the readers: any input must be either parsed or rejected with a line and column. */
     @Test
-    void anyTextIsReadOrRefused() throws IOException {
-        String[] pieces = {
+    void randomInputIsParsedOrRejectedWithPosition() throws IOException {
+        String[] fragments = {
             "key",
             "value",
             "version",
@@ -536,15 +542,15 @@ final class ImportTest extends AtFakeNode {
             SplittableRandom random = new SplittableRandom(seed);
             StringBuilder text = new StringBuilder();
             for (int i = random.nextInt(20); i >= 0; i--) {
-                text.append(pieces[random.nextInt(pieces.length)]);
+                text.append(fragments[random.nextInt(fragments.length)]);
             }
             String format = random.nextInt(3) > 0
                     ? null
                     : FormatDetector.FORMATS.get(random.nextInt(FormatDetector.FORMATS.size()));
-            FormatDetector.Choice choice = FormatDetector.Choice.of(format, null, "x");
+            FormatDetector.FormatOptions options = FormatDetector.FormatOptions.of(format, null, "x");
             try {
-                Entries entries = FormatDetector.read(
-                        new SourceReader("x", new StringReader(text.toString())), choice, new HashSet<>());
+                EntryReader entries = FormatDetector.openReader(
+                        new SourceReader("x", new StringReader(text.toString())), options, new HashSet<>());
                 while (entries.next() != null) {
                     read++;
                 }

@@ -5,23 +5,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import kvctl.cli.AtFakeNode;
+import kvctl.cli.FakeNodeTestBase;
 import kvctl.cli.core.options.ResultFile;
 import kvctl.cli.core.output.AtomicOutputStream;
 import org.junit.jupiter.api.Test;
 
 /** Tests that output files are written through symbolic links. */
-final class SymbolicLinkTest extends AtFakeNode {
-    private Path link(String name, String target) throws IOException {
+final class SymbolicLinkTest extends FakeNodeTestBase {
+    private Path createLink(String name, String target) throws IOException {
         return Files.createSymbolicLink(dir.resolve(name), Path.of(target));
     }
 
     @Test
     void exportFollowsAChainOfRelativeLinksToAMissingFile() throws IOException {
         Files.createDirectories(dir.resolve("disk/deep"));
-        link("alias", "disk/deep");
-        link("disk/deep/second", "../target");
-        Path first = link("all.csv", "alias/second");
+        createLink("alias", "disk/deep");
+        createLink("disk/deep/second", "../target");
+        Path first = createLink("all.csv", "alias/second");
         assertThat(kv.run("export", "--out", first.toString())).isZero();
         assertThat(first).isSymbolicLink();
         assertThat(dir.resolve("disk/target")).hasContent("key,version,value\n");
@@ -31,12 +31,12 @@ final class SymbolicLinkTest extends AtFakeNode {
     void targetIsReplacedOnlyWhenTheNewFileIsComplete() throws IOException {
         Path target =
                 Files.writeString(Files.createDirectory(dir.resolve("disk")).resolve("backup"), "old");
-        Path link = link("backup", target.toString());
-        try (AtomicOutputStream file = AtomicOutputStream.to(link)) {
+        Path link = createLink("backup", target.toString());
+        try (AtomicOutputStream file = AtomicOutputStream.open(link)) {
             file.write('x');
             assertThat(target).hasContent("old");
             assertThat(target.getParent()).isDirectoryContaining("glob:**.part");
-            file.end();
+            file.commit();
         }
         assertThat(link).isSymbolicLink();
         assertThat(target).hasContent("x");
@@ -44,16 +44,16 @@ final class SymbolicLinkTest extends AtFakeNode {
 
     @Test
     void loopOfLinksIsAnError() throws IOException {
-        Path loop = link("loop", "loop");
+        Path loop = createLink("loop", "loop");
         assertThat(kv.run("export", "--out", loop.toString())).isEqualTo(13);
         assertThat(kv.err()).contains("symbolic links");
         assertThat(loop).isSymbolicLink();
     }
 
     @Test
-    void checkOfAReportFileKeepsADanglingLink() throws IOException {
-        Path link = link("report.html", "missing.html");
-        ResultFile.tryOut(link);
+    void writabilityCheckOfReportFileKeepsDanglingLink() throws IOException {
+        Path link = createLink("report.html", "missing.html");
+        ResultFile.checkWritable(link);
         assertThat(link).isSymbolicLink();
         assertThat(dir.resolve("missing.html")).doesNotExist();
     }

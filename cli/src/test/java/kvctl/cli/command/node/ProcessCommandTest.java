@@ -22,41 +22,42 @@ class ProcessCommandTest {
     private ClusterDir dir;
 
     @BeforeEach
-    void recordACluster(@TempDir Path home) throws IOException {
+    void storeClusterMetadata(@TempDir Path home) throws IOException {
         dir = ClusterDir.of(home, "two");
         StoredTopology.write(dir, Topology.parse("t", """
                 cluster: two
                 nodes: { n1: { port: 7801 }, n2: { port: 7802 } }
                 groups: { g1: [n1, n2] }
                 """));
-        dir.write(StoredTopology.endpoints(StoredTopology.read(dir), 1));
+        dir.write(StoredTopology.toEndpoints(StoredTopology.read(dir), 1));
         kv.env.put("KVCTL_HOME", home.toString());
     }
 
     @Test
-    void aNodeHasDied() throws IOException {
-        dies("n1");
-        assertThat(said("kill", "n1")).isEqualTo("Nothing to kill: n1 has died.\n");
-        assertThat(said("pause", "n1")).startsWith("n1 has died: nothing to pause.");
-        assertThat(said("kill", "all")).isEqualTo("Nothing to kill: n1 died, n2 never started.\n");
-        dies("n2");
-        assertThat(said("kill", "all")).isEqualTo("Nothing to kill: all nodes have died.\n");
+    void reportsThatNodeHasDied() throws IOException {
+        recordDeadProcess("n1");
+        assertThat(runAndGetStderr("kill", "n1")).isEqualTo("Nothing to kill: n1 has died.\n");
+        assertThat(runAndGetStderr("pause", "n1")).startsWith("n1 has died: nothing to pause.");
+        assertThat(runAndGetStderr("kill", "all")).isEqualTo("Nothing to kill: n1 died, n2 never started.\n");
+        recordDeadProcess("n2");
+        assertThat(runAndGetStderr("kill", "all")).isEqualTo("Nothing to kill: all nodes have died.\n");
     }
 
     @Test
-    void aNodeWasNeverStarted() {
-        assertThat(said("stop", "n1")).isEqualTo("Nothing to stop: n1 was never started.\n");
-        assertThat(said("pause", "n1")).startsWith("n1 was never started: nothing to pause.");
-        assertThat(said("stop", "all")).isEqualTo("Nothing to stop: all nodes were never started.\n");
+    void reportsThatNodeWasNeverStarted() {
+        assertThat(runAndGetStderr("stop", "n1")).isEqualTo("Nothing to stop: n1 was never started.\n");
+        assertThat(runAndGetStderr("pause", "n1")).startsWith("n1 was never started: nothing to pause.");
+        assertThat(runAndGetStderr("stop", "all")).isEqualTo("Nothing to stop: all nodes were never started.\n");
     }
 
-    private void dies(String node) throws IOException {
-        ProcessRef gone = new ProcessRef(999_999_999, 0, ProcessRef.self().born());
-        dir.write(node, new NodeRun(gone, NodeRun.State.RUNNING, 0));
+    private void recordDeadProcess(String node) throws IOException {
+        ProcessRef deadProcess =
+                new ProcessRef(999_999_999, 0, ProcessRef.self().born());
+        dir.write(node, new NodeRun(deadProcess, NodeRun.State.RUNNING, 0));
     }
 
-    private String said(String... words) {
-        kv.run(words);
+    private String runAndGetStderr(String... args) {
+        kv.run(args);
         return kv.err();
     }
 }

@@ -19,103 +19,111 @@ import org.junit.jupiter.params.provider.CsvSource;
  * group's nodes report. Node 2 is always the leader.
  */
 final class RemovalSafetyCheckTest {
-    private static final int LEADER = 2;
-    private static final long COMMITTED = 10;
+    private static final int LEADER_ID = 2;
+    private static final long COMMIT_INDEX = 10;
 
     /** The state that a node reports for its replica. */
-    private record Said(String role, int leaderId, long lastIndex) {}
+    private record ReportedReplica(String role, int leaderId, long lastIndex) {}
 
-    private static final Said FOLLOWS = new Said("follower", LEADER, COMMITTED);
-    private static final Said LEADS = new Said("leader", LEADER, COMMITTED);
-    private static final Said COPIES = new Said("learner", LEADER, 3);
-    private static final Said SILENT = null;
+    private static final ReportedReplica FOLLOWER_REPLICA = new ReportedReplica("follower", LEADER_ID, COMMIT_INDEX);
+    private static final ReportedReplica LEADER_REPLICA = new ReportedReplica("leader", LEADER_ID, COMMIT_INDEX);
+    private static final ReportedReplica LEARNER_REPLICA = new ReportedReplica("learner", LEADER_ID, 3);
+    private static final ReportedReplica UNRESPONSIVE = null;
 
     /**
      * Builds a cluster view with one group, whose current members are the nodes with the given replica states.
      *
      * @param plan the ids of the nodes that the shard map assigns to the group
      */
-    private static ClusterView view(List<Integer> plan, Said... said) {
-        List<ShardMap.Node> places = IntStream.rangeClosed(1, said.length)
+    private static ClusterView clusterView(List<Integer> plan, ReportedReplica... reported) {
+        List<ShardMap.Node> mapNodes = IntStream.rangeClosed(1, reported.length)
                 .mapToObj(id -> new ShardMap.Node(id, "n" + id, "127.0.0.1", 7100 + id))
                 .toList();
         ShardMap.Group group = new ShardMap.Group(1, "g1", plan, 0);
         ShardMap map =
-                new ShardMap(1, 1, "id", new int[] {1}, new int[1], List.of(group), places, ShardMap.Steering.FREE);
+                new ShardMap(1, 1, "id", new int[] {1}, new int[1], List.of(group), mapNodes, ShardMap.Steering.FREE);
         List<NodeStatus.Peer> peers = new ArrayList<>();
-        for (int id = 1; id <= said.length; id++) {
-            Said each = said[id - 1];
-            if (id != LEADER) {
+        for (int id = 1; id <= reported.length; id++) {
+            ReportedReplica each = reported[id - 1];
+            if (id != LEADER_ID) {
                 peers.add(new NodeStatus.Peer(id, each == null ? 0 : each.lastIndex, each != null));
             }
         }
         List<ClusterView.Node> nodes = new ArrayList<>();
-        for (ShardMap.Node place : places) {
-            Said each = said[place.nodeId() - 1];
-            nodes.add(new ClusterView.Node(place, each == null ? null : status(place, each, peers), null));
+        for (ShardMap.Node mapNode : mapNodes) {
+            ReportedReplica each = reported[mapNode.nodeId() - 1];
+            nodes.add(new ClusterView.Node(mapNode, each == null ? null : nodeStatus(mapNode, each, peers), null));
         }
         return new ClusterView(map, nodes);
     }
 
-    private static NodeStatus status(ShardMap.Node place, Said said, List<NodeStatus.Peer> peers) {
+    private static NodeStatus nodeStatus(ShardMap.Node mapNode, ReportedReplica reported, List<NodeStatus.Peer> peers) {
         NodeStatus.Replica replica = new NodeStatus.Replica(
                 1,
                 "g1",
-                said.role,
+                reported.role,
                 3,
-                said.leaderId,
-                COMMITTED,
-                COMMITTED,
-                said.lastIndex,
+                reported.leaderId,
+                COMMIT_INDEX,
+                COMMIT_INDEX,
+                reported.lastIndex,
                 1,
                 5,
                 2,
-                said.role.equals("leader") ? peers : List.of());
+                reported.role.equals("leader") ? peers : List.of());
         return new NodeStatus(
-                place.nodeId(),
-                place.name(),
+                mapNode.nodeId(),
+                mapNode.name(),
                 40,
                 60_000,
                 1,
                 4096,
                 1 << 20,
-                FakeNode.STORE,
+                FakeNode.STORE_STATUS,
                 List.of(replica),
                 List.of());
     }
 
-    private static RemovalSafetyCheck three(Said first, Said third) {
-        return once(view(List.of(1, 2, 3), first, LEADS, third));
+    private static RemovalSafetyCheck threeNodeCheck(ReportedReplica first, ReportedReplica third) {
+        return singlePollCheck(clusterView(List.of(1, 2, 3), first, LEADER_REPLICA, third));
     }
 
-    private static RemovalSafetyCheck once(ClusterView view) {
+    private static RemovalSafetyCheck singlePollCheck(ClusterView view) {
         return new RemovalSafetyCheck(view, view);
     }
 
     @Test
-    void anyOneOfThreeWholeNodesCanBeSpared() {
-        assertThat(IntStream.rangeClosed(1, 3).mapToObj(three(FOLLOWS, FOLLOWS)::needing))
+    void anyOneOfThreeCaughtUpNodesCanBeRemoved() {
+        assertThat(IntStream.rangeClosed(1, 3)
+                        .mapToObj(threeNodeCheck(FOLLOWER_REPLICA, FOLLOWER_REPLICA)::findDependentGroup))
                 .containsOnlyNulls();
     }
 
     @ParameterizedTest
     @CsvSource({"learner,2,10", "forgetful,2,10", "wiped,0,0", "follower,0,10", "follower,2,9", "pre-candidate,0,0"})
-    void whoDoesNotVoteWithEverythingIsNoHelp(String role, int leaderId, long lastIndex) {
-        RemovalSafetyCheck safe = three(new Said(role, leaderId, lastIndex), FOLLOWS);
-        assertThat(safe.needing(1)).isNull();
-        assertThat(safe.needing(2).name()).isEqualTo("g1");
-        assertThat(safe.needing(3).name()).isEqualTo("g1");
-        assertThat(safe.isWhole(1)).isFalse();
-        assertThat(safe.gap(3, Set.of(), false).nodeId()).isEqualTo(1);
+    void nonVotingOrLaggingReplicaDoesNotCountTowardMajority(String role, int leaderId, long lastIndex) {
+        RemovalSafetyCheck check = threeNodeCheck(new ReportedReplica(role, leaderId, lastIndex), FOLLOWER_REPLICA);
+        assertThat(check.findDependentGroup(1)).isNull();
+        assertThat(check.findDependentGroup(2).name()).isEqualTo("g1");
+        assertThat(check.findDependentGroup(3).name()).isEqualTo("g1");
+        assertThat(check.isCaughtUpInAllGroups(1)).isFalse();
+        assertThat(check.findRestartBlocker(3, Set.of(), false).nodeId()).isEqualTo(1);
     }
 
     @Test
-    void theMajorityIsOneOfTheVotersThatThereAreAndNotOfThePlan() {
-        RemovalSafetyCheck moving = once(view(List.of(3, 4, 5), FOLLOWS, LEADS, FOLLOWS, COPIES, COPIES));
-        assertThat(moving.needing(3)).isNull();
-        RemovalSafetyCheck oneIsDown = once(view(List.of(3, 4, 5), SILENT, LEADS, FOLLOWS, COPIES, COPIES));
-        assertThat(oneIsDown.needing(3)).isNotNull();
-        assertThat(oneIsDown.needing(2)).as("no part of the plan").isNotNull();
+    void majorityIsBasedOnCurrentVotersNotPlannedMembers() {
+        RemovalSafetyCheck moving = singlePollCheck(clusterView(
+                List.of(3, 4, 5),
+                FOLLOWER_REPLICA,
+                LEADER_REPLICA,
+                FOLLOWER_REPLICA,
+                LEARNER_REPLICA,
+                LEARNER_REPLICA));
+        assertThat(moving.findDependentGroup(3)).isNull();
+        RemovalSafetyCheck oneIsDown = singlePollCheck(clusterView(
+                List.of(3, 4, 5), UNRESPONSIVE, LEADER_REPLICA, FOLLOWER_REPLICA, LEARNER_REPLICA, LEARNER_REPLICA));
+        assertThat(oneIsDown.findDependentGroup(3)).isNotNull();
+        assertThat(oneIsDown.findDependentGroup(2)).as("no part of the plan").isNotNull();
     }
 
     /**
@@ -123,41 +131,52 @@ final class RemovalSafetyCheckTest {
      * (M3, M8).
      */
     @Test
-    void whoWasJustMadeAVoterCountsOnceThatIsCommitted() {
+    void newVoterCountsOnlyAfterPromotionCommits() {
         List<Integer> plan = List.of(1, 2, 3);
-        ClusterView learns = view(plan, new Said("learner", LEADER, COMMITTED), LEADS, FOLLOWS);
-        ClusterView open = view(plan, new Said("follower", LEADER, COMMITTED + 1), LEADS, FOLLOWS);
-        ClusterView votes = view(plan, FOLLOWS, LEADS, FOLLOWS);
-        assertThat(new RemovalSafetyCheck(learns, open).needing(3)).isNotNull();
-        assertThat(new RemovalSafetyCheck(open, open).needing(3)).isNotNull();
-        assertThat(new RemovalSafetyCheck(votes, votes).needing(3)).isNull();
-        assertThat(new RemovalSafetyCheck(votes, open).needing(3))
+        ClusterView asLearner = clusterView(
+                plan, new ReportedReplica("learner", LEADER_ID, COMMIT_INDEX), LEADER_REPLICA, FOLLOWER_REPLICA);
+        ClusterView uncommitted = clusterView(
+                plan, new ReportedReplica("follower", LEADER_ID, COMMIT_INDEX + 1), LEADER_REPLICA, FOLLOWER_REPLICA);
+        ClusterView asVoter = clusterView(plan, FOLLOWER_REPLICA, LEADER_REPLICA, FOLLOWER_REPLICA);
+        assertThat(new RemovalSafetyCheck(asLearner, uncommitted).findDependentGroup(3))
+                .isNotNull();
+        assertThat(new RemovalSafetyCheck(uncommitted, uncommitted).findDependentGroup(3))
+                .isNotNull();
+        assertThat(new RemovalSafetyCheck(asVoter, asVoter).findDependentGroup(3))
+                .isNull();
+        assertThat(new RemovalSafetyCheck(asVoter, uncommitted).findDependentGroup(3))
                 .as("something is written all the time")
                 .isNull();
     }
 
     @Test
-    void aRestartWaitsForWhoeverIsCutOffOrCopies() {
-        assertThat(three(FOLLOWS, FOLLOWS).gap(1, Set.of(), true)).isNull();
-        assertThat(three(FOLLOWS, COPIES).gap(1, Set.of(), false))
-                .isEqualTo(new RemovalSafetyCheck.Gap(3, "it is still copying g1"));
-        assertThat(three(FOLLOWS, new Said("pre-candidate", 0, COMMITTED)).gap(1, Set.of(), false))
-                .isEqualTo(new RemovalSafetyCheck.Gap(3, "it does not follow n2 in g1"));
-        assertThat(three(COPIES, FOLLOWS).gap(1, Set.of(), false)).as("itself").isNull();
+    void restartWaitsForPartitionedOrCatchingUpNodes() {
+        assertThat(threeNodeCheck(FOLLOWER_REPLICA, FOLLOWER_REPLICA).findRestartBlocker(1, Set.of(), true))
+                .isNull();
+        assertThat(threeNodeCheck(FOLLOWER_REPLICA, LEARNER_REPLICA).findRestartBlocker(1, Set.of(), false))
+                .isEqualTo(new RemovalSafetyCheck.BlockingNode(3, "it is still copying g1"));
+        assertThat(threeNodeCheck(FOLLOWER_REPLICA, new ReportedReplica("pre-candidate", 0, COMMIT_INDEX))
+                        .findRestartBlocker(1, Set.of(), false))
+                .isEqualTo(new RemovalSafetyCheck.BlockingNode(3, "it does not follow n2 in g1"));
+        assertThat(threeNodeCheck(LEARNER_REPLICA, FOLLOWER_REPLICA).findRestartBlocker(1, Set.of(), false))
+                .as("itself")
+                .isNull();
     }
 
     @Test
-    void aRestartMissesADownNodeOnlyWhereDataWouldBeLost() {
+    void downNodeBlocksRestartOnlyIfDataWouldBeLost() {
         List<Integer> five = List.of(1, 2, 3, 4, 5);
-        RemovalSafetyCheck fourOfFive = once(view(five, FOLLOWS, LEADS, FOLLOWS, FOLLOWS, SILENT));
-        assertThat(fourOfFive.gap(1, Set.of(5), true)).isNull();
-        assertThat(fourOfFive.gap(1, Set.of(), false)).isEqualTo(new RemovalSafetyCheck.Gap(5, "it does not respond"));
-        RemovalSafetyCheck twoOfThree = three(FOLLOWS, SILENT);
-        assertThat(twoOfThree.gap(1, Set.of(3), false)).isNull();
-        assertThat(twoOfThree.gap(1, Set.of(3), true))
-                .isEqualTo(
-                        new RemovalSafetyCheck.Gap(3, "without n1 as well, no majority has what g1 keeps in memory"));
-        assertThat(three(SILENT, SILENT).gap(2, Set.of(1, 3), true))
+        RemovalSafetyCheck fourOfFive = singlePollCheck(
+                clusterView(five, FOLLOWER_REPLICA, LEADER_REPLICA, FOLLOWER_REPLICA, FOLLOWER_REPLICA, UNRESPONSIVE));
+        assertThat(fourOfFive.findRestartBlocker(1, Set.of(5), true)).isNull();
+        assertThat(fourOfFive.findRestartBlocker(1, Set.of(), false))
+                .isEqualTo(new RemovalSafetyCheck.BlockingNode(5, "it does not respond"));
+        RemovalSafetyCheck twoOfThree = threeNodeCheck(FOLLOWER_REPLICA, UNRESPONSIVE);
+        assertThat(twoOfThree.findRestartBlocker(1, Set.of(3), false)).isNull();
+        assertThat(twoOfThree.findRestartBlocker(1, Set.of(3), true))
+                .isEqualTo(new RemovalSafetyCheck.BlockingNode(
+                        3, "without n1 as well, no majority has what g1 keeps in memory"));
+        assertThat(threeNodeCheck(UNRESPONSIVE, UNRESPONSIVE).findRestartBlocker(2, Set.of(1, 3), true))
                 .as("it is lost, with that node or without")
                 .isNull();
     }

@@ -10,17 +10,17 @@ import java.util.stream.Stream;
 
 /** One of the example fault-injection scripts in {@code examples/faults}. */
 public record FaultScript(Path file) {
-    public static final Path FOLDER = Path.of("../examples/faults").toAbsolutePath();
+    public static final Path DIRECTORY = Path.of("../examples/faults").toAbsolutePath();
 
     /**
      * The scripts that need real node processes. The simulator has no files to corrupt, cannot run {@code check}
      * concurrently with a script, and does not limit a node's throughput.
      */
-    private static final Set<String> OF_PROCESSES =
+    private static final Set<String> REQUIRING_PROCESSES =
             Set.of("damaged-disk.kv", "wiped-disk.kv", "lease.kv", "rolling-restart.kv", "overload.kv");
 
     /** The scripts that are the only test with real processes for their row of the fault matrix. */
-    private static final Set<String> ALONE_IN_THEIR_ROW = Set.of(
+    private static final Set<String> SOLE_FAULT_MATRIX_COVERAGE = Set.of(
             "bridge.kv",
             "failing-disk.kv",
             "flapping.kv",
@@ -30,11 +30,11 @@ public record FaultScript(Path file) {
             "suspend.kv");
 
     public static FaultScript named(String name) {
-        return new FaultScript(FOLDER.resolve(name));
+        return new FaultScript(DIRECTORY.resolve(name));
     }
 
-    public static List<FaultScript> all() throws IOException {
-        try (Stream<Path> files = Files.list(FOLDER)) {
+    public static List<FaultScript> listAll() throws IOException {
+        try (Stream<Path> files = Files.list(DIRECTORY)) {
             return files.filter(file -> file.toString().endsWith(".kv"))
                     .sorted()
                     .map(FaultScript::new)
@@ -46,15 +46,15 @@ public record FaultScript(Path file) {
      * Returns whether this script runs against real node processes in every build. The other scripts do so only in long
      * test runs.
      */
-    public boolean meetsProcessesInEveryBuild() {
-        return needsProcesses() || ALONE_IN_THEIR_ROW.contains(toString());
+    public boolean runsOnRealProcessesInEveryBuild() {
+        return requiresRealProcesses() || SOLE_FAULT_MATRIX_COVERAGE.contains(toString());
     }
 
-    boolean needsProcesses() {
-        return OF_PROCESSES.contains(toString());
+    boolean requiresRealProcesses() {
+        return REQUIRING_PROCESSES.contains(toString());
     }
 
-    public String text() {
+    public String readText() {
         try {
             return Files.readString(file);
         } catch (IOException e) {

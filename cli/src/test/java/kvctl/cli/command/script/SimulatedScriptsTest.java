@@ -27,20 +27,20 @@ final class SimulatedScriptsTest {
     static Path home;
 
     static Stream<FaultScript> scripts() throws IOException {
-        return FaultScript.all().stream().filter(script -> !script.needsProcesses());
+        return FaultScript.listAll().stream().filter(script -> !script.requiresRealProcesses());
     }
 
     @ParameterizedTest
     @MethodSource("scripts")
-    void doesWhatItSays(FaultScript script) {
-        SEEDS.seeds().forEach(seed -> run(script.text(), seed));
+    void exampleFaultScriptPasses(FaultScript script) {
+        SEEDS.seeds().forEach(seed -> runScript(script.readText(), seed));
     }
 
     @Test
-    void theSameSeedIsTheSameRun() {
-        String script = FaultScript.named("lossy.kv").text()
-                + FaultScript.named("flapping.kv").text();
-        assertThat(run(script, 7)).isEqualTo(run(script, 7)).isNotEqualTo(run(script, 8));
+    void sameSeedProducesSameRun() {
+        String script = FaultScript.named("lossy.kv").readText()
+                + FaultScript.named("flapping.kv").readText();
+        assertThat(runScript(script, 7)).isEqualTo(runScript(script, 7)).isNotEqualTo(runScript(script, 8));
     }
 
     /** Verifies that each fault has an effect in the simulation. Otherwise a passing script would prove little. */
@@ -56,7 +56,7 @@ final class SimulatedScriptsTest {
         "pause all",
         "kill all"
     })
-    void aWriteFailsAfter(String fault) {
+    void writeFailsWhenFaultAffectsAllNodes(String fault) {
         try (SimulatedShell kvctl = new SimulatedShell(1, 3, home)) {
             List.of("put a 1", fault, "sleep 2s")
                     .forEach(line -> kvctl.run(line).succeeds());
@@ -67,8 +67,8 @@ final class SimulatedScriptsTest {
     }
 
     @Test
-    void anElectionWaitsForClocksThatHardlyGo() {
-        run("""
+    void verySlowClocksDelayElection() {
+        runScript("""
                 clock all rate 0.01
                 kill leader-of:a
                 expect-error NO_QUORUM,UNKNOWN_OUTCOME put a 1 --timeout 5s
@@ -79,8 +79,8 @@ final class SimulatedScriptsTest {
     }
 
     @Test
-    void aClientBehindALinkThatIsCutOneWayIsHeardAndHearsNothing() {
-        run("""
+    void oneWayCutAppliesWriteButDropsResponse() {
+        runScript("""
                 transfer g1 n1
                 client at n2
                 put a 1
@@ -92,8 +92,8 @@ final class SimulatedScriptsTest {
     }
 
     @Test
-    void aNodeWhoseDiskHangsIsHealedAfterAPause() {
-        run("""
+    void slowDiskFaultHealedDuringPauseIsRemovedOnResume() {
+        runScript("""
                 disk n1 slow 60s
                 put a 1
                 pause n1
@@ -108,21 +108,21 @@ final class SimulatedScriptsTest {
      *
      * @return a hash of the simulation's history, for comparing two runs
      */
-    private static long run(String script, long seed) {
+    private static long runScript(String script, long seed) {
         try (SimulatedShell kvctl = new SimulatedShell(seed, 3, home)) {
-            for (CommandReader.Command command : CommandReader.all(script)) {
+            for (CommandReader.Command command : CommandReader.readAll(script)) {
                 if (!command.parsed().tokens().isEmpty()) {
-                    SimulatedShell.Ran ran = kvctl.run(command.text());
-                    assertThat(ran.code())
-                            .as("seed %d, line %d: %s", seed, command.line(), ran)
+                    SimulatedShell.CommandResult result = kvctl.run(command.text());
+                    assertThat(result.code())
+                            .as("seed %d, line %d: %s", seed, command.line(), result)
                             .isZero();
                 }
             }
             assertThat(kvctl.run("faults --no-header").succeeds().out())
                     .as("a script heals what it made")
                     .isEmpty();
-            kvctl.cluster().awaitQuiet();
-            return kvctl.cluster().hash();
+            kvctl.cluster().awaitQuiescence();
+            return kvctl.cluster().traceHash();
         }
     }
 }

@@ -19,28 +19,28 @@ final class GroupChangesTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3})
-    void aGroupThatHasLostItsMajorityHoldsUpNothing(long seed) {
+    void leaveOfGroupWithoutQuorumIsRejectedAndBlocksNoLaterChange(long seed) {
         try (SimulatedShell kvctl = new SimulatedShell(seed, 5, home)) {
             kvctl.run("join g2 n1 n4 n5 --wait").succeeds();
             kvctl.run("kill n4 n5");
 
-            assertThat(kvctl.run("leave g2 --no-wait --timeout 8s").fails(9).err())
+            assertThat(kvctl.run("leave g2 --no-wait --timeout 8s").exitsWith(9).err())
                     .contains("g2 has lost its majority", "kvctl start all");
             // The rejected leave started no migration that would block this change.
             kvctl.run("replica add g1 n4").succeeds();
             kvctl.run("start all");
             kvctl.run("leave g2 --wait").succeeds();
 
-            for (String done :
+            for (String repeated :
                     List.of("leave g2", "join g1 n1 n2 n3 n4", "replica add g1 n4", "rebalance", "rebalance")) {
-                assertThat(kvctl.run(done).succeeds().out()).as(done).startsWith("configuration ");
+                assertThat(kvctl.run(repeated).succeeds().out()).as(repeated).startsWith("configuration ");
             }
         }
     }
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3})
-    void noChangeUndoesTheOneBefore(long seed) {
+    void consecutiveReplicaChangesDoNotUndoEachOther(long seed) {
         try (SimulatedShell kvctl = new SimulatedShell(seed, 5, home)) {
             // The delay keeps the nodes' shard maps behind the controller's latest configuration.
             kvctl.run("delay all 200ms").succeeds();

@@ -11,10 +11,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import kvctl.cli.AtFakeNode;
-import kvctl.cli.FakeShards;
-import kvctl.cli.command.status.ShardDrawing;
-import kvctl.cli.core.options.Rates;
+import kvctl.cli.FakeNodeTestBase;
+import kvctl.cli.FakeShardedCluster;
+import kvctl.cli.command.status.ShardGrid;
+import kvctl.cli.core.options.RateParser;
 import kvctl.protocol.Change;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -30,12 +30,12 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests the shard commands against a fake node: their output streams, formats and exit codes, and the requests they
  * send to the controller.
  */
-final class ShardCommandsTest extends AtFakeNode {
-    private final FakeShards cluster = node.withShards();
+final class ShardCommandsTest extends FakeNodeTestBase {
+    private final FakeShardedCluster cluster = node.enableSharding();
 
     @Test
-    void joinReadsNodesAndGroupsFromItsWords() {
-        assertRun(
+    void joinParsesGroupsAndNodesFromArguments() {
+        assertOutput(
                 0,
                 "configuration 4: 1 shard moves\n",
                 "join",
@@ -47,7 +47,7 @@ final class ShardCommandsTest extends AtFakeNode {
                 "n2",
                 "--weight",
                 "2");
-        Request.Reconfigure change = change();
+        Request.Reconfigure change = lastReconfigureRequest();
         assertThat(change.change())
                 .isEqualTo(new Change.Join(List.of(
                         new Change.NewGroup("g3", List.of(1, 2), 2), new Change.NewGroup("g4", List.of(2), 2))));
@@ -56,15 +56,15 @@ final class ShardCommandsTest extends AtFakeNode {
     }
 
     @Test
-    void aGroupThatCouldTakeNoShardIsNotJoinedUnasked() {
+    void joinRejectsGroupWithoutQuorumUnlessForced() {
         assertError(9, "Group 'g3' would have no majority: n2 does not respond.", "join", "g3", "solo", "n2");
         assertThat(kv.err()).contains("hint: kvctl start n2; --yes joins anyway");
         assertError(9, "Group 'g4' would have no majority: n2 does not respond.", "join", "g3", "solo", "g4", "n2");
-        assertThat(change()).as("what the controller was asked").isNull();
+        assertThat(lastReconfigureRequest()).as("what the controller was asked").isNull();
     }
 
     @Test
-    void wordsThatMakeNoGroupAreUsageErrors() {
+    void invalidJoinArgumentsAreUsageErrors() {
         assertError(2, "'solo' is a node; put the group's name before it.", "join", "solo", "g3");
         assertError(2, "There is no node 'n3'.", "join", "g3", "solo", "n3");
         assertError(2, "Group 'somewhere' has no nodes.", "join", "somewhere");
@@ -77,13 +77,13 @@ final class ShardCommandsTest extends AtFakeNode {
         assertError(2, "Group 'g3' is named twice.", "join", "g3", "n2", "g3", "solo");
         assertError(2, "--weight must be 1 or more, not 0.", "join", "g3", "n2", "--weight", "0");
         assertError(2, "'join' needs GROUP NODE.", "join");
-        assertThat(cluster.seen).isEmpty();
+        assertThat(cluster.receivedRequests).isEmpty();
     }
 
     @Test
-    void leaveAndMoveNameWhatThereIs() {
-        assertRun(0, "configuration 4: 1 shard moves\n", "leave", "g2", "g1", "g2");
-        assertThat(change().change()).isEqualTo(new Change.Leave(List.of("g2", "g1")));
+    void leaveAndMoveAcceptOnlyExistingGroupsAndShards() {
+        assertOutput(0, "configuration 4: 1 shard moves\n", "leave", "g2", "g1", "g2");
+        assertThat(lastReconfigureRequest().change()).isEqualTo(new Change.Leave(List.of("g2", "g1")));
         assertError(2, "There is no group 'g9'.", "leave", "g9");
         assertThat(kv.err()).contains("hint: groups: g1, g2");
         assertError(
@@ -91,28 +91,28 @@ final class ShardCommandsTest extends AtFakeNode {
                 "'controller' is the group of the controller: it has no shards and always stays.",
                 "leave",
                 "controller");
-        assertRun(0, "configuration 4: 1 shard moves\n", "move", "1", "g2", "--expect", "3");
-        assertThat(change().change()).isEqualTo(new Change.Move(1, "g2"));
-        assertThat(change().expectedNumber()).isEqualTo(3);
+        assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2", "--expect", "3");
+        assertThat(lastReconfigureRequest().change()).isEqualTo(new Change.Move(1, "g2"));
+        assertThat(lastReconfigureRequest().expectedNumber()).isEqualTo(3);
         assertError(2, "There is no shard 4; shards are 0 to 3.", "move", "4", "g2");
         assertError(2, "'x' is not right for SHARD: it takes a number.", "move", "x", "g2");
         assertError(2, "'move' needs GROUP.", "move", "1");
     }
 
     @Test
-    void changeIsToldInEachFormat() {
-        assertRun(
+    void changeResultIsPrintedInEachFormat() {
+        assertOutput(
                 0, "{\"schema\":\"kvctl/move/1\",\"configuration\":4,\"moves\":1}\n", "move", "1", "g2", "-o", "json");
-        assertRun(0, "configuration\tmoves\n4\t1\n", "leave", "g2", "-o", "tsv");
-        assertRun(0, "4,1\n", "join", "--yes", "g3", "n2", "-o", "csv", "--no-header");
-        cluster.controller = request -> cluster.reconfigured(cluster.owners, "");
-        assertRun(0, "configuration 4: nothing moves\n", "move", "1", "g1");
+        assertOutput(0, "configuration\tmoves\n4\t1\n", "leave", "g2", "-o", "tsv");
+        assertOutput(0, "4,1\n", "join", "--yes", "g3", "n2", "-o", "csv", "--no-header");
+        cluster.controller = request -> cluster.reconfiguredResponse(cluster.owners, "");
+        assertOutput(0, "configuration 4: nothing moves\n", "move", "1", "g1");
         assertError(2, "'move' cannot be written as raw.", "move", "1", "g2", "-o", "raw");
     }
 
     @Test
-    void planShowsTheMovesAndWhatTheyComeTo() {
-        kv.onTerminal();
+    void planShowsMigrationsAndTotals() {
+        kv.simulateTerminal();
         assertThat(kv.run("join", "g3", "n2", "--plan")).isZero();
         assertThat(kv.out()).isEqualTo("""
                 SHARD  FROM  TO  KEYS  BYTES
@@ -120,13 +120,13 @@ final class ShardCommandsTest extends AtFakeNode {
                 configuration 4: 1 shard would move, 11 keys, 2 KiB
                 Shard 1 moves because g3 has none.
                 """);
-        assertThat(change().planOnly()).isTrue();
-        kv.piped();
+        assertThat(lastReconfigureRequest().planOnly()).isTrue();
+        kv.simulatePipes();
         assertThat(kv.run("join", "g3", "n2", "--plan")).isZero();
         assertThat(kv.out()).isEqualTo("shard\tfrom\tto\tkeys\tdata_bytes\n1\tg1\tg3\t11\t2048\n");
         assertThat(kv.err())
                 .isEqualTo("configuration 4: 1 shard would move, 11 keys, 2 KiB\nShard 1 moves because g3 has none.\n");
-        assertRun(
+        assertOutput(
                 0,
                 "{\"schema\":\"kvctl/plan/1\",\"rows\":[{\"shard\":1,\"from\":\"g1\",\"to\":\"g3\",\"keys\":11,"
                         + "\"data_bytes\":2048}],\"configuration\":4,\"moves\":1,\"keys\":11,\"total_bytes\":2048,"
@@ -142,7 +142,7 @@ final class ShardCommandsTest extends AtFakeNode {
     }
 
     @Test
-    void G3_conflictIsSevenAndSaysWhereToLook() {
+    void G3_configurationConflictExitsWithCode7AndHint() {
         cluster.controller =
                 request -> new Response.Refused(Response.Code.CONFLICT, "The newest configuration is 3, not 2.", 0);
         assertError(7, "The newest configuration is 3, not 2.", "move", "1", "g2", "--expect", "2");
@@ -153,39 +153,39 @@ final class ShardCommandsTest extends AtFakeNode {
     }
 
     @Test
-    void changeWithoutAnAnswerIsSix() {
-        cluster.controller =
-                request -> request.planOnly() ? cluster.reconfigured(cluster.owners, "") : FakeShards.SILENCE;
-        assertThat(kv.runConnected("leave g2 --timeout 3s")).isEqualTo(6);
+    void timedOutChangeExitsWithCode6ForUnknownOutcome() {
+        cluster.controller = request ->
+                request.planOnly() ? cluster.reconfiguredResponse(cluster.owners, "") : FakeShardedCluster.NO_RESPONSE;
+        assertThat(kv.connectAndRun("leave g2 --timeout 3s")).isEqualTo(6);
         assertThat(kv.err())
                 .containsPattern("leave timed out after [0-9.]+ s; it may still take effect\\.")
                 .contains("hint: kvctl query");
-        kv.runConnected("leave g2 --timeout 3s -o json");
+        kv.connectAndRun("leave g2 --timeout 3s -o json");
         assertThat(kv.err()).contains("\"code\":\"UNKNOWN_OUTCOME\"", "\"outcome\":\"unknown\"");
     }
 
     @Test
-    void pipedChangeReturnsAtOnceAndWaitsIfAsked() {
-        cluster.movesLeft.add(0, 1);
-        assertRun(0, "configuration 4: 1 shard moves\n", "move", "1", "g2");
-        assertThat(cluster.movesLeft).as("nobody looked").hasSize(2);
+    void pipedChangeWaitsForMigrationsOnlyWithWaitOption() {
+        cluster.remainingMigrations.add(0, 1);
+        assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2");
+        assertThat(cluster.remainingMigrations).as("nobody looked").hasSize(2);
         assertThat(kv.run("move", "1", "g2", "--wait")).isZero();
         assertThat(kv.out()).isEqualTo("configuration 4: 1 shard moves\n");
         assertThat(kv.err()).matches("0 of 1 shard moved\n1 shard moved in [0-9.]+ m?s\n");
-        assertThat(cluster.movesLeft).hasSize(1);
+        assertThat(cluster.remainingMigrations).hasSize(1);
     }
 
     @Test
-    void terminalFollowsTheMovesUnlessTold() {
-        kv.onTerminal();
-        cluster.moveShardOne("copying", 512, 1024, "");
-        cluster.movesLeft.add(0, 1);
+    void terminalShowsMigrationProgressUnlessNoWaitIsGiven() {
+        kv.simulateTerminal();
+        cluster.startMigratingShard1("copying", 512, 1024, "");
+        cluster.remainingMigrations.add(0, 1);
         assertThat(kv.run("move", "1", "g2")).isZero();
         assertThat(kv.err())
                 .matches("\\[############------------\\]  50 %  0 of 1 shard  .*/s\n"
                         + "\u001b\\[1A\u001b\\[2K1 shard moved in [0-9.]+ m?s\n");
-        cluster.movesLeft.add(0, 1);
-        assertRun(0, "configuration 4: 1 shard moves\n", "move", "1", "g2", "--no-wait");
+        cluster.remainingMigrations.add(0, 1);
+        assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2", "--no-wait");
     }
 
     /**
@@ -193,45 +193,45 @@ final class ShardCommandsTest extends AtFakeNode {
      * change.
      */
     @Test
-    void replicasAreChangedAsTheNewestConfigurationHasThem() {
+    void replicaChangeIsRetriedAgainstNewestConfiguration() {
         cluster.controller = request -> {
             if (request.expectedNumber() == 4) {
-                return cluster.reconfigured(cluster.owners, "g1 gets a replica on n2.");
+                return cluster.reconfiguredResponse(cluster.owners, "g1 gets a replica on n2.");
             }
-            cluster.number = 4;
+            cluster.configNumber = 4;
             return new Response.Refused(Response.Code.CONFLICT, "The newest configuration is 4, not 3.", 0);
         };
-        assertRun(0, "configuration 5: g1 gets a replica on n2.\n", "replica", "add", "g1", "n2");
+        assertOutput(0, "configuration 5: g1 gets a replica on n2.\n", "replica", "add", "g1", "n2");
         assertError(7, "The newest configuration is 4, not 3.", "replica", "add", "g1", "n2", "--expect", "3");
-        assertThat(change().expectedNumber()).isEqualTo(3);
+        assertThat(lastReconfigureRequest().expectedNumber()).isEqualTo(3);
         assertError(7, "n2 has no replica of g1.", "replica", "move", "g1", "n2", "n2");
         cluster.controller = request -> new Response.Refused(Response.Code.CONFLICT, "4 is being carried out.", 0);
         assertError(7, "4 is being carried out.", "replica", "add", "g1", "n2");
     }
 
     @Test
-    void aGroupThatElectsIsWaitedFor() {
+    void moveWaitsForGroupToElectLeader() {
         cluster.groupWithoutLeader = 2;
-        cluster.controller = request -> cluster.reconfigured(new int[] {1, 2, 2, 2}, "");
-        assertRun(0, "configuration 4: 1 shard moves\n", "move", "1", "g2", "--yes");
+        cluster.controller = request -> cluster.reconfiguredResponse(new int[] {1, 2, 2, 2}, "");
+        assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2", "--yes");
         assertThat(kv.run("move", "1", "g2", "--plan")).isZero();
-        List<Boolean> isLed = new ArrayList<>();
+        List<Boolean> hadLeader = new ArrayList<>();
         cluster.controller = request -> {
-            isLed.add(cluster.groupWithoutLeader < 0);
+            hadLeader.add(cluster.groupWithoutLeader < 0);
             CompletableFuture.delayedExecutor(300, TimeUnit.MILLISECONDS)
                     .execute(() -> cluster.groupWithoutLeader = -1);
-            return cluster.reconfigured(new int[] {1, 2, 2, 2}, "");
+            return cluster.reconfiguredResponse(new int[] {1, 2, 2, 2}, "");
         };
-        assertRun(0, "configuration 4: 1 shard moves\n", "move", "1", "g2");
-        assertThat(isLed).as("when it was planned, and when it was done").containsExactly(false, true);
+        assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2");
+        assertThat(hadLeader).as("when it was planned, and when it was done").containsExactly(false, true);
     }
 
     @Test
-    void movesThatStandStillSayWhyOnce() {
-        cluster.moveShardOne("copying", 512, 1024, "");
+    void stalledMigrationReportsReasonOnce() {
+        cluster.startMigratingShard1("copying", 512, 1024, "");
         cluster.steering = new ShardMap.Steering(true, 0);
-        cluster.movesLeft.addAll(0, Collections.nCopies(12, 1));
-        cluster.controller = request -> cluster.reconfigured(new int[] {1, 2, 2, 2}, "");
+        cluster.remainingMigrations.addAll(0, Collections.nCopies(12, 1));
+        cluster.controller = request -> cluster.reconfiguredResponse(new int[] {1, 2, 2, 2}, "");
         assertThat(kv.run("move", "1", "g2", "--wait")).isZero();
         assertThat(kv.err())
                 .matches("0 of 1 shard moved\nThe shards are waiting: moves are paused; kvctl migrate resume "
@@ -240,25 +240,25 @@ final class ShardCommandsTest extends AtFakeNode {
 
     /** A leadership transfer can fail because the target node was not ready yet, so the command retries it. */
     @Test
-    void aHandoverThatCameToNothingIsAskedForOnceMore() {
+    void failedLeadershipTransferIsRetried() {
         cluster.groupWithoutLeader = 2;
-        cluster.handoversInVain = 1;
+        cluster.failingTransfers = 1;
         assertThat(kv.run("transfer", "g2", "solo", "--timeout", "60s"))
                 .as(kv.err())
                 .isZero();
-        assertThat(cluster.seen)
+        assertThat(cluster.receivedRequests)
                 .filteredOn(Request.TransferLeadership.class::isInstance)
                 .hasSize(2);
     }
 
     @Test
     void queryShowsAConfiguration() {
-        assertRun(
+        assertOutput(
                 0,
                 "group\tweight\tnodes\tshard_count\tshards\ng1\t1\tsolo n2\t2\t0-1\ng2\t1\tsolo n2\t2\t2-3\n",
                 "query");
-        cluster.movesLeft.set(0, 2);
-        assertRun(
+        cluster.remainingMigrations.set(0, 2);
+        assertOutput(
                 0,
                 "{\"schema\":\"kvctl/query/1\",\"rows\":[{\"group\":\"g1\",\"weight\":1,\"nodes\":[\"solo\",\"n2\"],"
                         + "\"shard_count\":2,\"shards\":[\"0-1\"]},{\"group\":\"g2\",\"weight\":1,\"nodes\":[\"solo\","
@@ -266,11 +266,11 @@ final class ShardCommandsTest extends AtFakeNode {
                 "query",
                 "-o",
                 "json");
-        kv.onTerminal();
+        kv.simulateTerminal();
         assertThat(kv.run("query", "2")).isZero();
         assertThat(kv.out()).contains("GROUP  WEIGHT  NODES    COUNT  SHARDS\ng1          1  solo n2      2  0-1\n");
         assertThat(kv.err()).isEqualTo("configuration 2, 2 shards still moving\n");
-        kv.piped();
+        kv.simulatePipes();
         assertError(2, "There is no configuration 9; the newest is 3.", "query", "9");
         assertError(2, "Configurations are numbered from 1, not 0.", "query", "0");
         cluster.owners = new int[] {1, 0, 0, 2};
@@ -279,13 +279,13 @@ final class ShardCommandsTest extends AtFakeNode {
     }
 
     @Test
-    void aGroupsSignIsItsLastLetterWhereThatTellsGroupsApart() {
-        assertThat(ShardDrawing.signs(groups("g2", "g3"))).isEqualTo("23");
-        assertThat(ShardDrawing.signs(groups("g2", "g12"))).startsWith("12");
-        assertThat(ShardDrawing.signs(groups("east.", "west"))).startsWith("12");
+    void groupSymbolIsLastCharacterOfNameIfUnique() {
+        assertThat(ShardGrid.groupSymbols(groupsNamed("g2", "g3"))).isEqualTo("23");
+        assertThat(ShardGrid.groupSymbols(groupsNamed("g2", "g12"))).startsWith("12");
+        assertThat(ShardGrid.groupSymbols(groupsNamed("east.", "west"))).startsWith("12");
     }
 
-    private static List<ShardMap.Group> groups(String... names) {
+    private static List<ShardMap.Group> groupsNamed(String... names) {
         return Stream.of(names)
                 .map(name -> new ShardMap.Group(1, name, List.of(1), 0))
                 .toList();
@@ -293,16 +293,16 @@ final class ShardCommandsTest extends AtFakeNode {
 
     @Test
     void shardsAreListedAndDrawn() {
-        cluster.moveShardOne("copying", 512, 1024, "");
+        cluster.startMigratingShard1("copying", 512, 1024, "");
         cluster.owners[3] = 0;
-        assertRun(0, """
+        assertOutput(0, """
                 shard\tgroup\tstate\tmoving_to\tkeys\tdata_bytes\treads\twrites
                 0\tg1\tserving\t\t10\t2048\t5\t6
                 1\tg1\tcopying\tg2\t10\t2048\t7\t8
                 2\tg2\tserving\t\t12\t2048\t5\t6
                 3\t\tunowned\t\t\t\t\t
                 """, "shards");
-        kv.onTerminal();
+        kv.simulateTerminal();
         assertThat(kv.run("shards")).isZero();
         assertThat(kv.out()).startsWith("""
                    0  1 1>2 .
@@ -318,7 +318,7 @@ final class ShardCommandsTest extends AtFakeNode {
         kv.env.remove("NO_COLOR");
         kv.run("shards");
         assertThat(kv.out()).startsWith("   0  \u001b[32m1\u001b[0m \u001b[32m1\u001b[0m>\u001b[36m2\u001b[0m .");
-        kv.piped();
+        kv.simulatePipes();
         cluster.groupWithoutLeader = 2;
         kv.run("shards", "--no-header");
         assertThat(kv.out()).contains("2\tg2\tsilent\t\t\t\t\t\n");
@@ -328,43 +328,43 @@ final class ShardCommandsTest extends AtFakeNode {
     void keysAreLocatedWithoutReadingThem() {
         int shard = Shards.forKey(Bytes.of("city"), 4);
         String group = shard < 2 ? "g1" : "g2";
-        assertRun(
+        assertOutput(
                 0,
                 "key\tshard\tgroup\tleader\treplicas\tmoving_to\ncity\t" + shard + "\t" + group + "\tsolo\tsolo\t\n",
                 "locate",
                 "city");
-        assertThat(cluster.seen).isEmpty();
+        assertThat(cluster.receivedRequests).isEmpty();
         assertThat(kv.run("locate", "a", "b", "-o", "ndjson")).isZero();
         assertThat(kv.out().lines()).hasSize(2).allMatch(line -> line.contains("\"replicas\":[\"solo\"]"));
         cluster.owners = new int[4];
-        cluster.number++;
-        assertRun(0, "city\t" + shard + "\t\t\t\t\n", "locate", "city", "--no-header");
+        cluster.configNumber++;
+        assertOutput(0, "city\t" + shard + "\t\t\t\t\n", "locate", "city", "--no-header");
         assertError(2, "A key cannot be empty.", "locate", "");
         assertError(2, "'locate' needs KEY.", "locate");
     }
 
     @Test
-    void migrationsTellPhaseAndWhatTheyWaitFor() {
+    void migrationsShowsPhaseAndWaitReason() {
         String header = "shard\tfrom\tto\tphase\tpercent\tcopied_bytes\ttotal_bytes\tbytes_per_s\twaits_for\n";
-        assertRun(0, header, "migrations");
-        cluster.moveShardOne("copying", 512, 1024, "the drop of g2's old copy");
-        assertRun(0, header + "1\tg1\tg2\tcopying\t50\t512\t1024\t0\tthe drop of g2's old copy\n", "migrations");
-        cluster.moveShardOne("frozen", 1024, 1024, "");
-        assertRun(0, "1\tg1\tg2\tfrozen\t99\t1024\t1024\t0\t\n", "migrations", "--no-header");
+        assertOutput(0, header, "migrations");
+        cluster.startMigratingShard1("copying", 512, 1024, "the drop of g2's old copy");
+        assertOutput(0, header + "1\tg1\tg2\tcopying\t50\t512\t1024\t0\tthe drop of g2's old copy\n", "migrations");
+        cluster.startMigratingShard1("frozen", 1024, 1024, "");
+        assertOutput(0, "1\tg1\tg2\tfrozen\t99\t1024\t1024\t0\t\n", "migrations", "--no-header");
         cluster.groupWithoutLeader = 1;
-        assertRun(0, "1\tg1\tg2\tcopying\t99\t1024\t1024\t0\tthe leader of g1\n", "migrations", "--no-header");
+        assertOutput(0, "1\tg1\tg2\tcopying\t99\t1024\t1024\t0\tthe leader of g1\n", "migrations", "--no-header");
         cluster.groupWithoutLeader = -1;
         cluster.steering = new ShardMap.Steering(true, 4 << 20);
         assertThat(kv.run("migrations", "-o", "json")).isZero();
         assertThat(kv.out())
                 .contains("\"bytes_per_s\":null,\"waits_for\":\"moves are paused\"")
                 .endsWith("],\"configuration\":3,\"paused\":true,\"limit_bytes_per_s\":4194304}\n");
-        kv.onTerminal();
+        kv.simulateTerminal();
         assertThat(kv.run("migrations")).isZero();
         assertThat(kv.out()).startsWith("SHARD  FROM  TO  PHASE    % ").contains("1  g1    g2  frozen  99   1 KiB");
         assertThat(kv.err()).isEqualTo("Moves are paused; kvctl migrate resume continues them.\n");
         cluster.movingTo[1] = 0;
-        cluster.number++;
+        cluster.configNumber++;
         cluster.steering = new ShardMap.Steering(false, 4 << 20);
         kv.run("migrations");
         assertThat(kv.err())
@@ -373,26 +373,26 @@ final class ShardCommandsTest extends AtFakeNode {
     }
 
     @Test
-    void movesArePausedResumedAndThrottled() {
-        assertRun(0, "", "migrate", "pause");
-        assertRun(0, "", "migrate", "resume");
-        assertRun(0, "", "migrate", "throttle", "4MiB/s");
-        assertThat(cluster.seen)
+    void migrationsCanBePausedResumedAndThrottled() {
+        assertOutput(0, "", "migrate", "pause");
+        assertOutput(0, "", "migrate", "resume");
+        assertOutput(0, "", "migrate", "throttle", "4MiB/s");
+        assertThat(cluster.receivedRequests)
                 .containsExactly(
                         new Request.SteerMoves(true, -1),
                         new Request.SteerMoves(false, -1),
                         new Request.SteerMoves(null, 4 << 20));
-        assertRun(
+        assertOutput(
                 0,
                 "{\"schema\":\"kvctl/migrate/1\",\"paused\":true,\"limit_bytes_per_s\":null}\n",
                 "migrate",
                 "pause",
                 "-o",
                 "json");
-        kv.onTerminal();
-        assertRun(0, "ok  each group copies at most 512 KiB/s\n", "migrate", "throttle", "512k");
-        assertRun(0, "ok  moves run at full speed\n", "migrate", "throttle", "off");
-        kv.piped();
+        kv.simulateTerminal();
+        assertOutput(0, "ok  each group copies at most 512 KiB/s\n", "migrate", "throttle", "512k");
+        assertOutput(0, "ok  moves run at full speed\n", "migrate", "throttle", "off");
+        kv.simulatePipes();
         assertError(2, "'kvctl migrate' needs a command after it.", "migrate");
         assertError(2, "Unknown command 'halt'.", "migrate", "halt");
         assertThat(kv.err()).contains("hint: kvctl help migrate");
@@ -405,64 +405,64 @@ final class ShardCommandsTest extends AtFakeNode {
     @ParameterizedTest
     @CsvSource({"500000,500000", "4MiB,4194304", "4mib/s,4194304", "1.5M,1572864", "2 GiB,2147483648", "off,0", "7b/s,7"
     })
-    void ratesAreRead(String text, long bytes) {
-        assertThat(Rates.parse(text)).isEqualTo(bytes);
+    void parsesByteRates(String text, long bytes) {
+        assertThat(RateParser.parse(text)).isEqualTo(bytes);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "0", "-1", "fast", "4X", "4MiB/m", "1e9", "99999999G", "MiB"})
-    void whatIsNoRateIsAUsageError(String text) {
+    void invalidRateIsUsageError(String text) {
         assertError(2, "'" + text + "' is not a rate.", "migrate", "throttle", "--", text);
         assertThat(kv.err()).contains("hint: write for example 4MiB, 512KiB/s or off");
     }
 
     @Test
-    void waitMigratedAsksTheController() {
-        cluster.movesLeft.add(0, 2);
-        cluster.movesLeft.add(0, 2);
-        assertRun(0, "", "wait", "migrated");
-        cluster.movesLeft.set(0, 1);
-        assertThat(kv.runConnected("wait migrated --timeout 200ms")).isEqualTo(10);
+    void waitMigratedPollsController() {
+        cluster.remainingMigrations.add(0, 2);
+        cluster.remainingMigrations.add(0, 2);
+        assertOutput(0, "", "wait", "migrated");
+        cluster.remainingMigrations.set(0, 1);
+        assertThat(kv.connectAndRun("wait migrated --timeout 200ms")).isEqualTo(10);
         assertThat(kv.err())
                 .contains("Waited 200 ms for 'migrated': 1 move of configuration 3 is not finished.")
                 .contains("hint: kvctl migrations");
         cluster.steering = new ShardMap.Steering(true, 0);
-        assertThat(kv.runConnected("wait migrated --timeout 200ms")).isEqualTo(10);
+        assertThat(kv.connectAndRun("wait migrated --timeout 200ms")).isEqualTo(10);
         assertThat(kv.err()).contains("hint: moves are paused; kvctl migrate resume continues them");
     }
 
     @Test
-    void waitTakesTheTimeThatTheUserGaveAlsoIfItIsTheDefaultOfRequests() {
+    void waitHonorsExplicitTimeoutEqualToDefaultRequestTimeout() {
         long startNs = System.nanoTime();
-        cluster.movesLeft.set(0, 1);
+        cluster.remainingMigrations.set(0, 1);
         assertThat(kv.run("wait", "migrated", "--timeout", "2s")).isEqualTo(10);
         assertThat(kv.err()).startsWith("Waited 2.0 s");
         assertThat((System.nanoTime() - startNs) / 1_000_000).isLessThan(10_000);
     }
 
     @Test
-    void theControllerIsAGroupLikeTheOthersAndComesFirst() {
-        kv.onTerminal();
+    void controllerIsTreatedAsRegularGroupAndListedFirst() {
+        kv.simulateTerminal();
         assertThat(kv.run("status")).isZero();
         assertThat(kv.out()).containsSubsequence("  controller  *solo", "  g1          *solo", "  g2          *solo");
         assertThat(kv.out()).contains("x n2    down");
         assertThat(kv.run("status", "-o", "json")).isZero();
         assertThat(kv.out())
                 .contains("\"groups\":[{\"group\":\"controller\",\"group_id\":0,\"leader\":\"solo\",\"replicas\"");
-        kv.piped();
-        assertRun(0, "", "wait", "leader(controller)");
+        kv.simulatePipes();
+        assertOutput(0, "", "wait", "leader(controller)");
         cluster.groupWithoutLeader = 0;
-        assertThat(kv.runConnected("wait leader(controller) --timeout 200ms")).isEqualTo(10);
+        assertThat(kv.connectAndRun("wait leader(controller) --timeout 200ms")).isEqualTo(10);
         assertThat(kv.err()).contains("Waited 200 ms for 'leader(controller)': controller has no leader.");
         cluster.owners = new int[4];
-        cluster.number++;
+        cluster.configNumber++;
         assertError(2, "There is no group '3'.", "wait", "leader(3)");
     }
 
     @Test
-    void aSilentNodeCostsALookOneSecondAtMost() throws IOException {
-        try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
-            cluster.secondPort = silent.getLocalPort();
+    void statusDoesNotWaitFullTimeoutForUnresponsiveNode() throws IOException {
+        try (ServerSocket unresponsive = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+            cluster.secondPort = unresponsive.getLocalPort();
             long startNs = System.nanoTime();
             assertThat(kv.run("status", "--timeout", "20s", "-o", "csv")).isZero();
             assertThat((System.nanoTime() - startNs) / 1_000_000).isLessThan(10_000);
@@ -471,7 +471,7 @@ final class ShardCommandsTest extends AtFakeNode {
     }
 
     @Test
-    void commandsRunTheSameFromAScript() {
+    void shardCommandsBehaveTheSameInScripts() {
         assertThat(kv.run("-e", "move 1 g2", "-e", "wait migrated", "-e", "migrate pause", "-e", "query --no-header"))
                 .isZero();
         assertThat(kv.out())
@@ -481,9 +481,9 @@ final class ShardCommandsTest extends AtFakeNode {
         assertThat(kv.run("-e", "expect-error CONFLICT move 1 g2 --expect 2")).isZero();
     }
 
-    private Request.Reconfigure change() {
+    private Request.Reconfigure lastReconfigureRequest() {
         Request.Reconfigure last = null;
-        for (Request request : cluster.seen) {
+        for (Request request : cluster.receivedRequests) {
             last = request instanceof Request.Reconfigure change ? change : last;
         }
         return last;

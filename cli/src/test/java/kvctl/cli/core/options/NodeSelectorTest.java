@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests how node selectors are resolved, and the survey and outage calculations that use the same node statuses. */
 class NodeSelectorTest {
-    private static final Topology FIVE = Topology.parse("five.yaml", """
+    private static final Topology FIVE_NODES = Topology.parse("five.yaml", """
             cluster: five
             nodes: {n1: {}, n2: {}, n3: {}, n4: {}, n5: {}}
             groups:
@@ -34,14 +34,14 @@ class NodeSelectorTest {
     private final Survey survey = survey(Map.of("g1", "n2", "g2", "n5"), List.of("n1", "n2", "n3", "n5"));
 
     @Test
-    void namesMeanThemselvesInTopologyOrderAndOnce() {
+    void namesResolveInTopologyOrderWithoutDuplicates() {
         assertThat(select("n3", "n1", "n3")).containsExactly("n1", "n3");
         assertThat(select("all")).containsExactly("n1", "n2", "n3", "n4", "n5");
         assertThat(select("random")).hasSize(1);
     }
 
     @Test
-    void aLeaderIsFoundByGroupOrByShard() {
+    void leaderIsSelectedByGroupNameOrShardNumber() {
         assertThat(select("leader(g1)")).containsExactly("n2");
         assertThat(select("leader(0)")).containsExactly("n2");
         assertThat(select("leader(15)")).containsExactly("n5");
@@ -68,46 +68,58 @@ class NodeSelectorTest {
                 "follower-of:a            | n3",
                 "n1,n3 n4                 | n1 n3 n4",
             })
-    void rolesNeedNoQuotesAndKeysNameTheirGroup(String word, String expected) {
-        assertThat(select(word)).containsExactly(expected.split(" "));
+    void roleSelectorsResolveByGroupShardOrKey(String selector, String expected) {
+        assertThat(select(selector)).containsExactly(expected.split(" "));
     }
 
     @Test
-    void aGroupThatIsNotInTheTopologyIsFoundWhereItIs() {
-        Map<String, NodeStatus> answers = new LinkedHashMap<>();
-        answers.put("n1", status("n1", replica("controller", "follower", 1, 3), replica("g3", "leader", 1, 1)));
-        answers.put("n3", status("n3", replica("controller", "leader", 1, 3)));
-        Survey some = new Survey(answers, withGroups(g1GaveWayToG3()));
-        assertThat(names(new NodeSelector(NodeSelector.of(some, FIVE), new SplittableRandom(1)), "leader(controller)"))
+    void groupMissingFromTopologyIsResolvedFromShardMap() {
+        Map<String, NodeStatus> responses = new LinkedHashMap<>();
+        responses.put("n1", status("n1", replica("controller", "follower", 1, 3), replica("g3", "leader", 1, 1)));
+        responses.put("n3", status("n3", replica("controller", "leader", 1, 3)));
+        Survey partialSurvey = new Survey(responses, shardMapWithGroups(groupsWithG1ReplacedByG3()));
+        assertThat(selectWith(
+                        new NodeSelector(
+                                NodeSelector.clusterInfoOf(partialSurvey, FIVE_NODES), new SplittableRandom(1)),
+                        "leader(controller)"))
                 .containsExactly("n3");
-        assertThat(names(
-                        new NodeSelector(NodeSelector.of(some, FIVE), new SplittableRandom(1)), "follower(controller)"))
+        assertThat(selectWith(
+                        new NodeSelector(
+                                NodeSelector.clusterInfoOf(partialSurvey, FIVE_NODES), new SplittableRandom(1)),
+                        "follower(controller)"))
                 .containsExactly("n1");
-        assertThat(names(new NodeSelector(NodeSelector.of(some, FIVE), new SplittableRandom(1)), "leader(g3)"))
+        assertThat(selectWith(
+                        new NodeSelector(
+                                NodeSelector.clusterInfoOf(partialSurvey, FIVE_NODES), new SplittableRandom(1)),
+                        "leader(g3)"))
                 .containsExactly("n1");
     }
 
     @Test
-    void aShardThatMovedIsLedByItsOwner() {
-        ShardMap began = FIVE.shardMap();
-        int[] owners = began.shardGroups().clone();
+    void migratedShardResolvesToLeaderOfNewOwner() {
+        ShardMap initial = FIVE_NODES.shardMap();
+        int[] owners = initial.shardGroups().clone();
         owners[0] = 2;
         ShardMap now = new ShardMap(
-                9, 2, "five-1", owners, new int[owners.length], began.groups(), began.nodes(), began.steering());
+                9, 2, "five-1", owners, new int[owners.length], initial.groups(), initial.nodes(), initial.steering());
         Survey moved = new Survey(survey.answers(), now);
-        assertThat(names(new NodeSelector(NodeSelector.of(moved, FIVE), new SplittableRandom(1)), "leader(0)"))
+        assertThat(selectWith(
+                        new NodeSelector(NodeSelector.clusterInfoOf(moved, FIVE_NODES), new SplittableRandom(1)),
+                        "leader(0)"))
                 .containsExactly("n5");
     }
 
     @Test
-    void aFollowerIsOneThatAnswers() {
+    void followerSelectorPicksOnlyResponsiveNodes() {
         for (int seed = 0; seed < 20; seed++) {
-            assertThat(names(
-                            new NodeSelector(NodeSelector.of(survey, FIVE), new SplittableRandom(seed)),
+            assertThat(selectWith(
+                            new NodeSelector(
+                                    NodeSelector.clusterInfoOf(survey, FIVE_NODES), new SplittableRandom(seed)),
                             "follower(g2)"))
                     .containsExactly("n3");
-            assertThat(names(
-                            new NodeSelector(NodeSelector.of(survey, FIVE), new SplittableRandom(seed)),
+            assertThat(selectWith(
+                            new NodeSelector(
+                                    NodeSelector.clusterInfoOf(survey, FIVE_NODES), new SplittableRandom(seed)),
                             "follower(g1)"))
                     .hasSize(1)
                     .isSubsetOf("n1", "n3");
@@ -115,7 +127,7 @@ class NodeSelectorTest {
     }
 
     @Test
-    void whatMeansNothingIsAUsageErrorThatHelps() {
+    void invalidSelectorIsUsageErrorWithHint() {
         assertThatThrownBy(() -> select("n9"))
                 .hasMessageContaining("no node 'n9'")
                 .satisfies(e -> assertThat(((UserException) e).code()).isEqualTo(ExitCode.USAGE))
@@ -133,89 +145,94 @@ class NodeSelectorTest {
     }
 
     @Test
-    void aGroupWithoutALeaderIsNoUsageError() {
+    void leaderlessGroupFailsWithNoQuorum() {
         Survey leaderless = survey(Map.of("g2", "n5"), List.of("n1", "n5"));
-        assertThatThrownBy(() -> names(
-                        new NodeSelector(NodeSelector.of(leaderless, FIVE), new SplittableRandom(1)), "leader(g1)"))
+        assertThatThrownBy(() -> selectWith(
+                        new NodeSelector(NodeSelector.clusterInfoOf(leaderless, FIVE_NODES), new SplittableRandom(1)),
+                        "leader(g1)"))
                 .satisfies(e -> assertThat(((UserException) e).code()).isEqualTo(ExitCode.NO_QUORUM));
     }
 
     @Test
-    void ofTwoThatClaimToLeadTheOneWithTheHigherTermDoes() {
-        Map<String, NodeStatus> answers = new LinkedHashMap<>();
-        answers.put("n1", status("n1", replica("g1", "leader", 7, 1)));
-        answers.put("n2", status("n2", replica("g1", "leader", 6, 2)));
-        assertThat(new Survey(answers, null).leader("g1")).isEqualTo("n1");
+    void leaderWithHigherTermWinsWhenTwoClaimLeadership() {
+        Map<String, NodeStatus> responses = new LinkedHashMap<>();
+        responses.put("n1", status("n1", replica("g1", "leader", 7, 1)));
+        responses.put("n2", status("n2", replica("g1", "leader", 6, 2)));
+        assertThat(new Survey(responses, null).leader("g1")).isEqualTo("n1");
     }
 
     @Test
-    void aNodeHasJoinedWhenAllItsReplicasKnowTheirLeader() {
-        Map<String, NodeStatus> answers = new LinkedHashMap<>();
-        answers.put("n3", status("n3", replica("g1", "follower", 1, 2), replica("g2", "follower", 1, 0)));
-        answers.put("n1", status("n1", replica("g1", "follower", 1, 2)));
-        Survey some = new Survey(answers, null);
-        assertThat(some.joined("n3")).isFalse();
-        assertThat(some.joined("n1")).isTrue();
-        assertThat(some.joined("n4")).isFalse();
+    void nodeHasJoinedWhenAllItsReplicasKnowTheirLeader() {
+        Map<String, NodeStatus> responses = new LinkedHashMap<>();
+        responses.put("n3", status("n3", replica("g1", "follower", 1, 2), replica("g2", "follower", 1, 0)));
+        responses.put("n1", status("n1", replica("g1", "follower", 1, 2)));
+        Survey partialSurvey = new Survey(responses, null);
+        assertThat(partialSurvey.joined("n3")).isFalse();
+        assertThat(partialSurvey.joined("n1")).isTrue();
+        assertThat(partialSurvey.joined("n4")).isFalse();
     }
 
     @Test
-    void theCostOfLosingNodesIsLeadersAndMajorities() {
+    void outageImpactListsLostLeadersAndQuorums() {
         Set<String> all = Set.of("n1", "n2", "n3", "n4", "n5");
-        assertThat(OutageImpact.of(FIVE, survey, Set.of("n2"), all, true))
+        assertThat(OutageImpact.of(FIVE_NODES, survey, Set.of("n2"), all, true))
                 .isEqualTo(new OutageImpact(List.of("g1"), List.of()));
-        assertThat(OutageImpact.of(FIVE, survey, Set.of("n1"), all, true)).isEqualTo(OutageImpact.NOTHING);
-        assertThat(OutageImpact.of(FIVE, survey, Set.of("n3"), Set.of("n1", "n2", "n3", "n5"), true))
+        assertThat(OutageImpact.of(FIVE_NODES, survey, Set.of("n1"), all, true)).isEqualTo(OutageImpact.NONE);
+        assertThat(OutageImpact.of(FIVE_NODES, survey, Set.of("n3"), Set.of("n1", "n2", "n3", "n5"), true))
                 .isEqualTo(new OutageImpact(List.of(), List.of("g2")));
-        assertThat(OutageImpact.of(FIVE, survey, all, all, true))
+        assertThat(OutageImpact.of(FIVE_NODES, survey, all, all, true))
                 .isEqualTo(new OutageImpact(List.of("g1", "g2"), List.of("controller", "g1", "g2")));
-        assertThat(OutageImpact.of(FIVE, survey, all, all, false))
+        assertThat(OutageImpact.of(FIVE_NODES, survey, all, all, false))
                 .isEqualTo(new OutageImpact(List.of("g1", "g2"), List.of()));
     }
 
     @Test
-    void aGroupThatLeftIsNeitherFoundNorMissed() {
-        Survey later = new Survey(survey.answers(), withGroups(g1GaveWayToG3()));
-        assertThatThrownBy(() ->
-                        names(new NodeSelector(NodeSelector.of(later, FIVE), new SplittableRandom(1)), "leader(g1)"))
+    void removedGroupIsIgnoredBySelectorsAndOutageImpact() {
+        Survey later = new Survey(survey.answers(), shardMapWithGroups(groupsWithG1ReplacedByG3()));
+        assertThatThrownBy(() -> selectWith(
+                        new NodeSelector(NodeSelector.clusterInfoOf(later, FIVE_NODES), new SplittableRandom(1)),
+                        "leader(g1)"))
                 .hasMessage("There is no group 'g1'.")
                 .satisfies(e -> assertThat(((UserException) e).hint()).startsWith("groups: controller, g2, g3;"));
         Set<String> all = Set.of("n1", "n2", "n3", "n4", "n5");
-        assertThat(OutageImpact.of(FIVE, later, Set.of("n1", "n2"), all, true).noQuorum())
+        assertThat(OutageImpact.of(FIVE_NODES, later, Set.of("n1", "n2"), all, true)
+                        .groupsLosingQuorum())
                 .containsExactly("controller");
     }
 
-    private static List<ShardMap.Group> g1GaveWayToG3() {
-        List<ShardMap.Group> groups = new ArrayList<>(FIVE.shardMap().groups());
+    private static List<ShardMap.Group> groupsWithG1ReplacedByG3() {
+        List<ShardMap.Group> groups = new ArrayList<>(FIVE_NODES.shardMap().groups());
         groups.removeIf(group -> group.name().equals("g1"));
         groups.add(new ShardMap.Group(3, "g3", List.of(3, 4, 5), 0));
         return groups;
     }
 
-    private static ShardMap withGroups(List<ShardMap.Group> groups) {
-        ShardMap began = FIVE.shardMap();
-        int[] owners = new int[began.shardGroups().length];
+    private static ShardMap shardMapWithGroups(List<ShardMap.Group> groups) {
+        ShardMap initial = FIVE_NODES.shardMap();
+        int[] owners = new int[initial.shardGroups().length];
         Arrays.fill(owners, 3);
-        return new ShardMap(9, 2, "five-1", owners, new int[owners.length], groups, began.nodes(), began.steering());
+        return new ShardMap(
+                9, 2, "five-1", owners, new int[owners.length], groups, initial.nodes(), initial.steering());
     }
 
-    private List<String> select(String... words) {
-        return names(new NodeSelector(NodeSelector.of(survey, FIVE), new SplittableRandom(1)), words);
+    private List<String> select(String... args) {
+        return selectWith(
+                new NodeSelector(NodeSelector.clusterInfoOf(survey, FIVE_NODES), new SplittableRandom(1)), args);
     }
 
-    private static List<String> names(NodeSelector selector, String... words) {
-        return selector.select(List.of(words));
+    private static List<String> selectWith(NodeSelector selector, String... args) {
+        return selector.select(List.of(args));
     }
 
-    private static Survey survey(Map<String, String> leaders, List<String> answering) {
-        Map<String, NodeStatus> answers = new LinkedHashMap<>();
-        for (String name : answering) {
-            int id = FIVE.node(name).id();
-            answers.put(
+    private static Survey survey(Map<String, String> leaders, List<String> responsive) {
+        Map<String, NodeStatus> responses = new LinkedHashMap<>();
+        for (String name : responsive) {
+            int id = FIVE_NODES.node(name).id();
+            responses.put(
                     name,
                     status(
                             name,
-                            FIVE.groupsOn(id).stream()
+                            FIVE_NODES.groupsOn(id).stream()
                                     .map(group -> replica(
                                             group.name(),
                                             name.equals(leaders.get(group.name())) ? "leader" : "follower",
@@ -223,7 +240,7 @@ class NodeSelectorTest {
                                             1))
                                     .toArray(NodeStatus.Replica[]::new)));
         }
-        return new Survey(answers, null);
+        return new Survey(responses, null);
     }
 
     private static NodeStatus status(String name, NodeStatus.Replica... replicas) {

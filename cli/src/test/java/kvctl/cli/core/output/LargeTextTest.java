@@ -4,18 +4,18 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Arrays;
-import kvctl.cli.AtFakeNode;
+import kvctl.cli.FakeNodeTestBase;
 import kvctl.text.Bytes;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests that escaping a large value in slices gives the same output as escaping it all at once. */
-final class LargeTextTest extends AtFakeNode {
+final class LargeTextTest extends FakeNodeTestBase {
     /** A repeating unit of thirteen bytes, so that slice boundaries fall at different offsets within its characters. */
     private static final String UNIT = "\1\"é€😀\tx";
 
-    private static final int COUNT = 50_000;
+    private static final int REPETITIONS = 50_000;
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '\'', textBlock = """
@@ -25,21 +25,22 @@ final class LargeTextTest extends AtFakeNode {
             table | \\x01"é€😀\\x09x
             """)
     void largeValueIsEscapedLikeASmallOne(String format, String escaped) {
-        kv.input(UNIT.repeat(COUNT));
+        kv.setInput(UNIT.repeat(REPETITIONS));
         assertThat(kv.run("put", "k", "-")).isZero();
         assertThat(kv.run("get", "k", "-o", format)).isZero();
-        assertThat(kv.out().replace(escaped.repeat(COUNT), "<value>"))
+        assertThat(kv.out().replace(escaped.repeat(REPETITIONS), "<value>"))
                 .hasSizeLessThan(200)
                 .contains("<value>");
     }
 
     @Test
     void terminalShowsAllOfALargeValue() {
-        kv.input(UNIT.repeat(COUNT) + "\n");
+        kv.setInput(UNIT.repeat(REPETITIONS) + "\n");
         assertThat(kv.run("put", "k", "-")).isZero();
-        kv.onTerminal();
+        kv.simulateTerminal();
         assertThat(kv.run("get", "k")).isZero();
-        assertThat(kv.out().replace("\\x01\"é€😀\tx".repeat(COUNT), "<value>")).isEqualTo("<value>\n");
+        assertThat(kv.out().replace("\\x01\"é€😀\tx".repeat(REPETITIONS), "<value>"))
+                .isEqualTo("<value>\n");
     }
 
     @Test

@@ -21,7 +21,7 @@ final class OutputTest {
 
     @Test
     void jsonIsOneDocumentWithItsSchema() {
-        assertThat(written(Format.JSON))
+        assertThat(renderSample(Format.JSON))
                 .isEqualTo("{\"schema\":\"kvctl/sample/1\",\"rows\":["
                         + "{\"key\":\"a\",\"size_bytes\":2048,\"note\":\"x,\\\"y\\\"\\t\"},"
                         + "{\"key_base64\":\"/2EK\",\"size_bytes\":null,\"note\":\"\"}],\"more\":true}\n");
@@ -29,32 +29,33 @@ final class OutputTest {
 
     @Test
     void ndjsonIsOneDocumentPerRow() {
-        assertThat(written(Format.NDJSON).lines())
+        assertThat(renderSample(Format.NDJSON).lines())
                 .containsExactly(
                         "{\"schema\":\"kvctl/sample/1\",\"key\":\"a\",\"size_bytes\":2048,\"note\":\"x,\\\"y\\\"\\t\"}",
                         "{\"schema\":\"kvctl/sample/1\",\"key_base64\":\"/2EK\",\"size_bytes\":null,\"note\":\"\"}");
     }
 
     @Test
-    void csvQuotesWhatItMust() {
-        assertThat(written(Format.CSV)).isEqualTo("key,size_bytes,note\na,2048,\"x,\"\"y\"\"\t\"\nbase64:/2EK,,\n");
+    void csvQuotesCellsOnlyWhenNecessary() {
+        assertThat(renderSample(Format.CSV))
+                .isEqualTo("key,size_bytes,note\na,2048,\"x,\"\"y\"\"\t\"\nbase64:/2EK,,\n");
     }
 
     @Test
-    void tsvEscapesSoThatItCanBeReadBack() {
-        assertThat(written(Format.TSV)).isEqualTo("key\tsize_bytes\tnote\na\t2048\tx,\"y\"\\t\n\\xffa\\n\t\t\n");
+    void tsvEscapingIsReversible() {
+        assertThat(renderSample(Format.TSV)).isEqualTo("key\tsize_bytes\tnote\na\t2048\tx,\"y\"\\t\n\\xffa\\n\t\t\n");
     }
 
     @Test
     void autoIsTsvWhenPipedAndATableOnATerminal() {
-        assertThat(written(Format.AUTO)).isEqualTo(written(Format.TSV));
-        streams.onTerminal();
-        assertThat(written(Format.AUTO)).isEqualTo(written(Format.TABLE));
+        assertThat(renderSample(Format.AUTO)).isEqualTo(renderSample(Format.TSV));
+        streams.simulateTerminal();
+        assertThat(renderSample(Format.AUTO)).isEqualTo(renderSample(Format.TABLE));
     }
 
     @Test
     void tablesAreAlignedAndShowUnprintableBytes() {
-        assertThat(written(Format.TABLE)).isEqualTo("""
+        assertThat(renderSample(Format.TABLE)).isEqualTo("""
                         KEY         SIZE  NOTE
                         a          2 KiB  x,"y"\\x09
                         \\xffa\\x0a
@@ -62,49 +63,49 @@ final class OutputTest {
     }
 
     @Test
-    void onlyTablesLeaveOutWhatIsEmptyInEveryRow() {
-        assertThat(sparse(Format.TABLE)).isEqualTo("""
+    void onlyTablesOmitEmptyColumns() {
+        assertThat(renderSparseRows(Format.TABLE)).isEqualTo("""
                         NODE  VALUE  GROUP
                         n1
                         n2           g1
                         """);
-        assertThat(sparse(Format.TSV)).isEqualTo("node\told_pid\tvalue\tgroup\nn1\t\t\t\nn2\t\t\tg1\n");
+        assertThat(renderSparseRows(Format.TSV)).isEqualTo("node\told_pid\tvalue\tgroup\nn1\t\t\t\nn2\t\t\tg1\n");
     }
 
-    private String sparse(Format format) {
-        try (Rows rows = shell(format)
-                .rows(
+    private String renderSparseRows(Format format) {
+        try (RowWriter rows = newShell(format)
+                .openRows(
                         "sample",
                         Column.text("node"),
                         Column.number("old_pid"),
                         Column.bytes("value"),
                         Column.text("group"))) {
-            rows.row("n1", null, Bytes.of(""), List.of());
-            rows.row("n2", null, Bytes.of(""), List.of("g1"));
+            rows.writeRow("n1", null, Bytes.of(""), List.of());
+            rows.writeRow("n2", null, Bytes.of(""), List.of("g1"));
         }
         return streams.out();
     }
 
     /** Covers terminals for which {@code stty size} reports a width of 0. */
     @Test
-    void aTerminalOfUnknownWidthIsTakenForOneOf80Columns() {
-        streams.onTerminal();
-        assertThat(wide()).isEqualTo("NODE" + " ".repeat(72) + "PID\n" + "n".repeat(74) + "    7\n");
+    void unknownTerminalWidthDefaultsTo80Columns() {
+        streams.simulateTerminal();
+        assertThat(renderWideTable()).isEqualTo("NODE" + " ".repeat(72) + "PID\n" + "n".repeat(74) + "    7\n");
         streams.env.put("COLUMNS", "90");
-        assertThat(wide()).startsWith("NODE" + " ".repeat(72) + "VERSION  PID\n");
+        assertThat(renderWideTable()).startsWith("NODE" + " ".repeat(72) + "VERSION  PID\n");
     }
 
-    private String wide() {
-        try (Rows rows = shell(Format.TABLE)
-                .rows("sample", Column.text("node"), Column.text("version").onlyIfRoom(), Column.number("pid"))) {
-            rows.row("n".repeat(74), "1", 7);
+    private String renderWideTable() {
+        try (RowWriter rows = newShell(Format.TABLE)
+                .openRows("sample", Column.text("node"), Column.text("version").asOptional(), Column.number("pid"))) {
+            rows.writeRow("n".repeat(74), "1", 7);
         }
         return streams.out();
     }
 
     /** jq 1.6 and JavaScript round the seed in this test to 4611686018427387904. */
     @Test
-    void numbersThatProgramsWouldRoundAreThereAsTextToo() {
+    void largeJsonIntegersAreAlsoWrittenAsStrings() {
         Json json = new Json().open('{').name("seed").number((1L << 62) + 1);
         assertThat(json.name("a").number(1L << 53).close('}'))
                 .hasToString(
@@ -113,51 +114,52 @@ final class OutputTest {
 
     /** Text that starts with {@code base64:} must be encoded too, or an import would decode it as binary data. */
     @Test
-    void aTextInCsvThatLooksLikeBase64IsWrittenInIt() {
-        Shell shell = shell(Format.CSV);
-        try (Rows rows = shell.rows("sample", Column.bytes("value"))) {
-            rows.row((Object) Bytes.of("base64:YQ=="));
+    void csvEncodesTextThatStartsWithBase64Prefix() {
+        Shell shell = newShell(Format.CSV);
+        try (RowWriter rows = shell.openRows("sample", Column.bytes("value"))) {
+            rows.writeRow((Object) Bytes.of("base64:YQ=="));
         }
         assertThat(streams.out()).isEqualTo("value\nbase64:YmFzZTY0OllRPT0=\n");
     }
 
     @Test
     void tsvOnATerminalHasNoControlCharacters() {
-        streams.onTerminal();
-        Shell shell = shell(Format.TSV);
-        try (Rows rows = shell.rows("sample", Column.bytes("value"))) {
-            rows.row((Object) Bytes.of("a\u001b[2J\u009b"));
+        streams.simulateTerminal();
+        Shell shell = newShell(Format.TSV);
+        try (RowWriter rows = shell.openRows("sample", Column.bytes("value"))) {
+            rows.writeRow((Object) Bytes.of("a\u001b[2J\u009b"));
         }
         assertThat(streams.out()).isEqualTo("value\na\\x1b[2J\\xc2\\x9b\n");
     }
 
     @Test
-    void headerCanBeLeftOut() {
+    void headerCanBeOmitted() {
         streams.env.put("KVCTL_NO_HEADER", "1");
-        assertThat(written(Format.TSV)).startsWith("a\t2048");
+        assertThat(renderSample(Format.TSV)).startsWith("a\t2048");
     }
 
     @Test
     void verticalTablesHaveOneLinePerCell() {
-        Shell shell = shell(Format.TABLE);
-        shell.base(shell.base().withOutput(shell.base().output().vertical(true)));
-        write(shell);
+        Shell shell = newShell(Format.TABLE);
+        shell.setBaseSettings(
+                shell.baseSettings().withOutput(shell.baseSettings().output().withVertical(true)));
+        writeSampleRows(shell);
         assertThat(streams.out()).startsWith("-- 1 --\nKEY   a\nSIZE  2 KiB\n");
     }
 
     @Test
     void wideCharactersKeepColumnsAligned() {
-        Shell shell = shell(Format.TABLE);
-        try (Rows rows = shell.rows("sample", Column.text("name"), Column.text("x"))) {
-            rows.row("東京", "1");
-            rows.row("e\u0301", "2");
+        Shell shell = newShell(Format.TABLE);
+        try (RowWriter rows = shell.openRows("sample", Column.text("name"), Column.text("x"))) {
+            rows.writeRow("東京", "1");
+            rows.writeRow("e\u0301", "2");
         }
         assertThat(streams.out().lines()).containsExactly("NAME  X", "東京  1", "e\u0301     2");
     }
 
     @Test
-    void formatThatACommandCannotGiveIsRefused() {
-        assertThatThrownBy(() -> written(Format.RAW))
+    void unsupportedFormatIsRejected() {
+        assertThatThrownBy(() -> renderSample(Format.RAW))
                 .isInstanceOf(UserException.class)
                 .extracting(e -> ((UserException) e).code())
                 .isEqualTo(ExitCode.USAGE);
@@ -165,35 +167,35 @@ final class OutputTest {
 
     @Test
     void colorsFollowTheOrderOfPrecedence() {
-        streams.terminals = new Console.Terminals(true, true, true);
-        assertThat(colors("auto")).isTrue();
+        streams.terminals = new Console.TtyFlags(true, true, true);
+        assertThat(usesColor("auto")).isTrue();
         streams.env.put("TERM", "dumb");
-        assertThat(colors("auto")).isFalse();
+        assertThat(usesColor("auto")).isFalse();
         streams.env.put("FORCE_COLOR", "1");
-        assertThat(colors("auto")).isTrue();
+        assertThat(usesColor("auto")).isTrue();
         streams.env.put("NO_COLOR", "");
-        assertThat(colors("auto")).as("an empty NO_COLOR is none").isTrue();
+        assertThat(usesColor("auto")).as("an empty NO_COLOR is none").isTrue();
         streams.env.put("NO_COLOR", "1");
-        assertThat(colors("auto")).isFalse();
-        assertThat(colors("always")).isTrue();
+        assertThat(usesColor("auto")).isFalse();
+        assertThat(usesColor("always")).isTrue();
         streams.env.clear();
         streams.env.put("CLICOLOR", "0");
-        assertThat(colors("auto")).isFalse();
-        streams.piped();
+        assertThat(usesColor("auto")).isFalse();
+        streams.simulatePipes();
         streams.env.clear();
-        assertThat(colors("auto")).isFalse();
-        assertThat(colors("never")).isFalse();
+        assertThat(usesColor("auto")).isFalse();
+        assertThat(usesColor("never")).isFalse();
     }
 
     @Test
-    void terminalDoesNotObeyStoredValues() {
+    void controlSequencesInValuesAreEscapedForTerminal() {
         byte[] attack = Bytes.of("a\u001b[2Jb\u202ec\u0085");
         assertThat(Bytes.toPrintable(attack, true)).isEqualTo("a\\x1b[2Jb\\xe2\\x80\\xaec\\xc2\\x85");
         assertThat(Bytes.toPrintable(Bytes.of("né 東\n"), true)).isEqualTo("né 東\n");
     }
 
     @Test
-    void sizesAndDurationsAreShort() {
+    void sizesAndDurationsUseCompactUnits() {
         assertThat(SizeText.format(512)).isEqualTo("512 B");
         assertThat(SizeText.format(4 << 20)).isEqualTo("4 MiB");
         assertThat(SizeText.format(9_646_899)).isEqualTo("9.2 MiB");
@@ -207,28 +209,29 @@ final class OutputTest {
         }
     }
 
-    private boolean colors(String choice) {
+    private boolean usesColor(String mode) {
         Console console = streams.console();
-        console.color(choice);
-        return console.colorsOut();
+        console.setColorMode(mode);
+        return console.usesColorOnOut();
     }
 
-    private String written(Format format) {
-        write(shell(format));
+    private String renderSample(Format format) {
+        writeSampleRows(newShell(format));
         return streams.out();
     }
 
-    private Shell shell(Format format) {
+    private Shell newShell(Format format) {
         streams.outBytes.reset();
-        return new Shell(streams.console(), Settings.of(streams.env).withFormat(format));
+        return new Shell(
+                streams.console(), Settings.fromEnvironment(streams.env).withFormat(format));
     }
 
-    private static void write(Shell shell) {
-        try (Rows rows =
-                shell.rows("sample", Column.bytes("key"), Column.size("size_bytes", "SIZE"), Column.text("note"))) {
-            rows.row(Bytes.of("a"), 2048, "x,\"y\"\t");
-            rows.row(BINARY, null, "");
-            rows.after("more", true);
+    private static void writeSampleRows(Shell shell) {
+        try (RowWriter rows =
+                shell.openRows("sample", Column.bytes("key"), Column.size("size_bytes", "SIZE"), Column.text("note"))) {
+            rows.writeRow(Bytes.of("a"), 2048, "x,\"y\"\t");
+            rows.writeRow(BINARY, null, "");
+            rows.writeTrailingField("more", true);
         }
     }
 }

@@ -7,12 +7,12 @@ import org.junit.jupiter.api.Test;
 /** Tests the display width of Unicode text, truncation and word wrapping. */
 final class TextWidthTest {
     @Test
-    void lettersAndSymbolsTakeTheColumnsThatTerminalsGiveThem() {
+    void widthMatchesTerminalDisplayWidth() {
         assertWidth(5, "Delhi", "Köln…", "ki\u0302ln\u0301e", "a\u200bbcde", "🄰🄱🄲🄳🄴");
         assertWidth(4, "日本", "한국", "ＡＢ", "🇮🇳🇯🇵", "👩\u200d💻", "👍🏽👍", "नमस\u094dते");
         assertWidth(2, "🚀", "✅", "⚡", "🥭", "👍🏽");
         assertWidth(1, "❤\ufe0f", "①", "─", "é");
-        assertThat(TextWidth.fit("日本語", 4)).isEqualTo("日… ");
+        assertThat(TextWidth.padOrTruncate("日本語", 4)).isEqualTo("日… ");
     }
 
     private static void assertWidth(int columns, String... texts) {
@@ -22,10 +22,10 @@ final class TextWidthTest {
     }
 
     @Test
-    void textFitsANarrowTerminalByWholeWords() {
+    void wrapBreaksLinesOnlyBetweenWords() {
         String text = "The others heard no heartbeat\nfor about half a second.";
-        assertThat(TextWidth.wrapped(text, 20))
+        assertThat(TextWidth.wrap(text, 20))
                 .containsExactly("The others heard no", "heartbeat for about", "half a second.");
-        assertThat(TextWidth.wrapped("unbreakable word", 5)).containsExactly("unbreakable", "word");
+        assertThat(TextWidth.wrap("unbreakable word", 5)).containsExactly("unbreakable", "word");
     }
 }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
 import java.util.Map;
-import kvctl.cli.Commands;
+import kvctl.cli.CommandDispatcher;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
 import kvctl.cli.core.shell.Settings;
@@ -16,12 +16,12 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests the preconditions of the {@code lesson} command and its behavior in scripts. */
 final class LessonCommandTest {
     @Test
-    void aLessonThatWouldWaitForPausedMovesDoesNotBegin(@TempDir Path home) throws Exception {
+    void migrationLessonDoesNotStartWhileMigrationsArePaused(@TempDir Path home) throws Exception {
         try (FakeNode node = new FakeNode()) {
             TestConsole kv = new TestConsole();
             kv.env.put("KVCTL_CLUSTER", node.address());
             kv.env.put("KVCTL_HOME", home.toString());
-            node.withShards().steering = new ShardMap.Steering(true, 0);
+            node.enableSharding().steering = new ShardMap.Steering(true, 0);
             assertThat(kv.run("lesson", "move", "--auto")).isEqualTo(7);
             assertThat(kv.out()).isEmpty();
             assertThat(kv.err())
@@ -30,7 +30,7 @@ final class LessonCommandTest {
     }
 
     @Test
-    void aLessonThatFailsSaysWhyAndTheScriptGoesOn(@TempDir Path home) throws Exception {
+    void failedLessonReportsReasonAndScriptContinues(@TempDir Path home) throws Exception {
         try (FakeNode node = new FakeNode()) {
             TestConsole kv = new TestConsole();
             kv.env.put("KVCTL_CLUSTER", node.address());
@@ -44,16 +44,16 @@ final class LessonCommandTest {
 
     /** A lesson runs many nested commands, and each of them must target the cluster selected with {@code -c}. */
     @Test
-    void theSettingsOfACommandOutlastThoseThatItRuns() {
-        try (Shell shell = new Shell(new TestConsole().console(), Settings.of(Map.of()))) {
-            shell.apply(shell.settings().withCluster("other"));
-            assertThat(new Commands(shell).runInside("echo", "a")).isZero();
+    void nestedCommandPreservesOuterCommandSettings() {
+        try (Shell shell = new Shell(new TestConsole().console(), Settings.fromEnvironment(Map.of()))) {
+            shell.applySettings(shell.settings().withCluster("other"));
+            assertThat(new CommandDispatcher(shell).runNested("echo", "a")).isZero();
             assertThat(shell.settings().cluster()).isEqualTo("other");
         }
     }
 
     @Test
-    void aNodeOfAnOlderReleaseIsNotAskedWhatWouldEndTheConnection(@TempDir Path home) throws Exception {
+    void unsupportedCampaignRequestIsNotSentToOlderNode(@TempDir Path home) throws Exception {
         try (FakeNode node = new FakeNode()) {
             TestConsole kv = new TestConsole();
             kv.env.put("KVCTL_CLUSTER", node.address());

@@ -31,7 +31,7 @@ class ExplainTest {
                     new ShardMap.Node(3, "n3", "127.0.0.1", 7103)),
             ShardMap.Steering.FREE);
 
-    private static final Way WAY = new Way(
+    private static final Way TRACE = new Way(
             1,
             41,
             3,
@@ -47,27 +47,29 @@ class ExplainTest {
 
     private final TestConsole kv = new TestConsole();
 
-    private static long sum(List<TraceRenderer.Span> spans) {
+    private static long sumSpansUntilResponse(List<TraceRenderer.Span> spans) {
         return spans.stream()
-                .filter(span -> !span.late())
-                .mapToLong(TraceRenderer.Span::us)
+                .filter(span -> !span.isAfterResponse())
+                .mapToLong(TraceRenderer.Span::durationUs)
                 .sum();
     }
 
     @Test
-    void theSpansAddUpToWhatTheClientMeasured() {
-        assertThat(sum(TraceRenderer.spans(WAY, 2, 4_000))).isEqualTo(4_000);
-        assertThat(sum(TraceRenderer.spans(WAY, 2, 3_310)))
+    void spansAddUpToClientLatency() {
+        assertThat(sumSpansUntilResponse(TraceRenderer.toSpans(TRACE, 2, 4_000)))
+                .isEqualTo(4_000);
+        assertThat(sumSpansUntilResponse(TraceRenderer.toSpans(TRACE, 2, 3_310)))
                 .as("the answer was there before the node looked at its clock")
                 .isEqualTo(3_310);
-        assertThat(sum(TraceRenderer.spans(Way.UNKNOWN, 2, 4_000))).isEqualTo(4_000);
-        assertThat(TraceRenderer.spans(WAY, 2, 4_000)).allMatch(span -> span.us() >= 0);
+        assertThat(sumSpansUntilResponse(TraceRenderer.toSpans(Way.UNKNOWN, 2, 4_000)))
+                .isEqualTo(4_000);
+        assertThat(TraceRenderer.toSpans(TRACE, 2, 4_000)).allMatch(span -> span.durationUs() >= 0);
     }
 
     @Test
-    void eachStepIsALineAndWhoWasNotWaitedForComesLast() {
+    void rendersOneLinePerStepWithLateFollowersLast() {
         kv.env.put("COLUMNS", "75");
-        List<String> lines = new TraceRenderer(kv.console(), MAP).draw(TraceRenderer.spans(WAY, 2, 4_000), true);
+        List<String> lines = new TraceRenderer(kv.console(), MAP).render(TraceRenderer.toSpans(TRACE, 2, 4_000), true);
         assertThat(String.join("\n", lines).stripIndent()).isEqualTo("""
                         0.680 ms  n2  network and client                ####
                         0.050 ms  n2  receives the request
@@ -81,7 +83,7 @@ class ExplainTest {
                         0.700 ms  n3  confirms that it saved it, too (time since the answer)""");
     }
 
-    private static NodePollResult look(
+    private static NodePollResult createPollResult(
             int nodeId, String role, long commitIndex, long lastIndex, List<NodeSight.Peer> peers) {
         NodeSight.Replica replica = new NodeSight.Replica(
                 1,
@@ -102,32 +104,35 @@ class ExplainTest {
         return new NodePollResult(new NodeSight(nodeId, 0, List.of(replica), List.of()), false, null);
     }
 
-    private static String stands(NodePollResult one, NodePollResult two, NodePollResult three) {
-        Map<ShardMap.Node, NodePollResult> looks = new LinkedHashMap<>();
-        looks.put(MAP.nodes().get(0), one);
-        looks.put(MAP.nodes().get(1), two);
-        looks.put(MAP.nodes().get(2), three);
-        return PendingEntryLocator.text(GROUP, WAY, looks);
+    private static String describeEntryStatus(NodePollResult one, NodePollResult two, NodePollResult three) {
+        Map<ShardMap.Node, NodePollResult> pollResults = new LinkedHashMap<>();
+        pollResults.put(MAP.nodes().get(0), one);
+        pollResults.put(MAP.nodes().get(1), two);
+        pollResults.put(MAP.nodes().get(2), three);
+        return PendingEntryLocator.describeEntryStatus(GROUP, TRACE, pollResults);
     }
 
     @Test
-    void anEntryWithoutAMajorityIsSaidToStayOpenWhereItIs() {
+    void reportsWhichNodesHavePendingEntryAndWhyItIsUncommitted() {
         NodePollResult down = new NodePollResult(null, false, null);
-        NodePollResult alone = look(2, "pre-candidate", 40, 41, List.of());
-        assertThat(stands(down, alone, down))
+        NodePollResult alone = createPollResult(2, "pre-candidate", 40, 41, List.of());
+        assertThat(describeEntryStatus(down, alone, down))
                 .isEqualTo("Entry 41 is on n2, but not committed: 2 of 3 nodes do not respond.");
-        NodePollResult behind = look(1, "follower", 40, 40, List.of());
-        assertThat(stands(behind, alone, behind))
+        NodePollResult behind = createPollResult(1, "follower", 40, 40, List.of());
+        assertThat(describeEntryStatus(behind, alone, behind))
                 .isEqualTo("Entry 41 is on n2, but not committed: a majority does not have it yet.");
         List<NodeSight.Peer> peers =
                 List.of(new NodeSight.Peer(1, 40, 42, false), new NodeSight.Peer(3, 40, 42, false));
-        assertThat(stands(behind, look(2, "leader", 40, 41, peers), behind)).endsWith("2 of 3 nodes do not respond.");
-        assertThat(stands(down, look(2, "leader", 41, 41, List.of()), down)).startsWith("Entry 41 is committed: ");
-        assertThat(stands(behind, down, behind)).isEqualTo("No node that responds has entry 41 of term 3.");
+        assertThat(describeEntryStatus(behind, createPollResult(2, "leader", 40, 41, peers), behind))
+                .endsWith("2 of 3 nodes do not respond.");
+        assertThat(describeEntryStatus(down, createPollResult(2, "leader", 41, 41, List.of()), down))
+                .startsWith("Entry 41 is committed: ");
+        assertThat(describeEntryStatus(behind, down, behind))
+                .isEqualTo("No node that responds has entry 41 of term 3.");
     }
 
     @Test
-    void anOlderNodeGetsNoWriteWhoseWayItCouldNotTell() throws IOException {
+    void writeIsNotSentToOlderNodeWithoutTracing() throws IOException {
         try (FakeNode node = new FakeNode()) {
             kv.env.put("KVCTL_CLUSTER", node.address());
             assertThat(kv.run("explain", "put", "a", "1")).isEqualTo(7);

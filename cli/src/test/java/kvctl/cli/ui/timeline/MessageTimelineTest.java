@@ -33,12 +33,12 @@ class MessageTimelineTest {
     Path home;
 
     private final TestConsole kv = new TestConsole();
-    private Path stage;
+    private Path programHostDir;
 
     @BeforeEach
-    void cluster() throws IOException {
+    void createClusterDir() throws IOException {
         ClusterDir dir = ClusterDir.of(home, "mine");
-        stage = Files.createDirectories(ProgramHostDir.of(dir).root());
+        programHostDir = Files.createDirectories(ProgramHostDir.of(dir).root());
         List<Endpoints.Node> nodes = Stream.of(1, 2, 3)
                 .map(id -> new Endpoints.Node(id, "n" + id, "127.0.0.1", 7920 + id))
                 .toList();
@@ -52,33 +52,34 @@ class MessageTimelineTest {
      *
      * @param fields the sender, receiver, type, delivery outcome and body, separated by spaces
      */
-    private void logged(long number, long sentUs, long atUs, String rest) throws IOException {
+    private void logMessage(long number, long sentUs, long atUs, String fields) throws IOException {
         String line = number + "\t" + (NOON_US + sentUs) + "\t" + (NOON_US + atUs) + "\t"
-                + String.join("\t", rest.split(" ", 5)) + "\n";
-        Files.writeString(stage.resolve("messages-0.tsv"), line, CREATE, APPEND);
+                + String.join("\t", fields.split(" ", 5)) + "\n";
+        Files.writeString(programHostDir.resolve("messages-0.tsv"), line, CREATE, APPEND);
     }
 
-    private void aWrite() throws IOException {
-        logged(1, 0, 0, "c4 n1 write arrived {\"type\":\"write\",\"key\":1}");
-        logged(2, 1000, 1000, "n1 n2 append held {\"type\": \"append\"}");
-        logged(3, 1999, 1999, "n1 n3 append cut {\"type\": \"append\"}");
-        logged(4, 2000, 2000, "n3 lin-kv read arrived {\"type\":\"read\",\"key\":\"" + "long ".repeat(20) + "\"}");
-        logged(2, 1000, 301_000, "n1 n2 append arrived {\"type\": \"append\"}");
-        logged(5, 302_000, 302_000, "n2 n1 ok arrived {\"term\":1,\"type\":\"ok\"}");
+    private void logMessagesOfOneWrite() throws IOException {
+        logMessage(1, 0, 0, "c4 n1 write arrived {\"type\":\"write\",\"key\":1}");
+        logMessage(2, 1000, 1000, "n1 n2 append held {\"type\": \"append\"}");
+        logMessage(3, 1999, 1999, "n1 n3 append cut {\"type\": \"append\"}");
+        logMessage(4, 2000, 2000, "n3 lin-kv read arrived {\"type\":\"read\",\"key\":\"" + "long ".repeat(20) + "\"}");
+        logMessage(2, 1000, 301_000, "n1 n2 append arrived {\"type\": \"append\"}");
+        logMessage(5, 302_000, 302_000, "n2 n1 ok arrived {\"term\":1,\"type\":\"ok\"}");
     }
 
-    private List<String> numbers(String... options) {
-        String[] words = Stream.concat(Stream.of("timeline", "--messages"), Stream.of(options))
+    private List<String> listMessageNumbers(String... options) {
+        String[] args = Stream.concat(Stream.of("timeline", "--messages"), Stream.of(options))
                 .toArray(String[]::new);
-        assertThat(kv.run(words)).as(kv.err()).isZero();
+        assertThat(kv.run(args)).as(kv.err()).isZero();
         return kv.out().lines().skip(1).map(line -> line.split("\t", -1)[1]).toList();
     }
 
     @Test
-    void aTerminalGetsArrowsWithFatesAndRemarksAtTheirPlace() throws IOException {
-        aWrite();
-        Files.writeString(stage.resolve("remarks.tsv"), (NOON_US / 1000 + 1) + "\tn1\tRAFT\tn1 and n3 both lead.\n");
-        kv.onTerminal();
+    void terminalShowsArrowsOutcomesAndWarningsInTimeOrder() throws IOException {
+        logMessagesOfOneWrite();
+        Files.writeString(
+                programHostDir.resolve("remarks.tsv"), (NOON_US / 1000 + 1) + "\tn1\tRAFT\tn1 and n3 both lead.\n");
+        kv.simulateTerminal();
         assertThat(kv.run("timeline", "--messages")).as(kv.err()).isZero();
         assertThat(kv.out()).isEqualTo("""
                               clients n1    n2    n3    services
@@ -93,47 +94,47 @@ class MessageTimelineTest {
     }
 
     @Test
-    void filtersChooseByNodeTypeTimeAndCount() throws IOException {
-        aWrite();
-        assertThat(numbers()).containsExactly("1", "2", "3", "4", "2", "5");
-        assertThat(numbers("--node", "n3")).containsExactly("3", "4");
-        assertThat(numbers("--node", "clients,services")).containsExactly("1", "4");
-        assertThat(numbers("--type", "ok,write")).containsExactly("1", "5");
-        assertThat(numbers("--until", "12:00:00.001")).containsExactly("1", "2", "3");
-        assertThat(numbers("--until", "12:00:00.301", "--type", "append", "-n", "2"))
+    void filtersByNodeTypeTimeAndCount() throws IOException {
+        logMessagesOfOneWrite();
+        assertThat(listMessageNumbers()).containsExactly("1", "2", "3", "4", "2", "5");
+        assertThat(listMessageNumbers("--node", "n3")).containsExactly("3", "4");
+        assertThat(listMessageNumbers("--node", "clients,services")).containsExactly("1", "4");
+        assertThat(listMessageNumbers("--type", "ok,write")).containsExactly("1", "5");
+        assertThat(listMessageNumbers("--until", "12:00:00.001")).containsExactly("1", "2", "3");
+        assertThat(listMessageNumbers("--until", "12:00:00.301", "--type", "append", "-n", "2"))
                 .containsExactly("3", "2");
-        assertThat(numbers("--since", "5m")).isEmpty();
+        assertThat(listMessageNumbers("--since", "5m")).isEmpty();
         assertThat(kv.err()).contains("No message matches. The log goes from 12:00:00.000 to 12:00:00.302.");
     }
 
     @Test
-    void aTimeBeforeMidnightIsOfTheDayBefore() throws IOException {
+    void untilTimeBeforeMidnightRefersToPreviousDay() throws IOException {
         long minuteUs = 60_000_000;
-        logged(1, 0, 710 * minuteUs, "n1 n2 a arrived {}");
-        logged(2, 0, 718 * minuteUs, "n1 n2 a arrived {}");
-        logged(3, 0, 725 * minuteUs, "n1 n2 a arrived {}");
-        assertThat(numbers("--until", "23:55")).containsExactly("1");
-        assertThat(numbers("--until", "0:10")).containsExactly("1", "2", "3");
+        logMessage(1, 0, 710 * minuteUs, "n1 n2 a arrived {}");
+        logMessage(2, 0, 718 * minuteUs, "n1 n2 a arrived {}");
+        logMessage(3, 0, 725 * minuteUs, "n1 n2 a arrived {}");
+        assertThat(listMessageNumbers("--until", "23:55")).containsExactly("1");
+        assertThat(listMessageNumbers("--until", "0:10")).containsExactly("1", "2", "3");
     }
 
     @Test
-    void whatAProgramWroteCannotSteerTheTerminal() throws IOException {
-        logged(1, 0, 0, "n1 \u001b[2J \u001b[1m unheard {\"\u001b[H\"}");
-        kv.onTerminal();
+    void programOutputCannotInjectTerminalEscapeSequences() throws IOException {
+        logMessage(1, 0, 0, "n1 \u001b[2J \u001b[1m unheard {\"\u001b[H\"}");
+        kv.simulateTerminal();
         kv.env.put("COLUMNS", "200");
         assertThat(kv.run("timeline", "--messages")).isZero();
         assertThat(kv.out()).doesNotContain("\u001b").contains("[2J", "[1m", "[H");
     }
 
     @Test
-    void mistakesAndOtherClustersGetOneLine() throws IOException {
+    void badOptionsAndNonProgramClustersAreUsageErrors() throws IOException {
         assertThat(kv.run("timeline", "--messages", "--node", "n7")).isEqualTo(2);
         assertThat(kv.err()).contains("There is no node 'n7'.", "n1, n2, n3");
         assertThat(kv.run("timeline", "--messages", "--until", "5m")).isEqualTo(2);
         assertThat(kv.err()).contains("'5m' is not a time of day.");
         assertThat(kv.run("timeline", "--type", "vote")).isEqualTo(2);
         assertThat(kv.err()).contains("needs --messages");
-        Files.delete(stage);
+        Files.delete(programHostDir);
         assertThat(kv.run("timeline", "--messages")).isEqualTo(2);
         assertThat(kv.err()).contains("Only a cluster of programs").hasLineCount(1);
     }

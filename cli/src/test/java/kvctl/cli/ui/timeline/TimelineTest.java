@@ -12,8 +12,8 @@ import java.util.ArrayList;
 import java.util.List;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
-import kvctl.cli.core.monitor.EventText;
-import kvctl.cli.core.monitor.LiveCluster.Happened;
+import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
+import kvctl.cli.core.monitor.EventFormatter;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
@@ -46,31 +46,31 @@ class TimelineTest {
             .toEpochMilli();
 
     private final TestConsole kv = new TestConsole();
-    private final List<Happened> all = new ArrayList<>();
+    private final List<NodeEvent> events = new ArrayList<>();
 
-    private void happens(int nodeId, long ms, String kind, int peerId, long value, String text) {
-        all.add(new Happened(nodeId, new Event(all.size() + 1, NOON_MS + ms, kind, 1, 4, peerId, value, text)));
+    private void addEvent(int nodeId, long ms, String kind, int peerId, long value, String text) {
+        events.add(new NodeEvent(nodeId, new Event(events.size() + 1, NOON_MS + ms, kind, 1, 4, peerId, value, text)));
     }
 
-    private String drawn(int columns) {
+    private String renderTimeline(int columns) {
         kv.env.put("COLUMNS", Integer.toString(columns));
-        all.sort(EventText.IN_TIME);
-        return String.join("\n", new TimelineDrawing(kv.console(), MAP, MAP.groups()).draw(all));
+        events.sort(EventFormatter.CHRONOLOGICAL_ORDER);
+        return String.join("\n", new TimelineRenderer(kv.console(), MAP, MAP.groups()).render(events));
     }
 
     @Test
-    void anElectionReadsFromItsCauseToTheNewLeader() {
-        happens(1, 0, "fault", 0, 0, "f1 isolate n1");
-        happens(2, 1, "fault", 0, 0, "f1 isolate n1");
-        happens(3, 205, "votes", 2, 0, "");
-        happens(2, 205, "silence", 1, 204, "");
-        happens(2, 205, "stands", 0, 0, "");
-        happens(2, 206, "leads", 0, 0, "");
-        happens(1, 300, "steps-down", 0, 0, "no-majority");
-        happens(1, 900, "healed", 0, 0, "f1 isolate n1 --seed 7");
-        happens(2, 900, "healed", 0, 0, "f1 isolate n1 --seed 7");
-        happens(2, 950, "fault", 0, 0, "f1 cut n1-n2");
-        assertThat(drawn(80)).isEqualTo("""
+    void electionIsShownInOrderFromFaultToNewLeader() {
+        addEvent(1, 0, "fault", 0, 0, "f1 isolate n1");
+        addEvent(2, 1, "fault", 0, 0, "f1 isolate n1");
+        addEvent(3, 205, "votes", 2, 0, "");
+        addEvent(2, 205, "silence", 1, 204, "");
+        addEvent(2, 205, "stands", 0, 0, "");
+        addEvent(2, 206, "leads", 0, 0, "");
+        addEvent(1, 300, "steps-down", 0, 0, "no-majority");
+        addEvent(1, 900, "healed", 0, 0, "f1 isolate n1 --seed 7");
+        addEvent(2, 900, "healed", 0, 0, "f1 isolate n1 --seed 7");
+        addEvent(2, 950, "fault", 0, 0, "f1 cut n1-n2");
+        assertThat(renderTimeline(80)).isEqualTo("""
                                       n1                    n2                    n3
                         12:00:00.000  fault f1: isolate n1
                         12:00:00.205                        got no heartbeat for
@@ -86,22 +86,22 @@ class TimelineTest {
     }
 
     @Test
-    void whereNodesHaveNoRoomBesideEachOtherEachLineNamesItsOwn() {
-        happens(2, 5, "silence", 1, 204, "");
-        happens(3, Duration.ofSeconds(1).toMillis(), "refuses", 2, 0, "");
-        assertThat(drawn(60))
+    void narrowTerminalShowsNodeNameOnEachLine() {
+        addEvent(2, 5, "silence", 1, 204, "");
+        addEvent(3, Duration.ofSeconds(1).toMillis(), "refuses", 2, 0, "");
+        assertThat(renderTimeline(60))
                 .isEqualTo("12:00:00.005  n2  got no heartbeat for 204 ms\n12:00:01.000  n3  refuses to vote for n2");
     }
 
     @Test
-    void aRemarkNamesItsNodeOnce() {
-        happens(2, 5, "remark", 0, 0, "n2 ended with exit code 1.");
-        assertThat(drawn(60)).isEqualTo("12:00:00.005  n2 ended with exit code 1.");
-        assertThat(drawn(80)).endsWith("\n12:00:00.005  n2 ended with exit code 1.");
+    void programWarningDoesNotRepeatNodeName() {
+        addEvent(2, 5, "remark", 0, 0, "n2 ended with exit code 1.");
+        assertThat(renderTimeline(60)).isEqualTo("12:00:00.005  n2 ended with exit code 1.");
+        assertThat(renderTimeline(80)).endsWith("\n12:00:00.005  n2 ended with exit code 1.");
     }
 
     @Test
-    void aNodeThatRemembersNothingIsNamed() throws IOException {
+    void olderNodeWithoutEventLogIsReported() throws IOException {
         try (FakeNode node = new FakeNode()) {
             kv.env.put("KVCTL_CLUSTER", node.address());
             assertThat(kv.run("timeline")).isZero();
@@ -113,7 +113,7 @@ class TimelineTest {
     }
 
     @Test
-    void whatACommandDidToANodeIsToldAlsoAfterItsEnd(@TempDir Path home) throws IOException {
+    void showsProcessStateChangesFromBeforeNodeRestart(@TempDir Path home) throws IOException {
         try (FakeNode node = new FakeNode()) {
             Topology topology = Topology.parse("t", """
                     cluster: fake
@@ -121,7 +121,7 @@ class TimelineTest {
                     groups: { g1: [solo] }
                     """.formatted(node.address().split(":")[1]));
             ClusterDir dir = ClusterDir.of(home, "fake");
-            dir.write(StoredTopology.endpoints(topology, 1));
+            dir.write(StoredTopology.toEndpoints(topology, 1));
             NodeRun run = new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, NOON_MS);
             dir.write("solo", run.with(NodeRun.State.KILLED, NOON_MS + 1).with(NodeRun.State.RUNNING, NOON_MS + 2));
             kv.env.put("KVCTL_HOME", home.toString());

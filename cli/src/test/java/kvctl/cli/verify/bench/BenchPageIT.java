@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import kvctl.cli.verify.check.Browser;
+import kvctl.cli.verify.check.ReportBrowser;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -14,40 +14,44 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 final class BenchPageIT {
     private static final long MS = 1_000_000;
-    private static final String ATTACK = "</script><script>document.documentElement.dataset.taken=1</script><img src=x"
-            + " onerror=\"document.documentElement.dataset.taken=2\">{{data}}\u0000'\"\\";
+    private static final String INJECTION_PAYLOAD =
+            "</script><script>document.documentElement.dataset.taken=1</script><img src=x"
+                    + " onerror=\"document.documentElement.dataset.taken=2\">{{data}}\u0000'\"\\";
 
     @TempDir
     Path directory;
 
     @Test
-    void drawsTheCurvesWithWhatHappenedAndHostileNamesStayText() throws Exception {
-        Statistics statistics = new Statistics(0);
-        TimeSeries course = new TimeSeries(0);
+    void rendersChartsWithIncidentsAndEscapesInjectedHtml() throws Exception {
+        BenchStatistics statistics = new BenchStatistics(0);
+        TimeSeries timeSeries = new TimeSeries(0);
         for (int ms = 0; ms < 12_000; ms += 2) {
             long toMs = ms >= 5_000 && ms < 6_200 ? 6_200 + ms % 40 : ms + 3 + ms % 7;
-            statistics.answered(Workload.Op.WRITE, true, ms * MS, toMs * MS);
-            course.ended(ms % 16, new TimeSeries.Wait(ms * MS, toMs * MS, ms < 5_000 ? "n1" : "n2", 1), true);
+            statistics.recordSuccess(Workload.OperationType.WRITE, true, ms * MS, toMs * MS);
+            timeSeries.recordRequest(
+                    ms % 16, new TimeSeries.RequestSample(ms * MS, toMs * MS, ms < 5_000 ? "n1" : "n2", 1), true);
         }
-        TimeSeries.Wait longest = course.longestWrite(shard -> true, 5_000 * MS, 6_200 * MS);
-        List<Incident> incidents = List.of(
-                new Incident(Incident.Kind.FAULT, "kill n1", 5_000 * MS, 12_000 * MS, longest),
-                new Incident(Incident.Kind.ELECTION, "leader of " + ATTACK, 6_200 * MS, 6_200 * MS, longest),
-                new Incident(Incident.Kind.MOVE, "shard 3: g1 → g2", 9_000 * MS, 9_000 * MS, null));
+        TimeSeries.RequestSample longest = timeSeries.findSlowestWrite(shard -> true, 5_000 * MS, 6_200 * MS);
+        List<BenchIncident> incidents = List.of(
+                new BenchIncident(BenchIncident.Kind.FAULT, "kill n1", 5_000 * MS, 12_000 * MS, longest),
+                new BenchIncident(
+                        BenchIncident.Kind.ELECTION, "leader of " + INJECTION_PAYLOAD, 6_200 * MS, 6_200 * MS, longest),
+                new BenchIncident(BenchIncident.Kind.MOVE, "shard 3: g1 → g2", 9_000 * MS, 9_000 * MS, null));
         Path page = directory.resolve("bench.html");
-        BenchPage bench = new BenchPage(List.of(ATTACK), statistics.figures(12_000 * MS), course, incidents);
-        Files.writeString(page, bench.text());
+        BenchPage bench =
+                new BenchPage(List.of(INJECTION_PAYLOAD), statistics.snapshot(12_000 * MS), timeSeries, incidents);
+        Files.writeString(page, bench.render());
 
-        try (Browser browser = new Browser(directory)) {
-            String drawn = browser.drawn(page);
+        try (ReportBrowser browser = new ReportBrowser(directory)) {
+            String html = browser.renderedHtml(page);
 
-            assertThat(drawn)
+            assertThat(html)
                     .contains("data-drawn=\"3 marks\"", "<svg", "Answers per second", "<td>kill n1", "<td>1.20 s")
                     .contains("&lt;/script&gt;", "{{data}}\\x00")
                     .doesNotContain("data-taken", "<img");
-            browser.picture(page, "bench-light", "light", 1440);
-            browser.picture(page, "bench-dark", "dark", 1440);
-            browser.picture(page, "bench-phone", "light", 400);
+            browser.saveScreenshot(page, "bench-light", "light", 1440);
+            browser.saveScreenshot(page, "bench-dark", "dark", 1440);
+            browser.saveScreenshot(page, "bench-phone", "light", 400);
         }
     }
 }

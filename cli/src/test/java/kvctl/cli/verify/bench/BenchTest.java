@@ -24,18 +24,18 @@ final class BenchTest {
     private SimulatedShell kvctl;
 
     @BeforeEach
-    void up(@TempDir Path home) {
+    void startCluster(@TempDir Path home) {
         kvctl = new SimulatedShell(3, 3, home);
     }
 
     @AfterEach
-    void down() {
+    void stopCluster() {
         kvctl.close();
     }
 
     @Test
-    void itMeasuresAndTellsWhatItDid() throws IOException {
-        JsonNode json = bench("--ops 500 --clients 8 --mix 40/60 --keys 50 --warmup 0");
+    void reportsCountsLatenciesAndSettings() throws IOException {
+        JsonNode json = runBench("--ops 500 --clients 8 --mix 40/60 --keys 50 --warmup 0");
 
         assertThat(json.get("schema").asText()).isEqualTo("kvctl/bench/1");
         assertThat(json.get("ops").asLong()).isEqualTo(500);
@@ -54,71 +54,73 @@ final class BenchTest {
         assertThat(json.get("longest_gap_ms").asLong())
                 .isBetween(0L, json.get("duration_ms").asLong() + 1);
         assertThat(json.get("clients").asLong()).isEqualTo(8);
-        assertThat(keys("bench:"))
+        assertThat(scanKeys("bench:"))
                 .isNotEmpty()
                 .hasSizeLessThanOrEqualTo(50)
                 .allMatch(key -> key.matches("bench:[0-9]{10}"));
     }
 
     @Test
-    void aWriteTakesAsLongAsTheWayToAFollowerAndBack() throws IOException {
+    void writeLatencyIsOneRoundTripToFollower() throws IOException {
         kvctl.run("delay all 20ms").succeeds();
 
-        JsonNode json = bench("--ops 50 --clients 1 --mix 0/100 --warmup 0");
+        JsonNode json = runBench("--ops 50 --clients 1 --mix 0/100 --warmup 0");
 
         assertThat(json.get("write_p50_us").asLong()).isBetween(40_000L, 45_000L);
     }
 
     @Test
-    void fillPutsEveryKeyOnce() throws IOException {
-        JsonNode json = bench("--fill --keys 3000 --prefix fill:");
+    void fillWritesEveryKeyOnce() throws IOException {
+        JsonNode json = runBench("--fill --keys 3000 --prefix fill:");
 
         assertThat(json.get("fill").asBoolean()).isTrue();
         assertThat(json.get("writes").asLong()).isEqualTo(3000);
         assertThat(json.get("reads").asLong()).isZero();
-        assertThat(keys("fill:")).hasSize(3000).contains("fill:00000000000", "fill:00000002999");
+        assertThat(scanKeys("fill:")).hasSize(3000).contains("fill:00000000000", "fill:00000002999");
     }
 
     @ParameterizedTest
     @CsvSource({"--fill --keys 4", "--ops 4 --warmup 0"})
-    void withoutAMajorityItFails(String options) {
+    void failsWithoutQuorum(String options) {
         kvctl.run("kill n1 n2");
 
         assertThat(kvctl.run("bench --timeout 3s " + options).code()).isIn(4, 5, 6);
     }
 
     @Test
-    void aTimeWithoutAMajorityIsAGapAndErrors() throws IOException {
+    void quorumLossIsReportedAsGapAndErrors() throws IOException {
         // Without the delay, one second of virtual time would contain many thousands of requests.
         kvctl.run("delay all 5ms").succeeds();
         kvctl.cluster().later(300, () -> kvctl.cluster().kill(List.of("n1", "n2")));
 
-        SimulatedShell.Ran ran = kvctl.run("bench --duration 5s --warmup 0 --clients 4 --timeout 1s -o json");
+        SimulatedShell.CommandResult result =
+                kvctl.run("bench --duration 5s --warmup 0 --clients 4 --timeout 1s -o json");
 
-        JsonNode json = new ObjectMapper().readTree(ran.succeeds().out());
+        JsonNode json = new ObjectMapper().readTree(result.succeeds().out());
         assertThat(json.get("errors").asLong() + json.get("unknown").asLong()).isPositive();
         assertThat(json.get("longest_gap_ms").asLong()).isBetween(4_600L, 4_800L);
-        assertThat(ran.err()).contains("failed: ");
+        assertThat(result.err()).contains("failed: ");
     }
 
     @ParameterizedTest
     @CsvSource({"D, reads", "E, scans", "F, rmws"})
-    void workloadsOfYcsbFindTheirKeys(String workload, String most) throws IOException {
-        JsonNode json = bench("--ycsb " + workload + " --ops 200 --keys 100 --warmup 0 --prefix ycsb:");
+    void ycsbWorkloadsReadOnlyExistingKeys(String workload, String mainOperation) throws IOException {
+        JsonNode json = runBench("--ycsb " + workload + " --ops 200 --keys 100 --warmup 0 --prefix ycsb:");
 
         assertThat(json.get("ycsb").asText()).isEqualTo(workload);
         assertThat(json.get("ops").asLong()).isEqualTo(200);
         assertThat(json.get("not_found").asLong()).isZero();
-        assertThat(json.get(most).asLong()).as("%s", json).isGreaterThan(60);
+        assertThat(json.get(mainOperation).asLong()).as("%s", json).isGreaterThan(60);
     }
 
-    private JsonNode bench(String options) throws IOException {
-        SimulatedShell.Ran ran = kvctl.run("bench -o json " + options).succeeds();
-        assertThat(ran.err()).isEmpty();
-        return new ObjectMapper().readTree(ran.out());
+    private JsonNode runBench(String options) throws IOException {
+        SimulatedShell.CommandResult result =
+                kvctl.run("bench -o json " + options).succeeds();
+        assertThat(result.err()).isEmpty();
+        return new ObjectMapper().readTree(result.out());
     }
 
-    private List<String> keys(String prefix) {
+    private List<String> scanKeys(String prefix) {
         return kvctl.run("scan --keys-only --no-header " + prefix)
                 .succeeds()
                 .out()

@@ -19,11 +19,11 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests {@code kvctl bench compare}: the metrics, their ratios, and the list of settings that differ between runs. */
 final class CompareCommandTest {
     /** A result as written by release 0.1.0, without the fields that were added later. */
-    private static final String OLD = "{\"schema\":\"kvctl/bench/1\",\"ops\":400,\"ops_per_s\":200,\"errors\":0,"
+    private static final String OLD_RESULT = "{\"schema\":\"kvctl/bench/1\",\"ops\":400,\"ops_per_s\":200,\"errors\":0,"
             + "\"p99_us\":1000,\"clients\":16,\"keys\":1000,\"prefix\":\"a\\\"\\u0041\",\"shards\":null,\"fill\":false,"
             + "\"read\":null}";
 
-    private static final String NEW = """
+    private static final String NEW_RESULT = """
             {
               "schema": "kvctl/bench/1", "ops": 500, "ops_per_s": 250, "errors": 0, "p99_us": 4250, "clients": 64,
               "keys": "random", "prefix": "a\\"A", "shards": null, "fill": false, "read": null,
@@ -38,14 +38,14 @@ final class CompareCommandTest {
     private final ByteArrayOutputStream err = new ByteArrayOutputStream();
 
     @BeforeEach
-    void write() throws IOException {
-        Files.writeString(dir.resolve("old.json"), OLD);
-        Files.writeString(dir.resolve("new.json"), NEW);
+    void writeResultFiles() throws IOException {
+        Files.writeString(dir.resolve("old.json"), OLD_RESULT);
+        Files.writeString(dir.resolve("new.json"), NEW_RESULT);
     }
 
     @Test
-    void figuresStandBesideEachOtherAndSettingsThatDifferBelow() {
-        assertThat(compare("-o", "table", "old.json", "new.json"))
+    void showsMetricsSideBySideAndDifferingSettingsBelow() {
+        assertThat(runCompare("-o", "table", "old.json", "new.json"))
                 .as(err.toString(UTF_8))
                 .isZero();
         assertThat(out.toString(UTF_8)).isEqualTo("""
@@ -63,8 +63,8 @@ final class CompareCommandTest {
     }
 
     @Test
-    void scriptsGetNumbersUnderNamesThatDoNotDependOnFiles() {
-        assertThat(compare("-o", "json", "old.json", "new.json", "old.json")).isZero();
+    void jsonFieldNamesDoNotDependOnFileNames() {
+        assertThat(runCompare("-o", "json", "old.json", "new.json", "old.json")).isZero();
         assertThat(out.toString(UTF_8))
                 .startsWith("{\"schema\":\"kvctl/bench-compare/1\",\"rows\":[{\"kind\":\"file\"")
                 .contains("{\"kind\":\"figure\",\"name\":\"p99_us\",\"run_1\":1000,\"run_2\":4250,\"ratio_2\":4.25,"
@@ -74,55 +74,55 @@ final class CompareCommandTest {
     }
 
     @Test
-    void whatIsTheSameIsSaid() throws IOException {
-        Files.write(dir.resolve("windows.json"), ("\ufeff" + OLD + "\r\n").getBytes(UTF_16LE));
-        assertThat(compare("-o", "table", "old.json", "windows.json"))
+    void reportsWhenSettingsAreIdentical() throws IOException {
+        Files.write(dir.resolve("windows.json"), ("\ufeff" + OLD_RESULT + "\r\n").getBytes(UTF_16LE));
+        assertThat(runCompare("-o", "table", "old.json", "windows.json"))
                 .as(err.toString(UTF_8))
                 .isZero();
         assertThat(out.toString(UTF_8)).endsWith("\nTheir settings are the same.\n");
     }
 
     @Test
-    void whatIsNoResultIsNamed() throws IOException {
+    void rejectsInvalidResultFilesWithSpecificErrors() throws IOException {
         Files.writeString(dir.resolve("empty"), "\n");
         Files.writeString(dir.resolve("table"), "OP  OPS\nall   3\n");
-        Files.writeString(dir.resolve("half"), OLD.substring(0, 90));
+        Files.writeString(dir.resolve("half"), OLD_RESULT.substring(0, 90));
         Files.writeString(dir.resolve("check"), "{\"schema\":\"kvctl/check/1\",\"rows\":[{}]}");
         Files.writeString(dir.resolve("error"), "{\"schema\":\"kvctl/error/1\",\"message\":\"No cluster.\"}");
-        Files.writeString(dir.resolve("two"), OLD + "\n" + OLD);
-        assertRefused("There is no file %s.", "missing");
-        assertRefused("Cannot read %s: it is a folder.", "");
-        assertRefused("%s is empty.", "empty");
-        assertRefused("%s is not a JSON result of 'bench'.", "table");
-        assertRefused("%s is not a JSON result of 'bench'.", "half");
-        assertRefused("%s is not a result of 'bench': it says 'kvctl/check/1'.", "check");
-        assertRefused("%s contains no result, but an error: No cluster.", "error");
-        assertRefused("%s contains more than one result.", "two");
+        Files.writeString(dir.resolve("two"), OLD_RESULT + "\n" + OLD_RESULT);
+        assertRejected("There is no file %s.", "missing");
+        assertRejected("Cannot read %s: it is a folder.", "");
+        assertRejected("%s is empty.", "empty");
+        assertRejected("%s is not a JSON result of 'bench'.", "table");
+        assertRejected("%s is not a JSON result of 'bench'.", "half");
+        assertRejected("%s is not a result of 'bench': it says 'kvctl/check/1'.", "check");
+        assertRejected("%s contains no result, but an error: No cluster.", "error");
+        assertRejected("%s contains more than one result.", "two");
         err.reset();
-        assertThat(compare("old.json")).isEqualTo(2);
+        assertThat(runCompare("old.json")).isEqualTo(2);
         assertThat(err.toString(UTF_8)).startsWith("'bench compare' needs two or more results.");
     }
 
-    private void assertRefused(String message, String file) {
+    private void assertRejected(String message, String file) {
         err.reset();
-        assertThat(compare("old.json", file)).isEqualTo(2);
+        assertThat(runCompare("old.json", file)).isEqualTo(2);
         assertThat(err.toString(UTF_8).lines().findFirst()).contains(message.formatted(dir.resolve(file)));
         assertThat(out.size()).isZero();
     }
 
-    private int compare(String... words) {
-        String[] all = new String[words.length + 2];
+    private int runCompare(String... args) {
+        String[] all = new String[args.length + 2];
         all[0] = "bench";
         all[1] = "compare";
-        for (int i = 0; i < words.length; i++) {
-            boolean isFile = i > 1 || !words[0].equals("-o");
-            all[i + 2] = isFile ? dir.resolve(words[i]).toString() : words[i];
+        for (int i = 0; i < args.length; i++) {
+            boolean isFile = i > 1 || !args[0].equals("-o");
+            all[i + 2] = isFile ? dir.resolve(args[i]).toString() : args[i];
         }
         Console console = new Console(
                 new ByteArrayInputStream(new byte[0]),
                 out,
                 err,
-                Console.Terminals.NONE,
+                Console.TtyFlags.NONE,
                 Map.of("KVCTL_HOME", dir.toString()));
         return Main.run(console, all);
     }

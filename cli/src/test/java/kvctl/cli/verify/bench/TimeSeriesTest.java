@@ -11,42 +11,45 @@ final class TimeSeriesTest {
     private static final long MS = 1_000_000;
 
     /** The start time is negative because a monotonic clock has an arbitrary origin. */
-    private static final long BEGIN = -50 * MS;
+    private static final long START_NS = -50 * MS;
 
-    private final TimeSeries course = new TimeSeries(BEGIN);
+    private final TimeSeries timeSeries = new TimeSeries(START_NS);
 
     @Test
-    void aPauseIsAHoleInTheAnswersAndAPeakInTheWaitsAtTheSamePlace() {
+    void stallShowsAsThroughputDipAndLatencySpikeInSameBuckets() {
         for (int ms = 0; ms < 1_000; ms += 10) {
             boolean paused = ms >= 300 && ms < 700;
-            write(1, ms, paused ? 700 : ms + 1, "n1", 1);
+            recordWrite(1, ms, paused ? 700 : ms + 1, "n1", 1);
         }
-        assertThat(course.stretches().stream().map(stretch -> stretch.answered))
+        assertThat(timeSeries.buckets().stream().map(bucket -> bucket.successCount))
                 .containsExactly(10L, 10L, 10L, 0L, 0L, 0L, 0L, 50L, 10L, 10L);
-        assertThat(course.stretches().stream().map(stretch -> stretch.latency.getMaxValue() / 100_000))
+        assertThat(timeSeries.buckets().stream().map(bucket -> bucket.latency.getMaxValue() / 100_000))
                 .containsExactly(0L, 0L, 0L, 4L, 3L, 2L, 1L, 0L, 0L, 0L);
     }
 
     @Test
-    void longRunsHaveLongerStretchesAndLoseNothing() {
+    void longRunsWidenBucketsWithoutLosingCounts() {
         for (int ms = 0; ms < 300_000; ms += 1_000) {
-            write(ms / 1_000 % 4, ms, ms + 5, "n1", 1);
+            recordWrite(ms / 1_000 % 4, ms, ms + 5, "n1", 1);
         }
-        course.ended(-1, new TimeSeries.Wait(at(299_000), at(299_500), null, 0), false);
-        assertThat(course.stretchNs()).isEqualTo(800 * MS);
-        assertThat(course.stretches()).hasSizeLessThanOrEqualTo(TimeSeries.STRETCHES_MAX);
-        assertThat(course.stretches().stream()
-                        .mapToLong(stretch -> stretch.answered)
+        timeSeries.recordRequest(
+                -1, new TimeSeries.RequestSample(timeAtMs(299_000), timeAtMs(299_500), null, 0), false);
+        assertThat(timeSeries.bucketNs()).isEqualTo(800 * MS);
+        assertThat(timeSeries.buckets()).hasSizeLessThanOrEqualTo(TimeSeries.MAX_BUCKETS);
+        assertThat(timeSeries.buckets().stream()
+                        .mapToLong(bucket -> bucket.successCount)
                         .sum())
                 .isEqualTo(300);
-        assertThat(course.stretches().stream()
-                        .mapToLong(stretch -> stretch.failed)
+        assertThat(timeSeries.buckets().stream()
+                        .mapToLong(bucket -> bucket.failureCount)
                         .sum())
                 .isEqualTo(1);
-        assertThat(course.longestWrite(shard -> shard == 3, at(0), at(300_000)).ns())
+        assertThat(timeSeries
+                        .findSlowestWrite(shard -> shard == 3, timeAtMs(0), timeAtMs(300_000))
+                        .latencyNs())
                 .isEqualTo(5 * MS);
-        course.smooth();
-        assertThat(course.stretches()).hasSizeBetween(40, 80);
+        timeSeries.mergeSparseBuckets();
+        assertThat(timeSeries.buckets()).hasSizeBetween(40, 80);
     }
 
     /**
@@ -54,56 +57,63 @@ final class TimeSeriesTest {
      * long writes were delayed.
      */
     @Test
-    void anElectionIsWhereTheNewLeaderAnswersFirst() {
-        write(1, 100, 105, "n1", 1);
-        write(2, 100, 900, "n3", 2); // This write goes to a different group.
-        write(1, 200, 1_000, "n2", 1);
-        write(1, 1_300, 1_305, "n2", 1);
+    void electionIsDatedByNewLeadersFirstResponse() {
+        recordWrite(1, 100, 105, "n1", 1);
+        recordWrite(2, 100, 900, "n3", 2); // This write goes to a different group.
+        recordWrite(1, 200, 1_000, "n2", 1);
+        recordWrite(1, 1_300, 1_305, "n2", 1);
         Timeline timeline = new Timeline(
-                at(0),
-                at(2_000),
+                timeAtMs(0),
+                timeAtMs(2_000),
                 List.of(
-                        new Timeline.Trouble("kill n1", at(150), at(2_000)),
-                        new Timeline.Trouble("heal", at(1_900), at(2_000))),
+                        new Timeline.FaultInterval("kill n1", timeAtMs(150), timeAtMs(2_000)),
+                        new Timeline.FaultInterval("heal", timeAtMs(1_900), timeAtMs(2_000))),
                 List.of(
-                        new Timeline.Lead("g1", "n1", 1, at(0), at(1_200)),
-                        new Timeline.Lead("g1", "n2", 2, at(1_200), at(2_000))),
-                List.of(new Timeline.Owner(1, "g1", at(0), at(2_000)), new Timeline.Owner(2, "g2", at(0), at(2_000))));
+                        new Timeline.LeaderInterval("g1", "n1", 1, timeAtMs(0), timeAtMs(1_200)),
+                        new Timeline.LeaderInterval("g1", "n2", 2, timeAtMs(1_200), timeAtMs(2_000))),
+                List.of(
+                        new Timeline.OwnerInterval(1, "g1", timeAtMs(0), timeAtMs(2_000)),
+                        new Timeline.OwnerInterval(2, "g2", timeAtMs(0), timeAtMs(2_000))));
 
-        List<Incident> incidents = Incident.of(timeline, course);
+        List<BenchIncident> incidents = BenchIncident.fromTimeline(timeline, timeSeries);
 
-        assertThat(incidents.stream().map(Incident::text)).containsExactly("kill n1", "leader of g1: n1 → n2, term 2");
-        assertThat(incidents.stream().map(Incident::fromNs)).containsExactly(at(150), at(1_000));
-        assertThat(incidents.stream().map(incident -> incident.write().ns())).containsExactly(800 * MS, 800 * MS);
+        assertThat(incidents.stream().map(BenchIncident::text))
+                .containsExactly("kill n1", "leader of g1: n1 → n2, term 2");
+        assertThat(incidents.stream().map(BenchIncident::fromNs)).containsExactly(timeAtMs(150), timeAtMs(1_000));
+        assertThat(incidents.stream().map(incident -> incident.slowestWrite().latencyNs()))
+                .containsExactly(800 * MS, 800 * MS);
     }
 
     @Test
-    void aMoveIsWhereTheNewGroupAnswersFirst() {
-        write(5, 100, 102, "n1", 1);
-        write(5, 200, 260, "n1", 2); // The same node leads both groups.
-        write(6, 200, 900, "n1", 1);
-        write(5, 300, 301, "n1", 2);
+    void migrationIsDatedByNewOwnersFirstResponse() {
+        recordWrite(5, 100, 102, "n1", 1);
+        recordWrite(5, 200, 260, "n1", 2); // The same node leads both groups.
+        recordWrite(6, 200, 900, "n1", 1);
+        recordWrite(5, 300, 301, "n1", 2);
         Timeline timeline = new Timeline(
-                at(0),
-                at(1_000),
+                timeAtMs(0),
+                timeAtMs(1_000),
                 List.of(),
                 List.of(),
-                List.of(new Timeline.Owner(5, "g1", at(0), at(500)), new Timeline.Owner(5, "g2", at(500), at(1_000))));
+                List.of(
+                        new Timeline.OwnerInterval(5, "g1", timeAtMs(0), timeAtMs(500)),
+                        new Timeline.OwnerInterval(5, "g2", timeAtMs(500), timeAtMs(1_000))));
 
-        assertThat(Incident.of(timeline, course))
-                .containsExactly(new Incident(
-                        Incident.Kind.MOVE,
+        assertThat(BenchIncident.fromTimeline(timeline, timeSeries))
+                .containsExactly(new BenchIncident(
+                        BenchIncident.Kind.MOVE,
                         "shard 5: g1 → g2",
-                        at(260),
-                        at(260),
-                        new TimeSeries.Wait(at(200), at(260), "n1", 2)));
+                        timeAtMs(260),
+                        timeAtMs(260),
+                        new TimeSeries.RequestSample(timeAtMs(200), timeAtMs(260), "n1", 2)));
     }
 
-    private void write(int shard, long fromMs, long toMs, String node, int group) {
-        course.ended(shard, new TimeSeries.Wait(at(fromMs), at(toMs), node, group), true);
+    private void recordWrite(int shard, long fromMs, long toMs, String node, int group) {
+        timeSeries.recordRequest(
+                shard, new TimeSeries.RequestSample(timeAtMs(fromMs), timeAtMs(toMs), node, group), true);
     }
 
-    private static long at(long ms) {
-        return BEGIN + ms * MS;
+    private static long timeAtMs(long ms) {
+        return START_NS + ms * MS;
     }
 }

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests {@code check FILE} on histories recorded by other tools. These tests need no cluster. */
 final class CheckFileTest {
-    private static final String FROM_ZERO = """
+    private static final String HISTORY_STARTING_AT_ZERO = """
             0\tinvoke\tread\tnil
             0\tok\tread\t0
             0\tinvoke\tcas\t[0 1]
@@ -27,12 +27,12 @@ final class CheckFileTest {
     Path dir;
 
     @BeforeEach
-    void home() {
+    void setHomeDirectory() {
         kv.env.put("KVCTL_HOME", dir.resolve("home").toString());
     }
 
     @Test
-    void aHistoryComesFromStandardInputInAnyEncoding() {
+    void readsUtf8AndUtf16HistoryFromStdin() {
         String text = "0\tinvoke\twrite\tM\u00fcnchen\r\n0\tok\twrite\tM\u00fcnchen\r\n";
         for (String each : new String[] {text, "\ufeff" + text}) {
             kv.in = each.getBytes(StandardCharsets.UTF_8);
@@ -50,8 +50,8 @@ final class CheckFileTest {
     }
 
     @Test
-    void whatWasThereAtFirstIsAskedForWhereTheVerdictDependsOnIt() {
-        kv.input(FROM_ZERO);
+    void asksForInitialValueWhenVerdictDependsOnIt() {
+        kv.setInput(HISTORY_STARTING_AT_ZERO);
         assertThat(kv.run("check", "-")).isEqualTo(12);
         assertThat(kv.out()).contains("\nunknown\t").contains("--initial 0").contains("--initial nil");
         assertThat(kv.run("check", "-", "--initial", "0")).isZero();
@@ -59,17 +59,17 @@ final class CheckFileTest {
     }
 
     @Test
-    void onATerminalTheReasonStandsBelowTheTable() {
-        kv.onTerminal();
-        kv.input(FROM_ZERO);
+    void printsReasonBelowTableOnTerminal() {
+        kv.simulateTerminal();
+        kv.setInput(HISTORY_STARTING_AT_ZERO);
         assertThat(kv.run("check", "-", "--initial", "nil")).isEqualTo(11);
         assertThat(kv.out().lines().toList()).hasSize(3).last().asString().contains("fit in no order");
         assertThat(kv.out().lines().limit(2)).allMatch(line -> line.length() <= 80);
     }
 
     @Test
-    void whatIsNotUnderstoodIsRefusedInOneLine() {
-        kv.input("{:process 0, :type :invoke, :f :txn, :value [[:append 5 1]]}");
+    void rejectsUnsupportedOperationWithOneLineError() {
+        kv.setInput("{:process 0, :type :invoke, :f :txn, :value [[:append 5 1]]}");
         assertThat(kv.run("check", "-")).isEqualTo(2);
         assertThat(kv.err())
                 .isEqualTo("standard input: line 1, column 1: :f :txn is not one of :read, :write, :cas, :append, "
@@ -81,28 +81,28 @@ final class CheckFileTest {
      * one.
      */
     @Test
-    void noVerdictRestsOnACharacterThatAProgramPutThere() {
+    void rejectsCurlyQuotesAndInvisibleCharacters() {
         String written = "{:process 0 :type :invoke :f :write :value [\"k\" \"1\"]}\n"
                 + "{:process 0 :type :ok :f :write :value [\"k\" \"1\"]}\n";
         String read =
                 "{:process 1 :type :invoke :f :read :value [K nil]}\n{:process 1 :type :ok :f :read :value [K nil]}\n";
-        kv.input(written + read.replace("K", "\"k\""));
+        kv.setInput(written + read.replace("K", "\"k\""));
         assertThat(kv.run("check", "-")).isEqualTo(11);
-        kv.input(written + read.replace("K", "\u201ck\u201d"));
+        kv.setInput(written + read.replace("K", "\u201ck\u201d"));
         assertThat(kv.run("check", "-")).isEqualTo(2);
         assertThat(kv.err())
                 .isEqualTo(
                         "standard input: line 3, column 44: \u201c (U+201C) has no meaning here: type \" instead, or "
                                 + "put the whole value between two \" if it is part of the value\n");
-        kv.input("0\tinvoke\twrite\t1\n0\tok\twrite\t1\n0\tinvoke\tread\tnil\n0\tok\tread\t1\u200b\n");
+        kv.setInput("0\tinvoke\twrite\t1\n0\tok\twrite\t1\n0\tinvoke\tread\tnil\n0\tok\tread\t1\u200b\n");
         assertThat(kv.run("check", "-")).isEqualTo(2);
         assertThat(kv.err())
                 .startsWith("standard input: line 4, column 12: U+200B (zero width space) has no meaning here");
     }
 
     @Test
-    void theReportIsNamedAndHasNoEmptySection() throws Exception {
-        kv.input(FROM_ZERO);
+    void printsReportPathAndOmitsEmptySections() throws Exception {
+        kv.setInput(HISTORY_STARTING_AT_ZERO);
         Path report = dir.resolve("report.html");
         assertThat(kv.run("check", "-", "--initial", "0", "--report", report.toString()))
                 .isZero();
@@ -112,7 +112,7 @@ final class CheckFileTest {
     }
 
     @Test
-    void aFolderThatIsMissingIsFoundBeforeTheWork() {
+    void detectsMissingOutputDirectoryBeforeRunning() {
         Path report = dir.resolve("none/report.html");
         assertThat(kv.run("check", "run", "--for", "1s", "--report", report.toString()))
                 .isEqualTo(2);
@@ -123,8 +123,8 @@ final class CheckFileTest {
     }
 
     @Test
-    void theVerdictIsToldAlsoIfTheReportCannotBeWritten() {
-        kv.input(FROM_ZERO);
+    void printsVerdictEvenIfReportCannotBeWritten() {
+        kv.setInput(HISTORY_STARTING_AT_ZERO);
         assertThat(kv.run("check", "-", "--initial", "0", "--report", "/dev/full"))
                 .isEqualTo(13);
         assertThat(kv.out()).contains("\nok\t2\t");
@@ -132,7 +132,7 @@ final class CheckFileTest {
     }
 
     @Test
-    void severalFilesAreOneHistoryAndWhatIsWrongInOneIsToldOfIt() throws Exception {
+    void mergesSeveralFilesAndNamesTheFileWithAnError() throws Exception {
         Path reader = dir.resolve("reader.csv");
         Path writer = dir.resolve("writer.csv");
         Files.writeString(reader, "time,process,type,f,value\n30,0,invoke,read,\n40,0,ok,read,1\n");
@@ -151,15 +151,15 @@ final class CheckFileTest {
     }
 
     @Test
-    void whatIsNoTextIsNamed() throws Exception {
+    void rejectsDirectoryAndCompressedFileWithClearErrors() throws Exception {
         assertThat(kv.run("check", dir.toString())).isEqualTo(2);
         assertThat(kv.err()).isEqualTo("Cannot read " + dir + ": it is a folder.\n");
-        Path packed = dir.resolve("history.edn.gz");
-        try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(packed))) {
-            out.write(FROM_ZERO.getBytes(StandardCharsets.UTF_8));
+        Path compressed = dir.resolve("history.edn.gz");
+        try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(compressed))) {
+            out.write(HISTORY_STARTING_AT_ZERO.getBytes(StandardCharsets.UTF_8));
         }
-        assertThat(kv.run("check", packed.toString())).isEqualTo(2);
+        assertThat(kv.run("check", compressed.toString())).isEqualTo(2);
         assertThat(kv.err())
-                .isEqualTo(packed + ": line 1, column 1: this file is compressed: unpack it first, with gunzip\n");
+                .isEqualTo(compressed + ": line 1, column 1: this file is compressed: unpack it first, with gunzip\n");
     }
 }

@@ -22,11 +22,11 @@ final class ReportPageIT {
     @TempDir
     static Path directory;
 
-    private static Browser browser;
+    private static ReportBrowser browser;
 
     @BeforeAll
-    static void findBrowser() throws Exception {
-        browser = new Browser(directory);
+    static void startBrowser() throws Exception {
+        browser = new ReportBrowser(directory);
     }
 
     @AfterAll
@@ -37,35 +37,36 @@ final class ReportPageIT {
     }
 
     @Test
-    void drawsAViolationAndTheRunAroundIt() throws Exception {
-        ReportSamples run = ReportSamples.run(true, 60, 30_000);
+    void rendersViolationAndSurroundingTimeline() throws Exception {
+        SampleCheckRun run = SampleCheckRun.generate(true, 60, 30_000);
         Path page = directory.resolve("violated.html");
         ReportPage.write(page, run.verdict(), run.history(), run.timeline(), "kvctl check, seed 42");
 
-        String drawn = browser.drawn(page);
+        String html = browser.renderedHtml(page);
 
-        assertThat(drawn).containsPattern("data-drawn=\"\\d\\d keys, \\d{3,} marks, 4 in the window\"");
-        assertThat(drawn).contains("<svg", "✗ impossible here: the key holds", "two leaders of g1 at once");
-        browser.picture(page, "violated-light", "light", 1440);
-        browser.picture(page, "violated-dark", "dark", 1440);
+        assertThat(html).containsPattern("data-drawn=\"\\d\\d keys, \\d{3,} marks, 4 in the window\"");
+        assertThat(html).contains("<svg", "✗ impossible here: the key holds", "two leaders of g1 at once");
+        browser.saveScreenshot(page, "violated-light", "light", 1440);
+        browser.saveScreenshot(page, "violated-dark", "dark", 1440);
     }
 
     @Test
-    void drawsWhatThereIsOfAForeignOrEmptyHistory() throws Exception {
-        ReportSamples run = ReportSamples.run(false, 60, 30_000);
+    void rendersImportedAndEmptyHistoriesWithoutTimeline() throws Exception {
+        SampleCheckRun run = SampleCheckRun.generate(false, 60, 30_000);
         Path page = directory.resolve("ok.html");
         ReportPage.write(page, run.verdict(), run.history(), null, "another's");
-        History nothing = new History(List.of());
+        History emptyHistory = new History(List.of());
         Path empty = directory.resolve("empty.html");
-        ReportPage.write(empty, Linearizability.check(nothing), nothing, null, "nothing");
+        ReportPage.write(empty, Linearizability.check(emptyHistory), emptyHistory, null, "nothing");
 
-        assertThat(browser.drawn(page)).containsPattern("data-drawn=\"\\d\\d keys, \\d{3,} marks, 0 in the window\"");
-        assertThat(browser.drawn(empty)).contains("data-drawn=\"0 keys, ");
-        browser.picture(page, "ok-light", "light", 1440);
+        assertThat(browser.renderedHtml(page))
+                .containsPattern("data-drawn=\"\\d\\d keys, \\d{3,} marks, 0 in the window\"");
+        assertThat(browser.renderedHtml(empty)).contains("data-drawn=\"0 keys, ");
+        browser.saveScreenshot(page, "ok-light", "light", 1440);
     }
 
     @Test
-    void hostileKeysAndValuesStayText() throws Exception {
+    void escapesScriptInjectionInKeysAndValues() throws Exception {
         String attack = "</script><script>document.documentElement.dataset.taken=1</script><img src=x"
                 + " onerror=\"document.documentElement.dataset.taken=2\">\u0000\u0007'\"\\";
         History history = new History(List.of(
@@ -74,22 +75,22 @@ final class ReportPageIT {
         Timeline timeline = new Timeline(
                 0,
                 5_000,
-                List.of(new Timeline.Trouble(attack, 500, 4_500)),
-                List.of(new Timeline.Lead(attack, attack, 1, 0, 5_000)),
+                List.of(new Timeline.FaultInterval(attack, 500, 4_500)),
+                List.of(new Timeline.LeaderInterval(attack, attack, 1, 0, 5_000)),
                 List.of());
         Path page = directory.resolve("hostile.html");
         ReportPage.write(page, Linearizability.check(history), history, timeline, attack);
 
-        assertThat(browser.drawn(page)).contains("data-drawn=\"1 keys, ").doesNotContain("data-taken");
+        assertThat(browser.renderedHtml(page)).contains("data-drawn=\"1 keys, ").doesNotContain("data-taken");
     }
 
     @Test
-    void opensAsMuchAsAPageMayHold() throws Exception {
-        ReportSamples run = ReportSamples.run(true, 4_000, 400);
+    void rendersReportOfMaximumSize() throws Exception {
+        SampleCheckRun run = SampleCheckRun.generate(true, 4_000, 400);
         List<Operation> operations = new ArrayList<>(run.history().operations());
         Path page = directory.resolve("much.html");
         ReportPage.write(page, run.verdict(), new History(operations), run.timeline(), "much");
 
-        assertThat(browser.drawn(page)).contains("marks, 4 in the window\"");
+        assertThat(browser.renderedHtml(page)).contains("marks, 4 in the window\"");
     }
 }

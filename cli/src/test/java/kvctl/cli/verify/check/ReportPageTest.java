@@ -14,23 +14,24 @@ import kvctl.check.History;
 import kvctl.check.Linearizability;
 import kvctl.check.Operation;
 import kvctl.check.Verdict;
-import kvctl.cli.core.output.PageText;
+import kvctl.cli.core.output.HtmlText;
 import kvctl.cli.verify.workload.Timeline;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the content of the HTML check report. {@link ReportPageIT} tests how it renders in a browser. */
 final class ReportPageTest {
-    private static final String HOSTILE = "</script><script>document.title='{{data}}$1'</script>\u0000\u2028\"'\\<!--";
+    private static final String INJECTION_PAYLOAD =
+            "</script><script>document.title='{{data}}$1'</script>\u0000\u2028\"'\\<!--";
 
     @Test
-    void saysTheEssentialsWithoutScript() throws Exception {
-        ReportSamples run = ReportSamples.run(true, 20, 30_000);
+    void showsVerdictAndFailingWindowWithoutJavaScript() throws Exception {
+        SampleCheckRun run = SampleCheckRun.generate(true, 20, 30_000);
 
-        String page = ReportPage.page(run.verdict(), run.history(), run.timeline(), "seed 42");
+        String page = ReportPage.render(run.verdict(), run.history(), run.timeline(), "seed 42");
 
-        String still = page.substring(0, page.indexOf("<script"));
-        assertThat(still)
+        String staticHtml = page.substring(0, page.indexOf("<script"));
+        assertThat(staticHtml)
                 .contains("<h1>seed 42</h1>", "✗ not linearizable", "the later version was written before")
                 .contains("4 operations on <code>account:7</code> from 11.400000 s on, 13.000 ms long")
                 .contains("<td>cas v127 &quot;balance=900&quot;<td>done, v128")
@@ -40,75 +41,79 @@ final class ReportPageTest {
     }
 
     @Test
-    void nothingThatWasRecordedEndsItsElement() throws Exception {
+    void escapesRecordedTextSoItCannotCloseHtmlElements() throws Exception {
         List<Operation> operations = List.of(
-                Call.put(1, HOSTILE, HOSTILE, 10).written(20, 1),
-                Call.casValue(2, HOSTILE, HOSTILE, HOSTILE, 12).unknown(),
-                Call.get(3, HOSTILE, 30).read(40, HOSTILE + "?", 2));
+                Call.put(1, INJECTION_PAYLOAD, INJECTION_PAYLOAD, 10).written(20, 1),
+                Call.casValue(2, INJECTION_PAYLOAD, INJECTION_PAYLOAD, INJECTION_PAYLOAD, 12)
+                        .unknown(),
+                Call.get(3, INJECTION_PAYLOAD, 30).read(40, INJECTION_PAYLOAD + "?", 2));
         History history = new History(operations);
         Timeline timeline = new Timeline(
                 0,
                 50,
-                List.of(new Timeline.Trouble(HOSTILE, 5, 45)),
-                List.of(new Timeline.Lead(HOSTILE, HOSTILE, 1, 0, 50)),
-                List.of(new Timeline.Owner(1, HOSTILE, 0, 25), new Timeline.Owner(1, HOSTILE + 2, 25, 50)));
+                List.of(new Timeline.FaultInterval(INJECTION_PAYLOAD, 5, 45)),
+                List.of(new Timeline.LeaderInterval(INJECTION_PAYLOAD, INJECTION_PAYLOAD, 1, 0, 50)),
+                List.of(
+                        new Timeline.OwnerInterval(1, INJECTION_PAYLOAD, 0, 25),
+                        new Timeline.OwnerInterval(1, INJECTION_PAYLOAD + 2, 25, 50)));
 
-        String page = ReportPage.page(Linearizability.check(history), history, timeline, HOSTILE);
+        String page = ReportPage.render(Linearizability.check(history), history, timeline, INJECTION_PAYLOAD);
 
         assertThat(page).contains("not linearizable", "\\u003c/script\\u003e");
         assertThat(page.split("<script", -1)).as("the page's own two").hasSize(3);
         assertThat(page.split("</script", -1)).hasSize(3);
         assertThat(page).doesNotContain("<!--").doesNotContain("\u0000").doesNotContain("\u2028");
-        assertThat(data(page)).doesNotContain("<", ">", "&").matches("[ -~]*");
+        assertThat(extractJsonData(page)).doesNotContain("<", ">", "&").matches("[ -~]*");
     }
 
     @Test
-    void everyPlaceIsFilledOnce() throws Exception {
+    void doesNotExpandPlaceholdersInsideSubstitutedText() throws Exception {
         History history = new History(List.of(Call.put(1, "k", "{{left}}", 10).written(20, 1)));
 
-        String page = ReportPage.page(Linearizability.check(history), history, null, "{{data}}");
+        String page = ReportPage.render(Linearizability.check(history), history, null, "{{data}}");
 
         assertThat(page).contains("<h1>{{data}}</h1>").contains("\"{{left}}\"");
     }
 
     @Test
-    void isNoLongerThanItMayBeAndKeepsTheViolatedKeyWhole() throws Exception {
-        ReportSamples run = ReportSamples.run(true, 4_000, 400);
+    void staysWithinSizeLimitAndKeepsAllOperationsOfViolatedKey() throws Exception {
+        SampleCheckRun run = SampleCheckRun.generate(true, 4_000, 400);
         Path file = Files.createTempFile(directory, "report", ".html");
 
         ReportPage.write(file, run.verdict(), run.history(), run.timeline(), "much");
 
         assertThat(run.history().operations()).hasSizeGreaterThan(100_000);
-        assertThat(Files.size(file)).isBetween(2_500_000L, (long) ReportPage.BYTES_MAX);
+        assertThat(Files.size(file)).isBetween(2_500_000L, (long) ReportPage.MAX_BYTES);
         String page = Files.readString(file, UTF_8);
         for (Operation op : run.history().of("account:7")) {
-            assertThat(data(page)).contains("," + (op.startNs() - run.timeline().startNs()) + ",");
+            assertThat(extractJsonData(page))
+                    .contains("," + (op.startNs() - run.timeline().startNs()) + ",");
         }
         assertThat(page).contains("other keys").doesNotContain("on the key itself");
     }
 
     @Test
-    void neitherAHugeKeyNorATimelineWithoutEndMakeItLonger() throws Exception {
+    void truncatesHugeKeyHistoryAndTimelineToSizeLimit() throws Exception {
         List<Operation> operations = new ArrayList<>();
         for (int i = 0; i < 100_000; i++) {
             operations.add(Call.put(1, "k", "<".repeat(i % 500), i * 1_000_000L).written(i * 1_000_000L + 5, i + 1));
         }
         operations.add(Call.get(2, "k", 99_000_000_000L).read(99_000_000_001L, "nobody wrote this", 98_000));
         History history = new History(operations);
-        Timeline.Trouble fault = new Timeline.Trouble("\u00ff<".repeat(500), 0, 1);
+        Timeline.FaultInterval fault = new Timeline.FaultInterval("\u00ff<".repeat(500), 0, 1);
         Timeline timeline = new Timeline(0, 1, Collections.nCopies(50_000, fault), List.of(), List.of());
 
-        Verdict verdict = violated("k", operations);
-        String page = ReportPage.page(verdict, history, timeline, "");
+        Verdict verdict = violationVerdict("k", operations);
+        String page = ReportPage.render(verdict, history, timeline, "");
 
-        assertThat(page.getBytes(UTF_8)).hasSizeLessThan(ReportPage.BYTES_MAX);
+        assertThat(page.getBytes(UTF_8)).hasSizeLessThan(ReportPage.MAX_BYTES);
         assertThat(page).contains("operations on the key itself", "nearest to the failing window are here");
         assertThat(page).contains("Of 50,000 faults only the first");
-        assertThat(data(page)).contains("nobody wrote this");
+        assertThat(extractJsonData(page)).contains("nobody wrote this");
     }
 
     @Test
-    void aKeyThatDoesNotFitAnyMoreIsLeftOut() throws Exception {
+    void omitsKeysThatExceedSizeLimit() throws Exception {
         List<Operation> operations = new ArrayList<>();
         for (int i = 0; i < 30_000; i++) {
             String key = "key " + i % 12;
@@ -116,62 +121,62 @@ final class ReportPageTest {
         }
 
         History history = new History(operations);
-        String page = ReportPage.page(Linearizability.check(history), history, null, "");
+        String page = ReportPage.render(Linearizability.check(history), history, null, "");
 
-        assertThat(page.getBytes(UTF_8)).hasSizeBetween(2_000_000, ReportPage.BYTES_MAX);
+        assertThat(page.getBytes(UTF_8)).hasSizeBetween(2_000_000, ReportPage.MAX_BYTES);
         assertThat(page).contains("Of 12 keys 1 are here");
     }
 
     @Test
-    void ofOneKeyThatIsFineAndTooMuchItHasASample() throws Exception {
+    void samplesOperationsOfSingleOversizedKey() throws Exception {
         List<Operation> operations = new ArrayList<>();
         for (int i = 0; i < 100_000; i++) {
             operations.add(Call.put(1, "k", "value " + i, i * 1_000L).written(i * 1_000L + 5, i + 1));
         }
         History history = new History(operations);
 
-        String page = ReportPage.page(Linearizability.check(history), history, null, "");
+        String page = ReportPage.render(Linearizability.check(history), history, null, "");
 
-        assertThat(page.getBytes(UTF_8)).hasSizeBetween(1_500_000, ReportPage.BYTES_MAX);
+        assertThat(page.getBytes(UTF_8)).hasSizeBetween(1_500_000, ReportPage.MAX_BYTES);
         assertThat(page)
                 .contains("✓ linearizable")
                 .containsPattern("Of 100,000 operations on &#39;k&#39; one in \\d is here");
     }
 
     @Test
-    void anEmptyHistoryIsAPageToo() throws Exception {
+    void rendersEmptyHistory() throws Exception {
         History history = new History(List.of());
 
-        String page = ReportPage.page(Linearizability.check(history), history, null, "nothing");
+        String page = ReportPage.render(Linearizability.check(history), history, null, "nothing");
 
         assertThat(page)
                 .contains("✓ linearizable", "This history has no timeline")
                 .doesNotContain("id=\"failing\"");
-        assertThat(data(page)).contains("\"keys\":[]");
+        assertThat(extractJsonData(page)).contains("\"keys\":[]");
     }
 
     @Test
-    void anAnswerThatReachesOverTheEdgeIsSaidToBeUnused() {
+    void marksResultOutsideFailingWindowAsIgnored() {
         Call edge = Call.put(1, "k", "a", 10);
         Operation stuck = Call.get(2, "k", 30).read(40, "b", 2);
         List<Operation> window = List.of(edge.written(20, 7), stuck);
         Verdict verdict = new Verdict(
-                Verdict.Kind.VIOLATED, "k", "why", List.of(edge.unknown(), stuck), window, true, counts(), false);
+                Verdict.Kind.VIOLATED, "k", "why", List.of(edge.unknown(), stuck), window, true, sampleCounts(), false);
 
-        ReportWindow.Row first = ReportWindow.of(verdict).rows().get(0);
+        FailingWindow.Row first = FailingWindow.of(verdict).rows().get(0);
 
-        assertThat(first.unused()).isTrue();
+        assertThat(first.resultIgnored()).isTrue();
         assertThat(first.operation().version()).isEqualTo(7);
-        assertThat(first.holds()).isEqualTo("\"a\"");
+        assertThat(first.keyState()).isEqualTo("\"a\"");
     }
 
     @Test
-    void showsBytesAsPeopleReadThem() {
-        assertThat(PageText.shown(new String("grün".getBytes(UTF_8), ISO_8859_1), 100))
+    void decodesEscapesAndAbbreviatesDisplayedValues() {
+        assertThat(HtmlText.formatValue(new String("grün".getBytes(UTF_8), ISO_8859_1), 100))
                 .isEqualTo("grün");
-        assertThat(PageText.shown("\u00ff\n\u0001", 100)).isEqualTo("ÿ\\n\\x01");
-        assertThat(PageText.shown("a\u202eb\ud800", 100)).isEqualTo("a\\u{202e}b\\u{d800}");
-        assertThat(PageText.shown("x".repeat(1_000) + "end", 100))
+        assertThat(HtmlText.formatValue("\u00ff\n\u0001", 100)).isEqualTo("ÿ\\n\\x01");
+        assertThat(HtmlText.formatValue("a\u202eb\ud800", 100)).isEqualTo("a\\u{202e}b\\u{d800}");
+        assertThat(HtmlText.formatValue("x".repeat(1_000) + "end", 100))
                 .hasSizeLessThan(105)
                 .contains("…[1,003 characters in all]…")
                 .endsWith("end");
@@ -180,17 +185,17 @@ final class ReportPageTest {
     @TempDir
     static Path directory;
 
-    private static Verdict violated(String key, List<Operation> operations) {
+    private static Verdict violationVerdict(String key, List<Operation> operations) {
         Operation last = operations.get(operations.size() - 1);
-        return new Verdict(Verdict.Kind.VIOLATED, key, "bad", operations, List.of(last), false, counts(), false);
+        return new Verdict(Verdict.Kind.VIOLATED, key, "bad", operations, List.of(last), false, sampleCounts(), false);
     }
 
-    private static Verdict.Counts counts() {
+    private static Verdict.Counts sampleCounts() {
         return new Verdict.Counts(1, 1, 0, 0, 1, 0, 1, 0);
     }
 
-    private static String data(String page) {
-        int begin = page.indexOf("id=\"data\">") + 10;
-        return page.substring(begin, page.indexOf("</script>", begin));
+    private static String extractJsonData(String page) {
+        int start = page.indexOf("id=\"data\">") + 10;
+        return page.substring(start, page.indexOf("</script>", start));
     }
 }

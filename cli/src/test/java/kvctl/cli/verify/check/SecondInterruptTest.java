@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import java.util.List;
 import java.util.Map;
-import kvctl.cli.Commands;
+import kvctl.cli.CommandDispatcher;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
 import kvctl.cli.command.cluster.LocalProcesses;
@@ -25,23 +25,23 @@ final class SecondInterruptTest {
     private final TestConsole kv = new TestConsole();
 
     @AfterEach
-    void forget() {
+    void clearInterruptFlag() {
         Thread.interrupted();
     }
 
     @Test
-    void anInterruptIsNoBug() {
-        try (Shell shell = new Shell(kv.console(), Settings.of(Map.of()))) {
-            UserException known = shell.errors().known(new InterruptedException());
-            assertThat(known.code()).isEqualTo(ExitCode.INTERRUPTED);
-            assertThat(known).hasMessage("Cancelled.");
+    void interruptIsReportedAsCancellation() {
+        try (Shell shell = new Shell(kv.console(), Settings.fromEnvironment(Map.of()))) {
+            UserException error = shell.errors().toUserException(new InterruptedException());
+            assertThat(error.code()).isEqualTo(ExitCode.INTERRUPTED);
+            assertThat(error).hasMessage("Cancelled.");
         }
     }
 
     @Test
-    void aStopThatWasAskedForIsKnownAlsoIfItIsAskedForInAHurry() {
+    void stopRequestIsSeenEvenIfInterruptFollowsImmediately() {
         Thread command = Thread.currentThread();
-        try (Shell shell = new Shell(kv.console(), Settings.of(Map.of()));
+        try (Shell shell = new Shell(kv.console(), Settings.fromEnvironment(Map.of()));
                 StopSignal stop = new StopSignal(shell)) {
             new Thread(() -> {
                         await().until(() -> command.getState() == Thread.State.TIMED_WAITING);
@@ -49,18 +49,18 @@ final class SecondInterruptTest {
                         command.interrupt();
                     })
                     .start();
-            assertThat(stop.await(60_000)).isTrue();
+            assertThat(stop.awaitStop(60_000)).isTrue();
         }
     }
 
     @Test
-    void whoDoesNotWaitForANemesisToHealIsNotToldThatAllIsHealed() throws Exception {
+    void interruptedNemesisCloseWarnsThatFaultsMayRemain() throws Exception {
         try (FakeNode node = new FakeNode()) {
             kv.env.put("KVCTL_CLUSTER", node.address());
-            try (Shell shell = new Shell(kv.console(), Settings.of(kv.env));
-                    SystemUnderTest cluster =
-                            new SystemUnderTest(shell, new Commands(shell), new FaultLog(), LocalProcesses::new)) {
-                Nemesis nemesis = new Nemesis(new Schedule(List.of()), cluster, told -> {});
+            try (Shell shell = new Shell(kv.console(), Settings.fromEnvironment(kv.env));
+                    SystemUnderTest cluster = new SystemUnderTest(
+                            shell, new CommandDispatcher(shell), new FaultLog(), LocalProcesses::new)) {
+                Nemesis nemesis = new Nemesis(new NemesisSchedule(List.of()), cluster, message -> {});
                 Thread.currentThread().interrupt();
                 assertThatThrownBy(nemesis::close)
                         .isInstanceOf(UserException.class)

@@ -24,11 +24,12 @@ final class ReleasedShrinkOutputTest {
         SeedResult failure = new SeedResult(1, null, new IllegalStateException("failed"), 1, 1, 1, List.of(), "", "");
         SimulateResult result = new SimulateResult();
         result.add(failure);
-        result.shortest = new ScheduleShrinker(
+        result.shrunkFailure = new ScheduleShrinker(
                 List.of(new FaultSchedule.InjectedFault(1, Fault.Kind.KILL, "n1", 1, 1)), 1, 1, true, failure);
         TestConsole console = new TestConsole();
 
-        result.write(new Shell(console.console(), Settings.of(Map.of()).withFormat(Format.JSON)), 1, false);
+        result.write(
+                new Shell(console.console(), Settings.fromEnvironment(Map.of()).withFormat(Format.JSON)), 1, false);
 
         ReleasedNames fields = new ReleasedNames("released-json-shrink.txt");
         fields.addJsonFields("simulate --shrink", console.out());

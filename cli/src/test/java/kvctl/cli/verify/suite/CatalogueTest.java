@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
  */
 final class CatalogueTest {
     /** The names of the MIT 6.5840 tests in each suite, without the {@code Test} prefix and the lab suffix. */
-    private static final Map<Suite, String> COURSE = Map.of(
+    private static final Map<Suite, String> COURSE_TEST_NAMES = Map.of(
             Suite.RAFT, """
             InitialElection ReElection ManyElections BasicAgree RPCBytes FollowerFailure LeaderFailure FailAgree FailNoAgree
             ConcurrentStarts Rejoin Backup Count Persist1 Persist2 Persist3 Figure8 UnreliableAgree Figure8Unreliable
@@ -50,117 +50,126 @@ final class CatalogueTest {
             Suite.LOCK, "OneClientReliable ManyClientsReliable OneClientUnreliable ManyClientsUnreliable");
 
     @Test
-    void everyTestOfTheCourseHasACaseOfItsName() {
+    void everyCourseTestHasCaseWithSameName() {
         Map<Suite, Set<String>> names = new EnumMap<>(Suite.class);
         Catalogue.all()
                 .forEach(each -> assertThat(names.computeIfAbsent(each.suite(), suite -> new TreeSet<>())
                                 .add(each.name()))
                         .as("%s is there once", each.fullName())
                         .isTrue());
-        COURSE.forEach((suite, course) -> assertThat(names.get(suite))
+        COURSE_TEST_NAMES.forEach((suite, course) -> assertThat(names.get(suite))
                 .containsExactlyInAnyOrder(course.strip().split("\\s+")));
-        assertThat(names).containsOnlyKeys(COURSE.keySet());
+        assertThat(names).containsOnlyKeys(COURSE_TEST_NAMES.keySet());
     }
 
     @Test
-    void aCaseIsFoundByNameBySuiteOrByBothWhateverItsLetters() {
-        assertThat(names("initialelection", "RAFT/ReElection"))
+    void findsCasesByNameOrSuiteCaseInsensitively() {
+        assertThat(findCaseNames("initialelection", "RAFT/ReElection"))
                 .containsExactly("raft/InitialElection", "raft/ReElection");
-        assertThat(names("LOCK")).hasSize(4).allMatch(name -> name.startsWith("lock/"));
-        assertThat(names("basic")).as("two suites have one").containsExactly("rsm/Basic", "kvraft/Basic");
-        assertThat(names("kvraft/Basic", "basic")).as("each once").containsExactly("kvraft/Basic", "rsm/Basic");
+        assertThat(findCaseNames("LOCK")).hasSize(4).allMatch(name -> name.startsWith("lock/"));
+        assertThat(findCaseNames("basic")).as("two suites have one").containsExactly("rsm/Basic", "kvraft/Basic");
+        assertThat(findCaseNames("kvraft/Basic", "basic")).as("each once").containsExactly("kvraft/Basic", "rsm/Basic");
     }
 
     @Test
-    void aCaseIsFoundByTheNameThatGoTestPrints() {
-        assertThat(names("TestReElection3A")).containsExactly("raft/ReElection");
-        assertThat(names("TestPersist13C", "TestFigure83C", "TestUnreliable25B"))
+    void findsCasesByGoTestName() {
+        assertThat(findCaseNames("TestReElection3A")).containsExactly("raft/ReElection");
+        assertThat(findCaseNames("TestPersist13C", "TestFigure83C", "TestUnreliable25B"))
                 .containsExactly("raft/Persist1", "raft/Figure8", "shardkv/Unreliable2");
-        assertThat(names("TestBasic4A")).containsExactly("rsm/Basic");
-        assertThat(names("testbasic4b")).containsExactly("kvraft/Basic");
-        assertThat(names("TestBasic5A", "TestBasic")).containsExactly("shardctrler/TestBasic");
-        assertThat(names("TestReElection2A")).as("the number of another year").containsExactly("raft/ReElection");
-        assertThat(names("TestReliablePut", "TestJoinLeave")).containsExactly("kvsrv/ReliablePut", "shardkv/JoinLeave");
-        assertThatThrownBy(() -> names("TestReElecton3A"))
+        assertThat(findCaseNames("TestBasic4A")).containsExactly("rsm/Basic");
+        assertThat(findCaseNames("testbasic4b")).containsExactly("kvraft/Basic");
+        assertThat(findCaseNames("TestBasic5A", "TestBasic")).containsExactly("shardctrler/TestBasic");
+        assertThat(findCaseNames("TestReElection2A"))
+                .as("the number of another year")
+                .containsExactly("raft/ReElection");
+        assertThat(findCaseNames("TestReliablePut", "TestJoinLeave"))
+                .containsExactly("kvsrv/ReliablePut", "shardkv/JoinLeave");
+        assertThatThrownBy(() -> findCaseNames("TestReElecton3A"))
                 .hasMessage("There is no case 'TestReElecton3A'. Did you mean 'ReElection'?");
     }
 
     @Test
-    void theListFitsATerminalOfTheUsualWidth() {
-        List<String> lines = VerifyReport.lines(Catalogue.all(), 80);
+    void caseListFitsInEightyColumns() {
+        List<String> lines = VerifyReport.formatCaseList(Catalogue.all(), 80);
         assertThat(String.join("\n", lines).lines())
                 .allMatch(line -> line.length() <= 80)
                 .contains("raft (3A)", "  InitialElection  one leader, and all nodes stay in its term", "lock");
     }
 
     @Test
-    void aPartOfTheCourseMeansAllItsCases() {
-        assertThat(names("3A")).containsExactly("raft/InitialElection", "raft/ReElection", "raft/ManyElections");
-        assertThat(names("3a", "3b", "3c", "3d")).containsExactlyElementsOf(names("raft"));
-        assertThat(names("4A")).containsExactlyElementsOf(names("rsm"));
-        assertThat(names("4B", "4C")).containsExactlyElementsOf(names("kvraft"));
-        assertThat(names("4C")).allMatch(name -> name.startsWith("kvraft/Snapshot"));
-        assertThat(names("5A", "5B")).containsExactlyElementsOf(names("shardctrler", "shardkv"));
-        assertThatThrownBy(() -> names("3E")).hasMessage("There is no case '3E'.");
+    void labPartSelectsAllItsCases() {
+        assertThat(findCaseNames("3A"))
+                .containsExactly("raft/InitialElection", "raft/ReElection", "raft/ManyElections");
+        assertThat(findCaseNames("3a", "3b", "3c", "3d")).containsExactlyElementsOf(findCaseNames("raft"));
+        assertThat(findCaseNames("4A")).containsExactlyElementsOf(findCaseNames("rsm"));
+        assertThat(findCaseNames("4B", "4C")).containsExactlyElementsOf(findCaseNames("kvraft"));
+        assertThat(findCaseNames("4C")).allMatch(name -> name.startsWith("kvraft/Snapshot"));
+        assertThat(findCaseNames("5A", "5B")).containsExactlyElementsOf(findCaseNames("shardctrler", "shardkv"));
+        assertThatThrownBy(() -> findCaseNames("3E")).hasMessage("There is no case '3E'.");
     }
 
-    private static List<String> names(String... words) {
-        return Catalogue.find(List.of(words)).stream().map(Scenario::fullName).toList();
+    private static List<String> findCaseNames(String... selectors) {
+        return Catalogue.find(List.of(selectors)).stream()
+                .map(Scenario::fullName)
+                .toList();
     }
 
     @Test
-    void anUnknownNameIsAUsageErrorThatNamesTheNearest() {
-        assertThatThrownBy(() -> names("Persist1", "InitalElection"))
+    void unknownNameIsUsageErrorWithSuggestions() {
+        assertThatThrownBy(() -> findCaseNames("Persist1", "InitalElection"))
                 .isInstanceOf(UserException.class)
                 .hasMessage("There is no case 'InitalElection'. Did you mean 'InitialElection'?");
-        assertThatThrownBy(() -> names("election"))
+        assertThatThrownBy(() -> findCaseNames("election"))
                 .hasMessageContaining("'InitialElection'")
                 .hasMessageContaining("'ReElection'");
-        assertThatThrownBy(() -> names("xyzzyplugh")).hasMessage("There is no case 'xyzzyplugh'.");
+        assertThatThrownBy(() -> findCaseNames("xyzzyplugh")).hasMessage("There is no case 'xyzzyplugh'.");
     }
 
     @Test
-    void aCaseThatIsNotDoneHereNamesATestThatExists() throws IOException {
-        Set<String> tests = TestSources.read().stream()
+    void simulatorOnlyCasesReferToExistingTests() throws IOException {
+        Set<String> tests = TestSources.findAllTests().stream()
                 .map(test -> test.className() + "#" + test.name())
                 .collect(Collectors.toSet());
         List<Scenario> simulated =
-                Catalogue.all().stream().filter(each -> !each.isReal()).toList();
+                Catalogue.all().stream().filter(each -> !each.isRunnable()).toList();
         assertThat(simulated).hasSize(5);
         for (Scenario each : simulated) {
-            String name = each.test().replaceFirst("\\$\\w+", "").replace("*", "");
+            String name = each.simulatedTest().replaceFirst("\\$\\w+", "").replace("*", "");
             assertThat(tests).as(each.fullName()).anyMatch(test -> test.startsWith(name));
         }
     }
 
     @Test
-    void aCaseSaysWhatTheClusterLacks() {
-        Requirements needs = Requirements.of(5, Requirements.Power.KILLS, Requirements.Power.FAULTS);
-        assertThat(needs.text()).isEqualTo("5 nodes, faults, kills");
-        assertThat(needs.missing(stage(3, Requirements.Power.values())))
+    void reportsUnmetClusterRequirements() {
+        Requirements requirements = Requirements.of(5, Requirements.Capability.KILLS, Requirements.Capability.FAULTS);
+        assertThat(requirements.format()).isEqualTo("5 nodes, faults, kills");
+        assertThat(requirements.findUnmetRequirement(clusterWith(3, Requirements.Capability.values())))
                 .as("done to three of them")
                 .isNull();
-        assertThat(needs.missing(stage(2, Requirements.Power.values()))).isEqualTo("needs 3 nodes");
-        assertThat(needs.missing(stage(5, Requirements.Power.FAULTS))).contains("can't kill them");
-        assertThat(needs.missing(stage(5, Requirements.Power.KILLS))).contains("ignore faults");
-        assertThat(Requirements.of(3, Requirements.Power.MOVES).missing(stage(5)))
+        assertThat(requirements.findUnmetRequirement(clusterWith(2, Requirements.Capability.values())))
+                .isEqualTo("needs 3 nodes");
+        assertThat(requirements.findUnmetRequirement(clusterWith(5, Requirements.Capability.FAULTS)))
+                .contains("can't kill them");
+        assertThat(requirements.findUnmetRequirement(clusterWith(5, Requirements.Capability.KILLS)))
+                .contains("ignore faults");
+        assertThat(Requirements.of(3, Requirements.Capability.MOVES).findUnmetRequirement(clusterWith(5)))
                 .contains("moves are paused");
-        assertThat(Requirements.of(3).missing(stage(3))).isNull();
+        assertThat(Requirements.of(3).findUnmetRequirement(clusterWith(3))).isNull();
     }
 
-    private static Requirements.Stage stage(int nodes, Requirements.Power... powers) {
-        return new Requirements.Stage(nodes, Set.of(powers));
+    private static Requirements.ClusterCapabilities clusterWith(int nodes, Requirements.Capability... capabilities) {
+        return new Requirements.ClusterCapabilities(nodes, Set.of(capabilities));
     }
 
     @Test
-    void figuresKeepTheLargestAndStandBesideTheirBounds() {
-        CaseMetrics figures = new CaseMetrics();
-        figures.add("leader_ms", 812);
-        figures.add("leader_ms", 1_500);
-        figures.add("leader_ms", 3);
-        figures.bound("leader_ms", 5_000);
-        figures.add("log_bytes", 2_048);
-        figures.add("most_shares_apart", 1);
-        assertThat(figures.text()).isEqualTo("leader 1.5 s (limit 5.0 s), log 2 KiB, most shares apart 1");
+    void metricsKeepMaximumAndAreFormattedWithLimits() {
+        CaseMetrics metrics = new CaseMetrics();
+        metrics.add("leader_ms", 812);
+        metrics.add("leader_ms", 1_500);
+        metrics.add("leader_ms", 3);
+        metrics.setLimit("leader_ms", 5_000);
+        metrics.add("log_bytes", 2_048);
+        metrics.add("most_shares_apart", 1);
+        assertThat(metrics.format()).isEqualTo("leader 1.5 s (limit 5.0 s), log 2 KiB, most shares apart 1");
     }
 }

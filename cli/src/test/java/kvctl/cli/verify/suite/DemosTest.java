@@ -8,10 +8,10 @@ import org.junit.jupiter.api.Test;
 /** Tests the alignment of the output of {@code kvctl demo}. */
 final class DemosTest {
     @Test
-    void answersStandBelowEachOtherWhateverTheNodesAreCalled() {
+    void responsesAreAlignedRegardlessOfNodeNameLength() {
         List<String> nodes = List.of("delhi", "chennai");
         String stale = "get demo:city --read stale --from chennai";
-        assertThat(Demos.padded(stale, "demo:city", nodes)).isEqualTo(stale);
-        assertThat(Demos.padded("put demo:city Agra", "demo:city", nodes)).hasSameSizeAs(stale);
+        assertThat(Demos.padCommand(stale, "demo:city", nodes)).isEqualTo(stale);
+        assertThat(Demos.padCommand("put demo:city Agra", "demo:city", nodes)).hasSameSizeAs(stale);
     }
 }

@@ -15,14 +15,14 @@ public final class SimulatedCase {
      * The cluster size for cases that migrate shards: nine nodes for three test groups, plus three for the controller
      * and the initial group g1.
      */
-    private static final int NODES_FOR_MOVES = 12;
+    private static final int NODES_FOR_MIGRATIONS = 12;
 
     private SimulatedCase() {}
 
     /** Returns whether the catalogue has a runnable case with the given name, in the form {@code suite/name}. */
-    public static boolean isThere(String fullName) {
+    public static boolean caseExists(String fullName) {
         return Catalogue.all().stream()
-                .anyMatch(each -> each.isReal() && each.fullName().equals(fullName));
+                .anyMatch(each -> each.isRunnable() && each.fullName().equals(fullName));
     }
 
     /**
@@ -42,23 +42,24 @@ public final class SimulatedCase {
      * @throws Failed if an assertion of the case fails
      */
     static long run(Scenario scenario, long seed) {
-        int servers = scenario.needs().servers();
-        boolean moves = scenario.needs().powers().contains(Requirements.Power.MOVES);
-        SimulatedCluster cluster = new SimulatedCluster(seed, moves ? NODES_FOR_MOVES : servers, servers);
-        CaseLog journal = new CaseLog(step -> {}, cluster::nowNs);
-        TestContext lab = new TestContext(cluster, journal, new TestContext.Options(seed, seed, false, 1), () -> false);
-        Teardown tidy = new Teardown(lab);
-        lab.begin(scenario);
+        int servers = scenario.requirements().servers();
+        boolean migratesShards = scenario.requirements().capabilities().contains(Requirements.Capability.MOVES);
+        SimulatedCluster cluster = new SimulatedCluster(seed, migratesShards ? NODES_FOR_MIGRATIONS : servers, servers);
+        CaseLog caseLog = new CaseLog(step -> {}, cluster::nowNs);
+        TestContext context =
+                new TestContext(cluster, caseLog, new TestContext.Options(seed, seed, false, 1), () -> false);
+        Teardown teardown = new Teardown(context);
+        context.startCase(scenario);
         try {
-            scenario.body().run(lab);
-            tidy.afterCase();
-            tidy.afterAll();
-            lab.close();
-            cluster.awaitQuiet();
+            scenario.body().run(context);
+            teardown.afterCase();
+            teardown.afterAll();
+            context.close();
+            cluster.awaitQuiescence();
         } catch (RuntimeException e) {
-            e.addSuppressed(new IllegalStateException(String.join("\n", journal.steps())));
+            e.addSuppressed(new IllegalStateException(String.join("\n", caseLog.steps())));
             throw e;
         }
-        return cluster.hash();
+        return cluster.traceHash();
     }
 }

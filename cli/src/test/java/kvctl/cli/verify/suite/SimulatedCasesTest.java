@@ -30,16 +30,16 @@ final class SimulatedCasesTest {
 
     @TestFactory
     Stream<DynamicTest> everyCasePasses() {
-        String only = System.getProperty("kvctl.case");
-        return (only == null ? Catalogue.all() : Catalogue.find(List.of(only)))
+        String selector = System.getProperty("kvctl.case");
+        return (selector == null ? Catalogue.all() : Catalogue.find(List.of(selector)))
                 .stream()
-                        .filter(Scenario::isReal)
+                        .filter(Scenario::isRunnable)
                         .map(each -> DynamicTest.dynamicTest(
                                 each.fullName(), () -> SEEDS.seeds().forEach(seed -> SimulatedCase.run(each, seed))));
     }
 
     @Test
-    void theSameSeedIsTheSameRun() {
+    void sameSeedProducesSameRun() {
         long hash = SimulatedCase.run("UnreliableChurn", 7);
         assertThat(SimulatedCase.run("UnreliableChurn", 7)).isEqualTo(hash);
         assertThat(SimulatedCase.run("UnreliableChurn", 8)).isNotEqualTo(hash);
@@ -53,14 +53,14 @@ final class SimulatedCasesTest {
         "changes since the copy are not sent, shardkv/Concurrent1",
         "a repeat is executed, kvsrv/UnreliableNet"
     })
-    void aPlantedBugIsFound(String bug, String name) throws Exception {
+    void caseDetectsInjectedBug(String bug, String name) throws Exception {
         Mutant mutant = Mutant.loadAll().stream()
                 .filter(each -> each.name().equals(bug))
                 .findFirst()
                 .orElseThrow();
         try (InMemoryCompiler sources = new InMemoryCompiler()) {
-            Map<String, byte[]> planted = sources.compile(mutant.file(), mutant.mutatedSource(Path.of("..")));
-            Method run = Class.forName(SimulatedCase.class.getName(), true, new MutantClassLoader(planted))
+            Map<String, byte[]> mutatedClasses = sources.compile(mutant.file(), mutant.mutatedSource(Path.of("..")));
+            Method run = Class.forName(SimulatedCase.class.getName(), true, new MutantClassLoader(mutatedClasses))
                     .getMethod("run", String.class, long.class);
             assertThatThrownBy(() -> {
                         for (long seed = 1; seed <= 3; seed++) {

@@ -10,58 +10,59 @@ import org.junit.jupiter.api.Test;
 class TimelineBuilderTest {
     private long nowNs;
     private Map<String, Long> faults = Map.of();
-    private final TimelineBuilder watch = new TimelineBuilder(() -> nowNs);
+    private final TimelineBuilder builder = new TimelineBuilder(() -> nowNs);
 
-    private void saw(long atNs, String leader, long term, String... owners) {
+    private void addSnapshot(long atNs, String leader, long term, String... owners) {
         nowNs = atNs;
-        watch.saw(new SystemUnderTest.Look(Map.of("g1", new SystemUnderTest.Leader(leader, term)), owners, faults));
+        builder.addSnapshot(new SystemUnderTest.ClusterSnapshot(
+                Map.of("g1", new SystemUnderTest.Leader(leader, term)), owners, faults));
     }
 
     @Test
-    void looksBecomeWhoLedAndWhoOwnedFromWhenToWhen() {
-        saw(10, "n1", 1, "g1", "g1");
-        saw(20, "n1", 1, "g1", "g2");
-        watch.saw(null);
-        saw(30, null, 0, "g1", "g2");
-        saw(40, "n2", 2, "g1", "g2");
-        Timeline timeline = watch.end(5, 50, List.of(new Timeline.Trouble("kill n1", 25, 45)));
+    void convertsSnapshotsToLeaderAndOwnerIntervals() {
+        addSnapshot(10, "n1", 1, "g1", "g1");
+        addSnapshot(20, "n1", 1, "g1", "g2");
+        builder.addSnapshot(null);
+        addSnapshot(30, null, 0, "g1", "g2");
+        addSnapshot(40, "n2", 2, "g1", "g2");
+        Timeline timeline = builder.build(5, 50, List.of(new Timeline.FaultInterval("kill n1", 25, 45)));
         assertThat(timeline.leaders())
                 .containsExactly(
-                        new Timeline.Lead("g1", "n1", 1, 10, 30),
-                        new Timeline.Lead("g1", null, 0, 30, 40),
-                        new Timeline.Lead("g1", "n2", 2, 40, 50));
+                        new Timeline.LeaderInterval("g1", "n1", 1, 10, 30),
+                        new Timeline.LeaderInterval("g1", null, 0, 30, 40),
+                        new Timeline.LeaderInterval("g1", "n2", 2, 40, 50));
         assertThat(timeline.owners())
                 .containsExactly(
-                        new Timeline.Owner(1, "g1", 10, 20),
-                        new Timeline.Owner(0, "g1", 10, 50),
-                        new Timeline.Owner(1, "g2", 20, 50));
+                        new Timeline.OwnerInterval(1, "g1", 10, 20),
+                        new Timeline.OwnerInterval(0, "g1", 10, 50),
+                        new Timeline.OwnerInterval(1, "g2", 20, 50));
         assertThat(timeline.elections())
                 .containsExactly(new Timeline.Change("leader of g1: n1 → n2, term 2", "g1", -1, 30, 40));
-        assertThat(timeline.moves()).containsExactly(new Timeline.Change("shard 1: g1 → g2", "g2", 1, 20, 20));
+        assertThat(timeline.migrations()).containsExactly(new Timeline.Change("shard 1: g1 → g2", "g2", 1, 20, 20));
         assertThat(timeline.startNs()).isEqualTo(5);
         assertThat(timeline.endNs()).isEqualTo(50);
     }
 
     @Test
-    void anotherTermOfTheSameLeaderIsAnotherLead() {
-        saw(10, "n1", 1);
-        saw(20, "n1", 2);
-        assertThat(watch.end(0, 30, List.of()).leaders()).hasSize(2);
+    void newTermOfSameLeaderStartsNewInterval() {
+        addSnapshot(10, "n1", 1);
+        addSnapshot(20, "n1", 2);
+        assertThat(builder.build(0, 30, List.of()).leaders()).hasSize(2);
     }
 
     @Test
-    void whatOthersBrokeIsSeenAndWhatIsKnownIsNotToldTwice() {
+    void includesObservedFaultsWithoutDuplicatingInjectedOnes() {
         faults = Map.of("kill n3", 800L); // This fault was injected before the workload started.
-        saw(1_000, "n1", 1);
+        addSnapshot(1_000, "n1", 1);
         faults = Map.of("isolate n2", 1_900L, "pause n1", 1_950L);
-        saw(2_000, "n1", 1);
+        addSnapshot(2_000, "n1", 1);
         faults = Map.of("isolate n2", 1_900L);
-        saw(3_000, "n1", 1);
-        Timeline.Trouble byNemesis = new Timeline.Trouble("pause leader(g1)", 1_500, 2_900);
-        assertThat(watch.end(1_200, 4_000, List.of(byNemesis)).faults())
+        addSnapshot(3_000, "n1", 1);
+        Timeline.FaultInterval byNemesis = new Timeline.FaultInterval("pause leader(g1)", 1_500, 2_900);
+        assertThat(builder.build(1_200, 4_000, List.of(byNemesis)).faults())
                 .containsExactly(
-                        new Timeline.Trouble("kill n3", 1_200, 2_000),
+                        new Timeline.FaultInterval("kill n3", 1_200, 2_000),
                         byNemesis,
-                        new Timeline.Trouble("isolate n2", 1_900, 4_000));
+                        new Timeline.FaultInterval("isolate n2", 1_900, 4_000));
     }
 }

@@ -1,0 +1,348 @@
+package kvctl.cli;
+
+import java.lang.reflect.Constructor;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import kvctl.cli.command.cluster.LocalProcesses;
+import kvctl.cli.command.repl.Repl;
+import kvctl.cli.command.script.ScriptRunner;
+import kvctl.cli.core.options.TildeExpansion;
+import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.HelpPrinter;
+import kvctl.cli.core.shell.LineExecutor;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.WriteRequest;
+import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.cli.verify.workload.FaultLog;
+import kvctl.cli.verify.workload.SystemUnderTest;
+import kvctl.text.UserException;
+import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
+
+/**
+ * Builds the picocli command tree from the {@link CommandTable} and dispatches command lines to it. Command classes are
+ * loaded lazily, so running one command does not pay the startup cost of all the others.
+ */
+public final class CommandDispatcher implements CommandRunner {
+    private final Shell shell;
+    private final Map<String, CommandLine> cachedTrees = new HashMap<>();
+
+    /** The faults that nemesis (random fault injection) runs have injected since this dispatcher was created. */
+    private final FaultLog faultLog = new FaultLog();
+
+    /**
+     * Creates a dispatcher for the given session.
+     *
+     * @param shell the streams, settings and connection that all commands share
+     */
+    public CommandDispatcher(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public int run(String... args) {
+        shell.resetSettings();
+        return execute(cachedTreeFor(args), args);
+    }
+
+    private int execute(CommandLine tree, String... args) {
+        return tree.execute(TildeExpansion.expandArguments(shell, tree.getCommandSpec(), args));
+    }
+
+    /**
+     * Runs the command line that the process received from the operating system's shell. An option that was typed with
+     * a typographic dash (such as an em dash) instead of a hyphen is rejected. After {@code --}, such an argument is
+     * ordinary text.
+     */
+    int runProcessArguments(String... args) {
+        for (String arg : args) {
+            String problem = arg.equals("--") ? "" : Tokenizer.typographicDashError(arg);
+            if ("".equals(problem)) {
+                return run(args);
+            } else if (problem != null && matchesOptionName(arg, args)) {
+                return rejectTypographicDash(arg, problem, args);
+            }
+        }
+        return run(args);
+    }
+
+    /**
+     * Returns whether the argument, without its leading dashes, names an option of the command. Other arguments are
+     * accepted, because a key or value may begin with any kind of dash.
+     */
+    private boolean matchesOptionName(String arg, String... args) {
+        CommandLine command = cachedTreeFor(args);
+        for (String each : args) {
+            command = command.getSubcommands().getOrDefault(each, command);
+        }
+        String name = arg.replaceFirst("^[-" + Tokenizer.TYPOGRAPHIC_DASHES + "]+", "")
+                .replaceFirst("=.*", "");
+        return !name.isEmpty() && command.getCommandSpec().findOption(name) != null;
+    }
+
+    private int rejectTypographicDash(String arg, String problem, String... args) {
+        CommandLine tree = cachedTreeFor(args);
+        try {
+            tree.parseArgs(args); // Parse the global options so that -o json also applies to this error.
+        } catch (CommandLine.ParameterException e) {
+            // Ignore other parse errors: the typographic dash is the error to report first.
+        }
+        CommandLine command = tree.getSubcommands().getOrDefault(String.valueOf(findCommandName(args)), tree);
+        UsageErrorHandler errors = new UsageErrorHandler(shell);
+        UserException dashError = errors.typographicDashError(command, arg, problem, List.of(args));
+        return errors.handleParseException(new CommandLine.ParameterException(command, problem, dashError), args);
+    }
+
+    @Override
+    public OptionalInt runPlainWrite(String... args) {
+        try {
+            WriteRequest write = WriteRequest.tryParsePlain(shell, args);
+            return write == null ? OptionalInt.empty() : OptionalInt.of(write.run(shell));
+        } catch (RuntimeException e) {
+            return OptionalInt.of(shell.errors().report(e));
+        }
+    }
+
+    @Override
+    public int runNested(String... rawArgs) {
+        String[] args = LineExecutor.stripPastePrefix(rawArgs);
+        Settings outerSettings = shell.settings();
+        Settings base = shell.baseSettings();
+        String name = findCommandName(args);
+        // Prefer the cached command tree, which holds the state of earlier commands. A running command is not
+        // reentrant, however, so build a new tree if the nested command might be the same as the outer one.
+        boolean mayBeRunning = name == null || runsNestedCommand(name);
+        CommandLine tree = mayBeRunning ? buildTree(name) : cachedTreeFor(args);
+        shell.setBaseSettings(outerSettings);
+        try {
+            return execute(tree, args);
+        } finally {
+            shell.setBaseSettings(base);
+            shell.applySettings(
+                    outerSettings); // Restore the settings: the outer command continues and may run another nested
+                                    // command.
+        }
+    }
+
+    @Override
+    public int validate(String... args) {
+        try {
+            cachedTreeFor(args).parseArgs(args);
+            return 0;
+        } catch (CommandLine.ParameterException e) {
+            return shell.errors().report(new UsageErrorHandler(shell).toUserException(e, List.of(args)));
+        }
+    }
+
+    @Override
+    public int runFile(String file) {
+        return new ScriptRunner(shell, this, new ScriptRunner.RunOptions(false, true, false)).runFile(file);
+    }
+
+    @Override
+    public void runRepl(Consumer<Runnable> onStart) {
+        Repl.run(shell, this, onStart);
+    }
+
+    @Override
+    public CommandLine commandTree() {
+        return buildTree(null);
+    }
+
+    @Override
+    public CommandRunner withShell(Shell other) {
+        return new CommandDispatcher(other);
+    }
+
+    /**
+     * Returns the cached command tree for a command line. If the arguments clearly identify one command, the tree
+     * contains only that command's branch.
+     */
+    private CommandLine cachedTreeFor(String... args) {
+        String name = findCommandName(args);
+        return cachedTrees.computeIfAbsent(name == null ? "" : name, each -> buildTree(name));
+    }
+
+    /** Creates the picocli command for a row of the command table, including all its subcommands. */
+    private CommandLine createCommand(CommandTable.CommandInfo row, Object parent) {
+        Object instance = instantiateCommand(row, parent);
+        CommandLine command = new CommandLine(instance);
+        CommandTable.subcommandsOf(row.name())
+                .forEach(child -> command.addSubcommand(child.simpleName(), createCommand(child, instance)));
+        return command;
+    }
+
+    /** Instantiates a command's class by reflection, injecting each constructor argument according to its type. */
+    private Object instantiateCommand(CommandTable.CommandInfo row, Object parent) {
+        try {
+            Constructor<?> constructor =
+                    Class.forName("kvctl.cli." + row.className()).getDeclaredConstructors()[0];
+            constructor.setAccessible(true);
+            Object[] dependencies = Arrays.stream(constructor.getParameterTypes())
+                    .map(type -> resolveDependency(type, row, parent))
+                    .toArray();
+            return constructor.newInstance(dependencies);
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException(
+                    "The command table names a class that can't be made: " + row.className(), e);
+        }
+    }
+
+    private Object resolveDependency(Class<?> type, CommandTable.CommandInfo row, Object parent) {
+        if (type == Shell.class) {
+            return shell;
+        } else if (type == CommandRunner.class) {
+            return this;
+        } else if (type == Supplier.class) {
+            return (Supplier<SystemUnderTest>) () -> new SystemUnderTest(shell, this, faultLog, LocalProcesses::new);
+        } else if (type == CommandTable.CommandInfo.class) {
+            return row;
+        }
+        // The command is an inner class of its parent command, so this parameter is the enclosing instance.
+        return parent;
+    }
+
+    /**
+     * Returns the name of the top-level command that the arguments invoke, or null if finding it requires parsing with
+     * the full command tree.
+     */
+    static String findCommandName(String... args) {
+        if (args.length == 1 && (args[0].equals("--help") || args[0].equals("-h"))) {
+            return "help";
+        }
+        for (int i = 0; i < args.length; i++) {
+            String arg = args[i];
+            switch (arg) {
+                case "-c", "--cluster", "--token-file", "--tls", "-o", "--output", "--color", "--timeout" -> i++;
+                case "-q", "--quiet", "--no-header", "--no-pager", "--debug" -> {}
+                default -> {
+                    boolean needsFullTree = arg.equals("help") && i < args.length - 1;
+                    return CommandTable.isTopLevelCommand(arg) && !needsFullTree ? arg : null;
+                }
+            }
+        }
+        return null;
+    }
+
+    /**
+     * Builds a command tree that contains only the named top-level command, or all commands if {@code commandName} is
+     * null.
+     */
+    private CommandLine buildTree(String commandName) {
+        CommandLine root = new CommandLine(new RootCommand(shell, this));
+        if (commandName != null) {
+            addTopLevelCommand(root, commandName);
+        } else {
+            CommandTable.groups().forEach(group -> group.commands().forEach(name -> addTopLevelCommand(root, name)));
+        }
+        UsageErrorHandler errors = new UsageErrorHandler(shell);
+        root.setExpandAtFiles(false)
+                .setCaseInsensitiveEnumValuesAllowed(true)
+                .setUsageHelpAutoWidth(false)
+                .setUnmatchedOptionsArePositionalParams(false)
+                .setParameterExceptionHandler(errors)
+                .setExecutionExceptionHandler(errors)
+                .setExecutionStrategy(new ExecutionStrategy(shell));
+        // Allow an option's value to be a command name, as in "-e status".
+        root.getCommandSpec().parser().allowSubcommandsAsOptionParameters(true);
+        return root;
+    }
+
+    private void addTopLevelCommand(CommandLine root, String name) {
+        CommandLine command = createCommand(CommandTable.lookup(name), null);
+        // Leave the remaining options unparsed, because they belong to the nested command.
+        command.setStopAtPositional(runsNestedCommand(name));
+        root.addSubcommand(name, command);
+    }
+
+    private static boolean runsNestedCommand(String name) {
+        return name.startsWith("expect");
+    }
+
+    /**
+     * The picocli execution strategy: applies the global options, handles {@code --help}, validates the command line
+     * and runs the command.
+     */
+    private record ExecutionStrategy(Shell shell) implements CommandLine.IExecutionStrategy {
+        @Override
+        public int execute(CommandLine.ParseResult result) {
+            CommandSpec root = result.commandSpec().root();
+            RootCommand options = (RootCommand) root.userObject();
+            shell.applySettings(options.applyOptionsTo(shell.baseSettings()));
+            CommandLine.ParseResult last = result;
+            while (last.hasSubcommand()) {
+                last = last.subcommand();
+            }
+            if (options.isHelpRequested()) {
+                return HelpPrinter.show(shell, last.commandSpec());
+            }
+            rejectUnknownOptions(result.originalArgs(), last);
+            if (last != result && options.hasStandaloneOption()) {
+                throw new CommandLine.ParameterException(
+                        root.commandLine(),
+                        "-e, -f, --keep-going, --echo, --dry-run and --version can't be combined with '"
+                                + last.commandSpec().name() + "'.");
+            }
+            if (!(last.commandSpec().userObject() instanceof java.util.concurrent.Callable)) {
+                throw new CommandLine.ParameterException(
+                        last.commandSpec().commandLine(),
+                        "'" + last.commandSpec().qualifiedName() + "' needs a command after it.");
+            }
+            rejectIfUnsupported(last.commandSpec());
+            return new CommandLine.RunLast().execute(result);
+        }
+
+        private void rejectIfUnsupported(CommandSpec command) {
+            String[] names = command.qualifiedName().split(" ");
+            CommandTable.CommandInfo row = CommandTable.lookup(Arrays.copyOfRange(names, 1, names.length));
+            try {
+                if (row != null && row.rejectsRawFormat()) {
+                    shell.rejectRawFormat(row.name());
+                }
+                if (row != null && row.requiresBuiltInStore()) {
+                    shell.requireBuiltInStore(row.name());
+                }
+            } catch (UserException e) {
+                throw new CommandLine.ParameterException(command.commandLine(), e.getMessage(), e);
+            }
+        }
+
+        /**
+         * Rejects a positional argument that begins with {@code -} and precedes {@code --}, because it is more often a
+         * mistyped option than a value. By default, picocli accepts it as a value if it looks different enough from the
+         * known options, a rule that users cannot predict.
+         */
+        private static void rejectUnknownOptions(List<String> args, CommandLine.ParseResult command) {
+            if (command.commandSpec().parser().stopAtPositional()) {
+                return;
+            }
+            int end = args.indexOf("--");
+            List<String> before = end < 0 ? args : args.subList(0, end);
+            for (CommandLine.Model.PositionalParamSpec positional : command.matchedPositionals()) {
+                for (String value : positional.originalStringValues()) {
+                    if (value.length() > 1
+                            && value.startsWith("-")
+                            && before.contains(value)
+                            && !isAllowedNegativeNumber(positional, value)) {
+                        throw new CommandLine.UnmatchedArgumentException(
+                                command.commandSpec().commandLine(), List.of(value));
+                    }
+                }
+            }
+        }
+
+        /**
+         * Returns whether the value is a negative number in a position where {@code incr} or {@code txn} accepts one.
+         */
+        private static boolean isAllowedNegativeNumber(CommandLine.Model.PositionalParamSpec positional, String value) {
+            return List.of("N", "STEP").contains(positional.paramLabel()) && value.matches("-[0-9]+");
+        }
+    }
+}

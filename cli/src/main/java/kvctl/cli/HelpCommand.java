@@ -1,0 +1,88 @@
+package kvctl.cli;
+
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.shell.HelpPrinter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CommandTable;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * The {@code help} command, which shows the overview, or help for a command, a command group, the exit codes or a
+ * glossary term.
+ */
+@Command(
+        name = "help",
+        header = "Explain a command, or show what there is.",
+        footer = {
+            "  Explain one command:",
+            "    kvctl help put",
+            "  List the commands that break things:",
+            "    kvctl help break",
+            "  List all commands with what they do, and the options of all commands:",
+            "    kvctl help --all",
+            "  List the exit codes:",
+            "    kvctl help exit-codes"
+        })
+final class HelpCommand implements Callable<Integer> {
+    private static final int EXIT_CODE_COLUMNS_WIDTH = 23;
+
+    private final Shell shell;
+
+    @CommandLine.Spec
+    private CommandSpec spec;
+
+    @Parameters(
+            paramLabel = "COMMAND",
+            arity = "0..*",
+            description = "A command, a group of commands, exit-codes, prompt, or a word such as shard or leader.")
+    private List<String> topics;
+
+    @Option(names = "--all", description = "List all commands with what they do, and the options of all commands.")
+    private boolean all;
+
+    HelpCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        if (topics != null && topics.size() == 1 && topics.get(0).equals("exit-codes")) {
+            for (ExitCode code : ExitCode.values()) {
+                shell.console()
+                        .println(String.format("%4d  %-16s ", code.code(), code.name())
+                                + HelpPrinter.wrapForTerminal(shell, code.meaning(), EXIT_CODE_COLUMNS_WIDTH));
+            }
+            return 0;
+        }
+        CommandSpec command = spec.root();
+        if (topics != null && topics.size() == 1 && !CommandTable.isTopLevelCommand(topics.get(0))) {
+            for (CommandTable.HelpGroup group : CommandTable.groups()) {
+                if (group.name().equals(topics.get(0))) {
+                    return HelpPrinter.showGroup(shell, command, group);
+                }
+            }
+            if (HelpTopics.printTopic(shell, topics.get(0))) {
+                return 0;
+            }
+        }
+        for (String name : topics == null ? List.<String>of() : topics) {
+            CommandLine next = command.subcommands()
+                    .getOrDefault(name, command.subcommands().get(name.toLowerCase(Locale.ROOT)));
+            if (next == null) {
+                throw UserException.usage(
+                        "Unknown command '" + name + "'." + Suggestions.suggestCommand(shell, command, name),
+                        "kvctl help");
+            }
+            command = next.getCommandSpec();
+        }
+        return all ? HelpPrinter.showAll(shell, command) : HelpPrinter.show(shell, command);
+    }
+}

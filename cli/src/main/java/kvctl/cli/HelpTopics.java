@@ -1,0 +1,48 @@
+package kvctl.cli;
+
+import java.util.Map;
+import kvctl.cli.core.shell.Shell;
+
+/**
+ * The help topics that are not commands: the meaning of the REPL prompt, and a few basic terms from
+ * {@code glossary.md}.
+ */
+final class HelpTopics {
+    static final Map<String, String> GLOSSARY_TERMS = Map.of(
+            "node", "one server process of a cluster, with a data directory of its own",
+            "shard", "a part of the keys; a key always belongs to the same shard",
+            "group", "the nodes that store copies of the same shards and agree on every write",
+            "replica", "a node's copy of the data of one group",
+            "leader", "the replica that accepts the writes of its group and sends them to the others, the followers",
+            "majority", "more than half of a group's replicas: two of three, three of five. Also called a quorum",
+            "term", "the time of one leader. Each election begins a new term with a higher number",
+            "controller", "the group that knows which group has which shard, and which nodes there are");
+
+    private static final String PROMPT_LEGEND = """
+            demo 4/5 s8/8 !1>   in the cluster demo, 4 of 5 nodes are up, 8 of 8 shards
+                                have a leader, and 1 node is down
+            NO-QUORUM           a shard has no leader, so its writes wait
+            faults:2            2 faults are active
+            ~demo               all this is older than 3 seconds""";
+
+    private HelpTopics() {}
+
+    /**
+     * Prints the help text for a topic. A glossary term may be given in the plural.
+     *
+     * @return false if the topic is unknown
+     */
+    static boolean printTopic(Shell shell, String topic) {
+        if (topic.equals("prompt")) {
+            shell.console().println(PROMPT_LEGEND);
+            return true;
+        }
+        String singular = topic.endsWith("s") ? topic.substring(0, topic.length() - 1) : topic;
+        if (!GLOSSARY_TERMS.containsKey(singular)) {
+            return false;
+        }
+        shell.console().println(singular + ": " + GLOSSARY_TERMS.get(singular) + ".");
+        shell.console().println("See also 'kvctl status', 'kvctl shards' and 'kvctl help nodes'.");
+        return true;
+    }
+}

@@ -1,0 +1,226 @@
+package kvctl.cli;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.command.repl.Repl;
+import kvctl.cli.command.script.ScriptRunner;
+import kvctl.cli.core.options.DurationConverter;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputOptions;
+import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.HelpOverview;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ScopeType;
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.TypeConversionException;
+
+/**
+ * The root of the picocli command tree. It declares the global options and, when no subcommand is given, starts the
+ * REPL or runs a script.
+ */
+@Command(
+        name = "kvctl",
+        header = HelpOverview.TAGLINE,
+        synopsisHeading = "Usage: ",
+        customSynopsis = {
+            "kvctl [OPTIONS] COMMAND [ARGUMENTS]",
+            "       kvctl [OPTIONS] {-e 'COMMAND' | -f FILE}...",
+            "       kvctl [OPTIONS]"
+        },
+        description =
+                "%nWithout a command kvctl opens a prompt on a terminal; elsewhere it runs the commands that it reads "
+                        + "from standard input. A key or value that begins with - goes after --.",
+        footer = {
+            "  Start a cluster, and a prompt:",
+            "    kvctl cluster up",
+            "  Put a value and read it back:",
+            "    kvctl put city Delhi",
+            "    kvctl get city",
+            "  Run several commands:",
+            "    kvctl -e 'put a 1' -e 'append a 2' -e 'get a'",
+            "  Hand a result to another program:",
+            "    kvctl scan user: -o json | jq '.rows[].key'"
+        })
+final class RootCommand implements Callable<Integer> {
+    private final Shell shell;
+    private final CommandRunner commands;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Option(
+            names = {"-c", "--cluster"},
+            scope = ScopeType.INHERIT,
+            paramLabel = "NAME",
+            description = "The cluster to talk to: its name, or host:port of one of its nodes (KVCTL_CLUSTER).")
+    private String cluster;
+
+    @Option(
+            names = "--token-file",
+            scope = ScopeType.INHERIT,
+            paramLabel = "FILE",
+            description =
+                    "File with the cluster's token; without it KVCTL_TOKEN counts. Clusters of this machine need neither.")
+    private String tokenFile;
+
+    @Option(
+            names = "--tls",
+            scope = ScopeType.INHERIT,
+            paramLabel = "DIR",
+            description = "Folder with the cluster's ca.pem, for -c host:port (KVCTL_TLS).")
+    private String tls;
+
+    @Option(
+            names = {"-o", "--output"},
+            scope = ScopeType.INHERIT,
+            paramLabel = "FORMAT",
+            description =
+                    "auto, table, json, ndjson, csv, tsv or raw. auto is a table on a terminal, and tsv elsewhere (KVCTL_OUTPUT).")
+    private Format format;
+
+    @Option(names = "--no-header", scope = ScopeType.INHERIT, description = "Leave out the header row of csv and tsv.")
+    private boolean noHeader;
+
+    @Option(
+            names = "--color",
+            scope = ScopeType.INHERIT,
+            paramLabel = "WHEN",
+            converter = ColorModeConverter.class,
+            description = "Colours: auto, always or never.")
+    private String color;
+
+    @Option(
+            names = "--timeout",
+            scope = ScopeType.INHERIT,
+            paramLabel = "TIME",
+            converter = DurationConverter.class,
+            description =
+                    "Time limit for one request, such as 500ms (default 2s); for 'wait', of the whole wait (KVCTL_TIMEOUT).")
+    private Long timeoutMs;
+
+    @Option(names = "--debug", scope = ScopeType.INHERIT, description = "Show stack traces of errors.")
+    private boolean debug;
+
+    @Option(names = "--no-pager", scope = ScopeType.INHERIT, description = "Print long output without a pager.")
+    private boolean noPager;
+
+    @Option(
+            names = {"-q", "--quiet"},
+            scope = ScopeType.INHERIT,
+            description = "Print results and errors only: no notes, and no line that only says what was done.")
+    private boolean quiet;
+
+    @Option(
+            names = "-e",
+            paramLabel = "COMMAND",
+            converter = ScriptRunner.SourceArgument.Converter.class,
+            description = "Run this command. Several -e and -f run in their order.")
+    private List<ScriptRunner.SourceArgument> lines;
+
+    @Option(
+            names = "-f",
+            paramLabel = "FILE",
+            converter = ScriptRunner.SourceArgument.Converter.class,
+            description = "Run the commands in this file; - is standard input.")
+    private List<ScriptRunner.SourceArgument> files;
+
+    @Option(
+            names = "--keep-going",
+            description = "Go on after a command fails. The first failure decides the exit code.")
+    private boolean keepGoing;
+
+    @Option(names = "--echo", description = "Show each command on standard error before it runs.")
+    private boolean echo;
+
+    @Option(names = "--dry-run", description = "Check the words of all commands of the script, and run none.")
+    private boolean dryRun;
+
+    @Option(
+            names = {"-h", "--help"},
+            scope = ScopeType.INHERIT,
+            description = "Show help.")
+    private boolean help;
+
+    @Option(names = "--version", description = "Show the version.")
+    private boolean version;
+
+    RootCommand(Shell shell, CommandRunner commands) {
+        this.shell = shell;
+        this.commands = commands;
+    }
+
+    /**
+     * Returns the settings for the command that was just parsed: {@code base}, overridden by the global options on the
+     * command line.
+     */
+    Settings applyOptionsTo(Settings base) {
+        Settings.AuthOptions access = new Settings.AuthOptions(
+                tokenFile != null ? tokenFile : base.auth().tokenFile(),
+                tls != null ? tls : base.auth().tls(),
+                base.auth().isDataOnly());
+        OutputOptions output = new OutputOptions(
+                format != null ? format : base.format(),
+                base.output().header() && !noHeader,
+                base.output().vertical(),
+                color != null ? color : base.output().color(),
+                base.output().pager() && !noPager,
+                quiet || base.quiet(),
+                debug || base.debug());
+        return new Settings(
+                cluster != null ? cluster : base.cluster(),
+                access,
+                output,
+                timeoutMs != null ? timeoutMs : base.timeoutMs(),
+                base.reads(),
+                base.ack());
+    }
+
+    boolean isHelpRequested() {
+        return help;
+    }
+
+    /**
+     * Returns whether an option was given that cannot be combined with a subcommand, that is, a script option or
+     * {@code --version}.
+     */
+    boolean hasStandaloneOption() {
+        return lines != null || files != null || keepGoing || echo || dryRun || version;
+    }
+
+    @Override
+    public Integer call() {
+        if (version) {
+            return VersionCommand.printVersion(shell);
+        }
+        if (cluster != null && spec.subcommands().containsKey(cluster)) {
+            throw UserException.usage(
+                    "-c takes the name of a cluster, here '" + cluster + "', and no command follows.",
+                    "kvctl -c NAME " + cluster);
+        }
+        // The global options given here apply to every command of the script or REPL session.
+        shell.setBaseSettings(shell.settings());
+        boolean script = lines != null || files != null || keepGoing || echo || dryRun;
+        if (!script && shell.console().inIsTty() && shell.console().outIsTty()) {
+            return Repl.run(shell, commands);
+        }
+        return new ScriptRunner(shell, commands, new ScriptRunner.RunOptions(keepGoing, echo, dryRun))
+                .runAll(lines == null ? List.of() : lines, files == null ? List.of() : files);
+    }
+
+    /** Validates the value of {@code --color}, which must be {@code auto}, {@code always} or {@code never}. */
+    static final class ColorModeConverter implements ITypeConverter<String> {
+        @Override
+        public String convert(String text) {
+            if (text.equals("auto") || text.equals("always") || text.equals("never")) {
+                return text;
+            }
+            throw new TypeConversionException("'" + text + "' is not one of auto, always, never.");
+        }
+    }
+}

@@ -1,0 +1,348 @@
+package kvctl.cli;
+
+import java.io.File;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.shell.HelpPrinter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.InvisibleCharacters;
+import kvctl.cli.core.syntax.PastePrefix;
+import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.text.Confusables;
+import kvctl.text.UserException;
+import picocli.CommandLine;
+import picocli.CommandLine.MissingParameterException;
+import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.ParseResult;
+import picocli.CommandLine.UnmatchedArgumentException;
+
+/**
+ * Translates picocli's parse errors into kvctl error messages that name the offending argument and include a hint. It
+ * also reports exceptions that commands throw.
+ */
+final class UsageErrorHandler
+        implements CommandLine.IParameterExceptionHandler, CommandLine.IExecutionExceptionHandler {
+    private static final int MAX_SUGGESTION_LENGTH = 200;
+    private static final String DOUBLE_DASH_HINT = "A key or value that begins with - goes after --";
+
+    private final Shell shell;
+
+    UsageErrorHandler(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public int handleParseException(ParameterException error, String[] args) {
+        CommandLine command = error.getCommandLine();
+        RootCommand options = (RootCommand) command.getCommandSpec().root().userObject();
+        // Apply the global options that were parsed before the error, so that -o json also applies to the error
+        // message.
+        shell.applySettings(options.applyOptionsTo(shell.baseSettings()));
+        if (options.isHelpRequested()) {
+            return HelpPrinter.show(shell, command.getCommandSpec());
+        }
+        return shell.errors().report(toUserException(error, List.of(args)));
+    }
+
+    @Override
+    public int handleExecutionException(Exception error, CommandLine command, ParseResult result) {
+        return shell.errors()
+                .report(
+                        error instanceof ParameterException parseError
+                                ? toUserException(parseError, result.originalArgs())
+                                : error);
+    }
+
+    /**
+     * Converts a picocli parse error to a user-facing error. If an argument contains an invisible character, the hint
+     * points it out.
+     *
+     * @param args the arguments of the command line
+     */
+    UserException toUserException(ParameterException error, List<String> args) {
+        UserException translated = translateParseError(error, args);
+        for (String arg : args) {
+            String invisible = arg.indexOf(' ') < 0 ? InvisibleCharacters.describe(arg) : null;
+            if (invisible != null) {
+                return new UserException(
+                        translated.code(),
+                        translated.getMessage(),
+                        "look at '" + arg.strip() + "': " + invisible,
+                        translated);
+            }
+        }
+        return translated;
+    }
+
+    /**
+     * Creates the usage error for a command-line argument that begins with a typographic dash (such as an em dash)
+     * instead of a hyphen.
+     *
+     * @param problem the error message, which names the dash
+     */
+    UserException typographicDashError(CommandLine command, String arg, String problem, List<String> args) {
+        String escapedLine = suggestDoubleDash(command.getCommandSpec(), args);
+        return UserException.usage(
+                problem + ": " + arg,
+                escapedLine == null
+                        ? "a name that begins like this goes after --: -- " + CliText.quote(arg)
+                        : "A key or value that begins like this goes after --: " + escapedLine);
+    }
+
+    private UserException translateParseError(ParameterException error, List<String> args) {
+        CommandLine command = error.getCommandLine();
+        String qualified = command.getCommandSpec().qualifiedName();
+        String name = qualified.startsWith("kvctl ") ? qualified.substring(6) : qualified;
+        String escapedLine = suggestDoubleDash(command.getCommandSpec(), args);
+        String helpHint = escapedLine == null || error instanceof UnmatchedArgumentException
+                ? "kvctl help" + (name.equals("kvctl") ? "" : " " + name)
+                : DOUBLE_DASH_HINT + ": " + escapedLine;
+        if (error instanceof UnmatchedArgumentException unmatched
+                && !unmatched.getUnmatched().isEmpty()) {
+            String arg = unmatched.getUnmatched().get(0);
+            if (shell.position() != null) {
+                shell.setPosition(shell.position().atArgument(arg));
+            }
+            String stripped = PastePrefix.isPromptOrListMarker(arg) ? stripPastedPrefix(command, args, arg) : null;
+            return stripped == null
+                    ? unmatchedArgumentError(command, arg, escapedLine, helpHint, args)
+                    : UserException.usage(
+                            "'" + arg + "' is not part of the command. Leave it out.", "kvctl " + stripped);
+        }
+        if (error instanceof MissingParameterException missing
+                && !missing.getMissing().isEmpty()) {
+            List<String> names = new ArrayList<>();
+            missing.getMissing().forEach(arg -> names.add(arg.paramLabel()));
+            return UserException.usage("'" + name + "' needs " + String.join(" and ", names) + ".", helpHint);
+        }
+        if (error.getCause() instanceof UserException cause) {
+            return cause;
+        }
+        if (error.getArgSpec() != null && error.getValue() != null) {
+            return invalidValueError(error, helpHint);
+        }
+        String message = error.getMessage();
+        return UserException.usage(message.endsWith(".") || message.endsWith("?") ? message : message + ".", helpHint);
+    }
+
+    /** Creates the usage error for an option or positional parameter that has an invalid value. */
+    private UserException invalidValueError(ParameterException error, String helpHint) {
+        String argName = error.getArgSpec() instanceof OptionSpec option
+                ? option.longestName()
+                : error.getArgSpec().paramLabel();
+        if (error.getArgSpec() instanceof OptionSpec flag && flag.arity().max() == 0) {
+            return UserException.usage(
+                    argName + " takes no value: leave out '=" + error.getValue() + "', or put a space in place of '='.",
+                    helpHint);
+        }
+        Class<?> type = error.getArgSpec().typeInfo().isMultiValue()
+                ? error.getArgSpec().auxiliaryTypes()[0]
+                : error.getArgSpec().type();
+        if (type == Path.class) {
+            try {
+                Path unused = Path.of(error.getValue());
+            } catch (InvalidPathException e) {
+                return shell.errors().toUserException(e);
+            }
+        }
+        String expected = type == Format.class
+                ? "auto, table, json, ndjson, csv, tsv or raw"
+                : type == long.class || type == Long.class || type == int.class || type == Integer.class
+                        ? "a number"
+                        : null;
+        if (error.getArgSpec().converters().length > 0 || expected == null) {
+            String message = error.getMessage();
+            // Strip the prefix that picocli adds to the converter's message, such as "Invalid value for option
+            // '--timeout'".
+            int messageStart = message.indexOf(": '");
+            String text = messageStart < 0 ? message : message.substring(messageStart + 2);
+            int hintStart = text.indexOf(" hint: ");
+            return hintStart < 0
+                    ? UserException.usage(text, helpHint)
+                    : UserException.usage(text.substring(0, hintStart), text.substring(hintStart + 7));
+        }
+        return UserException.usage(
+                "'" + error.getValue() + "' is not right for " + argName + ": it takes " + expected + ".", helpHint);
+    }
+
+    /**
+     * Returns the command line without the leading prompt signs, list numbers and bullets that were pasted with it, or
+     * null if no known command follows them.
+     */
+    private static String stripPastedPrefix(CommandLine command, List<String> args, String mark) {
+        int first = args.indexOf(mark);
+        while (first < args.size() && PastePrefix.isPromptOrListMarker(args.get(first))) {
+            first++;
+        }
+        return first < args.size() && command.getSubcommands().containsKey(args.get(first))
+                ? String.join(
+                        " ",
+                        args.subList(first, args.size()).stream()
+                                .map(CliText::quote)
+                                .toList())
+                : null;
+    }
+
+    private UserException unmatchedArgumentError(
+            CommandLine command, String arg, String escapedLine, String helpHint, List<String> args) {
+        String name = command.getCommandName();
+        if (arg.startsWith("-") && arg.length() > 1) {
+            List<String> optionNames = new ArrayList<>();
+            command.getCommandSpec().options().forEach(option -> optionNames.addAll(List.of(option.names())));
+            String suggestion = arg.startsWith("--") ? Suggestions.suggestOption(arg, optionNames) : "";
+            if (!suggestion.isEmpty()) {
+                return UserException.usage(
+                        "Unknown option '" + arg + "'" + describeLookalikeChar(arg) + "." + suggestion, helpHint);
+            }
+            String dashHint = escapedLine == null ? "" : " " + DOUBLE_DASH_HINT + ": " + escapedLine;
+            if (escapedLine == null && takesKeysOrValues(command.getCommandSpec()) && !arg.startsWith("--")) {
+                dashHint = " " + DOUBLE_DASH_HINT + ".";
+            }
+            return UserException.usage("Unknown option '" + arg + "'." + dashHint, helpHint);
+        }
+        if (!command.getSubcommands().isEmpty()) {
+            String suggestion = Suggestions.suggestCommand(shell, command.getCommandSpec(), arg);
+            return UserException.usage(
+                    "Unknown command '" + arg + "'" + describeLookalikeChar(arg) + "." + suggestion,
+                    suggestion.isEmpty() ? helpHint : null);
+        }
+        return UserException.usage(
+                "Too many words for '" + name + "': '" + arg + "'.",
+                looksLikeGlobExpansion(command, args)
+                        ? "a shell puts the names of files in place of *; keys are found by prefix: kvctl keys user:"
+                        : suggestQuotingValue(command.getCommandSpec(), args, helpHint));
+    }
+
+    /**
+     * Returns whether the extra arguments look like the result of shell globbing, as when the shell expands
+     * {@code keys *} to the files in the current directory.
+     */
+    private boolean looksLikeGlobExpansion(CommandLine command, List<String> args) {
+        List<String> commandArgs = args.subList(args.indexOf(command.getCommandName()) + 1, args.size());
+        return shell.position() == null
+                && !shell.isRepl()
+                && hasPositionalParameter(command.getCommandSpec(), "PREFIX")
+                && commandArgs.stream().allMatch(each -> new File(each).exists());
+    }
+
+    /**
+     * Returns a hint that repeats the command line with its value in quotes, if the extra arguments look like a value
+     * that contains spaces. Otherwise returns {@code helpHint}.
+     */
+    private static String suggestQuotingValue(CommandSpec command, List<String> args, String helpHint) {
+        int valueIndex = command.positionalParameters().size() - 1;
+        int first = args.indexOf(command.name()) + 1;
+        boolean hasNoOptions = args.stream().noneMatch(each -> each.startsWith("-"));
+        if (valueIndex < 0
+                || !hasPositionalParameter(command, "VALUE")
+                || !hasNoOptions
+                || first + valueIndex >= args.size()) {
+            return helpHint;
+        }
+        List<String> commandArgs = new ArrayList<>(args.subList(first, first + valueIndex));
+        commandArgs.add(String.join(" ", args.subList(first + valueIndex, args.size())));
+        String line = commandPrefix(command, args) + " "
+                + String.join(" ", commandArgs.stream().map(CliText::quote).toList());
+        return line.length() < MAX_SUGGESTION_LENGTH ? "a value with spaces goes in quotes: " + line : helpHint;
+    }
+
+    private static boolean hasPositionalParameter(CommandSpec command, String label) {
+        return command.positionalParameters().stream()
+                .anyMatch(each -> each.paramLabel().equals(label));
+    }
+
+    private static String describeLookalikeChar(String arg) {
+        String lookalike = Confusables.describeFirstNonAscii(arg);
+        return lookalike == null ? "" : " with " + lookalike;
+    }
+
+    /**
+     * Returns the command line up to and including the command's name. This prefix may contain a parent command or an
+     * option that selects the cluster.
+     */
+    private static String commandPrefix(CommandSpec command, List<String> args) {
+        int end = args.indexOf(command.name()) + 1;
+        return end == 0
+                ? command.qualifiedName()
+                : "kvctl "
+                        + String.join(
+                                " ",
+                                args.subList(0, end).stream()
+                                        .map(CliText::quote)
+                                        .toList());
+    }
+
+    private static boolean takesKeysOrValues(CommandSpec command) {
+        return hasPositionalParameter(command, "KEY")
+                || hasPositionalParameter(command, "VALUE")
+                || hasPositionalParameter(command, "PREFIX");
+    }
+
+    private static boolean looksLikeOption(String arg) {
+        return arg.startsWith("-") && arg.length() > 1 || Tokenizer.typographicDashError(arg) != null;
+    }
+
+    /**
+     * Returns whether a hint may suggest passing an option-like argument as a key or value. If the argument was meant
+     * as an option, such as {@code --dry-run}, following that hint would perform an unintended write. For a command
+     * that writes, the hint is therefore allowed only if the argument is a negative number and the command stores a
+     * value.
+     */
+    private static boolean isSafeToSuggestAsData(CommandSpec command, String arg) {
+        String[] names = command.qualifiedName().split(" ");
+        CommandTable.CommandInfo row = CommandTable.lookup(Arrays.copyOfRange(names, 1, names.length));
+        return row != null && row.effect() == CommandTable.Effect.READS
+                || hasPositionalParameter(command, "VALUE") && arg.matches("-[.]?[0-9].*");
+    }
+
+    /**
+     * Returns the command line with {@code --} inserted before the first argument that begins with a dash but is not a
+     * known option.
+     *
+     * @return null if there is no such argument, if the command takes neither keys nor values, or if the command line
+     *     is not safe to suggest
+     */
+    private static String suggestDoubleDash(CommandSpec command, List<String> args) {
+        if (!takesKeysOrValues(command)) {
+            return null;
+        }
+        int first = args.indexOf(command.name()) + 1;
+        String start = commandPrefix(command, args);
+        StringBuilder before = new StringBuilder(start);
+        StringBuilder after = new StringBuilder();
+        for (int i = first; i < args.size(); i++) {
+            String arg = args.get(i);
+            OptionSpec option = command.optionsMap().get(arg.replaceFirst("(?s)=.*", ""));
+            if (option != null) {
+                boolean hasNext = option.arity().max() > 0 && arg.indexOf('=') < 0 && i + 1 < args.size();
+                before.append(' ').append(CliText.quote(arg)).append(hasNext ? " " + CliText.quote(args.get(++i)) : "");
+            } else if (looksLikeOption(arg) && !isSafeToSuggestAsData(command, arg)) {
+                return null;
+            } else if (!after.isEmpty() || looksLikeOption(arg)) {
+                after.append(' ').append(CliText.quote(arg));
+            } else {
+                before.append(' ').append(CliText.quote(arg));
+            }
+        }
+        if (after.isEmpty() || args.contains("--")) {
+            return null;
+        }
+        return before.length() + after.length() < MAX_SUGGESTION_LENGTH
+                ? before + " --" + after
+                : start + " -- "
+                        + String.join(
+                                " ",
+                                command.positionalParameters().stream()
+                                        .map(ArgSpec::paramLabel)
+                                        .toList());
+    }
+}

@@ -1,0 +1,107 @@
+package kvctl.cli.command.backup;
+
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.Deque;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.protocol.Response;
+
+/**
+ * A cursor over one replica's rows of a shard, in key order. It reads a snapshot that the node opens on the first
+ * request.
+ */
+final class ReplicaCursor {
+    private static final long RETRY_DELAY_MS = 500;
+
+    private final Shell shell;
+    private final Connection connection;
+    private final int shard;
+    private final int nodeId;
+    private final int maxAttempts;
+    private final Deque<Response.Row> rows = new ArrayDeque<>();
+    private long viewId;
+    private long shardVersion;
+    private byte[] nextKey = new byte[0];
+    private boolean hasLastPage;
+    private String errorMessage;
+
+    /**
+     * Creates a cursor that is positioned before the first row.
+     *
+     * @param attempts the maximum number of attempts to open the snapshot, which fails while a follower cannot reach
+     *     its leader
+     */
+    ReplicaCursor(Shell shell, Connection connection, int shard, int nodeId, int attempts) {
+        this.shell = shell;
+        this.connection = connection;
+        this.shard = shard;
+        this.nodeId = nodeId;
+        this.maxAttempts = attempts;
+    }
+
+    int nodeId() {
+        return nodeId;
+    }
+
+    /** Returns the version of the shard at the time of the snapshot. */
+    long shardVersion() {
+        return shardVersion;
+    }
+
+    /** Returns the error that made the replica unreadable, or null if there was none. */
+    String errorMessage() {
+        return errorMessage;
+    }
+
+    /** Returns the current row, or null after the last row. */
+    Response.Row currentRow() {
+        return rows.peek();
+    }
+
+    /** Returns the current row if it has the given key, and null otherwise. */
+    Response.Row currentRowIfKey(byte[] key) {
+        Response.Row row = rows.peek();
+        return row != null && Arrays.equals(row.key(), key) ? row : null;
+    }
+
+    /**
+     * Moves the cursor to the next row, or to the first row on the first call. Returns false if the replica cannot be
+     * read.
+     */
+    boolean advance() {
+        rows.poll();
+        for (int attempt = 1; rows.isEmpty() && !hasLastPage; attempt++) {
+            try {
+                addPage((Response.ViewPage) connection
+                        .call(client -> client.viewAsync(shard, nodeId, viewId, nextKey))
+                        .response());
+            } catch (KvException e) {
+                boolean isUnreachable =
+                        e.code() == KvException.Code.UNREACHABLE || e.code() == KvException.Code.TIMED_OUT;
+                // An unreachable node gets one retry, because the first failure may only be a broken connection.
+                boolean isLastAttempt = isUnreachable ? attempt > 1 : attempt >= maxAttempts;
+                if (viewId != 0 || !e.code().retryable() || isLastAttempt) {
+                    errorMessage = e.getMessage();
+                    return false;
+                }
+                if (!isUnreachable) {
+                    shell.sleep(RETRY_DELAY_MS);
+                }
+            }
+        }
+        return true;
+    }
+
+    private void addPage(Response.ViewPage page) {
+        viewId = page.viewId();
+        shardVersion = page.page().shardVersion();
+        rows.addAll(page.page().rows());
+        hasLastPage = !page.page().more();
+        if (!hasLastPage) {
+            byte[] last = rows.peekLast().key();
+            nextKey = Arrays.copyOf(last, last.length + 1);
+        }
+    }
+}

@@ -1,0 +1,237 @@
+package kvctl.cli.command.backup;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.client.Reads;
+import kvctl.client.RequestId;
+import kvctl.node.VersionFloor;
+import kvctl.protocol.Response;
+import kvctl.protocol.Shards;
+import kvctl.text.ExitCode;
+import kvctl.text.FileError;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * Implements {@code kvctl restore}, which verifies a backup file and then loads its keys in batches, each for one
+ * shard.
+ */
+@Command(
+        name = "restore",
+        header = "Load the keys of a backup.",
+        description =
+                "%nThe cluster must be empty; it may have other groups, nodes and shards than the one that was saved. "
+                        + "The whole file is checked before anything is written. Restored keys and later writes get "
+                        + "higher versions than any before the restore, and running watches end with exit code 7. A key with an end gets the time that it had left when it was saved.",
+        footer = {
+            "  Load a backup into an empty cluster:",
+            "    kvctl restore cities.backup",
+            "  Continue after an interrupted restore:",
+            "    kvctl restore cities.backup --missing",
+            "  Load a compressed backup:",
+            "    zcat cities.backup.gz | kvctl restore -"
+        })
+public final class RestoreBackupCommand implements Callable<Integer> {
+    /**
+     * The approximate size limit of a restore batch. A batch is one Raft log entry, which must be small enough to be
+     * applied between two heartbeats.
+     */
+    private static final int MAX_BATCH_BYTES = 256 << 10;
+
+    /** The limit on buffered bytes across all shards. When it is exceeded, all pending batches are sent. */
+    private static final long MAX_PENDING_BYTES = 32 << 20;
+
+    private static final long RETRY_TIMEOUT_MS = 60_000;
+    private static final long RETRY_DELAY_MS = 200;
+
+    private final Shell shell;
+
+    @Parameters(paramLabel = "FILE", description = "A file that 'backup' wrote; - is standard input.")
+    private String file;
+
+    @Option(
+            names = "--missing",
+            description = "Restore into a cluster that has keys: existing keys stay as they are, and only missing "
+                    + "ones are added.")
+    private boolean onlyMissing;
+
+    private Connection connection;
+    private BackupProgress progress;
+    private BackupSummary summary;
+    private int shards;
+    private long versionFloor;
+    private long sentKeys;
+    private long restoredKeys;
+
+    /** The batches that have not been sent yet, by shard id. */
+    private final Map<Integer, Batch> pendingBatches = new HashMap<>();
+
+    private long pendingBytes;
+
+    /** The rows of one shard that will be written in a single Raft log entry. */
+    private static final class Batch {
+        final List<Response.Row> rows = new ArrayList<>();
+        int bytes;
+    }
+
+    public RestoreBackupCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        long startNs = System.nanoTime();
+        Path path = Path.of(file);
+        boolean isStream =
+                file.equals("-") || Files.exists(path) && !Files.isRegularFile(path) && !Files.isDirectory(path);
+        Path input = isStream ? spoolToTempFile() : path;
+        try {
+            summary = BackupSummary.verify(input, file);
+            connection = shell.connection();
+            VersionCheck.requireSupport(connection, "restore");
+            shards = connection.fetchMap().shardGroups().length;
+            checkTargetCluster();
+            versionFloor = VersionFloor.computeForRestore(summary.maxVersion(), System.currentTimeMillis());
+            raiseShardVersions();
+            progress = new BackupProgress(shell, "restored");
+            sentKeys = 0;
+            restoredKeys = 0;
+            pendingBatches.clear(); // An earlier run of this command object may have been interrupted.
+            pendingBytes = 0;
+            summary.forEachRow(input, file, this::addToBatch);
+            for (int shard : List.copyOf(pendingBatches.keySet())) {
+                sendBatch(shard);
+            }
+        } finally {
+            if (isStream) {
+                Files.delete(input);
+            }
+        }
+        try (RowWriter rows = shell.openConfirmationRow(
+                "restore",
+                Column.text("file"),
+                Column.number("shards"),
+                Column.number("keys"),
+                Column.durationMs("took_ms", "TIME"))) {
+            rows.writeRow(file, shards, restoredKeys, (System.nanoTime() - startNs) / 1_000_000);
+        }
+        return 0;
+    }
+
+    /**
+     * Copies the backup from standard input or a pipe to a temporary file, because it must be read twice: once to
+     * verify it and once to restore it.
+     */
+    private Path spoolToTempFile() throws IOException {
+        boolean isStdin = file.equals("-");
+        if (isStdin && shell.isStdinReserved()) {
+            throw UserException.usage(
+                    "Standard input already holds the commands, so it can't hold a backup, too.", null);
+        }
+        Path copy = Files.createTempFile("kvctl-restore", ".backup");
+        try (InputStream in = isStdin ? shell.console().in() : Files.newInputStream(Path.of(file))) {
+            Files.copy(in, copy, StandardCopyOption.REPLACE_EXISTING);
+            return copy;
+        } catch (IOException e) {
+            Files.deleteIfExists(copy);
+            throw new UserException(
+                    ExitCode.CONFIG,
+                    "Cannot copy " + (isStdin ? "standard input" : file) + " to " + copy + ": " + FileError.reason(e)
+                            + ".",
+                    "kvctl restore FILE reads the file without a copy",
+                    e);
+        }
+    }
+
+    /**
+     * Raises the version of every shard to the version floor, including shards that receive no keys. This terminates
+     * all watches.
+     */
+    private void raiseShardVersions() {
+        try {
+            connection.call(client -> CompletableFuture.allOf(IntStream.range(0, shards)
+                    .mapToObj(shard -> client.restoreAsync(shard, versionFloor, List.of(), null))
+                    .toArray(CompletableFuture<?>[]::new)));
+        } catch (KvException e) {
+            throw new UserException(
+                    ExitCode.of(e.code().exitCode()),
+                    "No key was restored, but the watches of some shards may have ended. " + e.getMessage(),
+                    "run the restore again once all groups accept writes",
+                    e);
+        }
+    }
+
+    /**
+     * Checks that all shards are available and, unless {@code --missing} is given, empty. The check only reads, so a
+     * rejected restore changes nothing.
+     */
+    private void checkTargetCluster() {
+        byte[] all = new byte[0];
+        long keys = connection.call(client ->
+                client.with(Reads.LINEARIZABLE).scan(all, all, Long.MAX_VALUE).count());
+        if (keys > 0 && !onlyMissing) {
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    "This cluster has " + keys + " keys, but a restore needs an empty one. Nothing was restored.",
+                    "kvctl cluster up --name NEW starts an empty one; --missing keeps these keys and adds only the "
+                            + "missing ones");
+        }
+    }
+
+    private void addToBatch(Response.Row row) {
+        int shard = Shards.forKey(row.key(), shards);
+        int bytes = row.key().length + row.value().length;
+        Batch batch = pendingBatches.computeIfAbsent(shard, none -> new Batch());
+        if (batch.bytes > 0 && batch.bytes + bytes > MAX_BATCH_BYTES) {
+            sendBatch(shard);
+            batch = new Batch();
+            pendingBatches.put(shard, batch);
+        }
+        batch.rows.add(row);
+        batch.bytes += bytes;
+        pendingBytes += bytes;
+        if (pendingBytes > MAX_PENDING_BYTES) {
+            List.copyOf(pendingBatches.keySet()).forEach(this::sendBatch);
+        }
+    }
+
+    private void sendBatch(int shard) {
+        Batch batch = pendingBatches.remove(shard);
+        pendingBytes -= batch.bytes;
+        try {
+            restoredKeys += shell.retry(RETRY_TIMEOUT_MS, RETRY_DELAY_MS, Connection::isRetryable, lastFailure -> {
+                RequestId retryId =
+                        lastFailure instanceof KvException e ? e.requestId().orElse(null) : null;
+                return connection
+                        .call(client -> client.restoreAsync(shard, versionFloor, batch.rows, retryId))
+                        .valueBytes();
+            });
+        } catch (KvException e) {
+            throw new UserException(
+                            ExitCode.of(e.code().exitCode()),
+                            sentKeys + " of " + summary.keys() + " keys were restored. " + e.getMessage(),
+                            "kvctl restore FILE --missing continues",
+                            e)
+                    .partlyDone(sentKeys > 0);
+        }
+        sentKeys += batch.rows.size();
+        progress.update(sentKeys, summary.keys());
+    }
+}

@@ -1,0 +1,202 @@
+package kvctl.cli.command.backup;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Durations;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+
+/**
+ * Implements {@code kvctl cluster verify}, which reads every replica of every shard and reports the keys on which
+ * replicas differ.
+ */
+@Command(
+        name = "verify",
+        header = "Compare the replicas: read all keys on all nodes.",
+        description = {
+            "%nReads and writes continue meanwhile. If a key differs, each node's copy of it is shown; keys that are just being",
+            "changed are skipped. The exit code is 11 if replicas differ, and 4 if a node could not be read. To test the",
+            "cluster itself, use 'kvctl verify'."
+        },
+        footer = {
+            "  Compare all replicas:",
+            "    kvctl cluster verify",
+            "  As JSON:",
+            "    kvctl cluster verify -o json"
+        })
+public final class VerifyReplicasCommand implements Callable<Integer> {
+    /**
+     * The maximum number of attempts to open a snapshot on a replica. Followers cannot be read during a leader
+     * election, so the attempts must outlast one.
+     */
+    private static final int MAX_OPEN_ATTEMPTS = 20;
+
+    /**
+     * The assumed maximum time between the snapshots of a shard's replicas. A key with a shorter TTL may have expired
+     * between them.
+     */
+    private static final long MAX_SNAPSHOT_SKEW_MS = 60_000;
+
+    private final Shell shell;
+    private Connection connection;
+    private long keys;
+    private long differences;
+
+    /** The error message for each node that could not be read, by node name. */
+    private final Map<String, String> errorsByNode = new TreeMap<>();
+
+    public VerifyReplicasCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        long startNs = System.nanoTime();
+        connection = shell.connection();
+        VersionCheck.requireSupport(connection, "cluster verify");
+        ShardMap map = connection.fetchMap();
+        if (map.moves() > 0) {
+            throw new UserException(
+                    ExitCode.CONFLICT, "Some shards are moving to other groups.", "kvctl wait migrated waits for them");
+        }
+        keys = 0;
+        differences = 0;
+        errorsByNode.clear();
+        long totalKeys = connection.call(
+                client -> client.scan(new byte[0], new byte[0], Long.MAX_VALUE).count());
+        BackupProgress progress = new BackupProgress(shell, "compared");
+        try (RowWriter rows = shell.openRows(
+                "cluster-verify",
+                Column.text("group"),
+                Column.number("shard"),
+                Column.bytes("key"),
+                Column.text("node"),
+                Column.number("version"),
+                Column.size("value_bytes", "VALUE"))) {
+            for (int shard = 0; shard < map.shardGroups().length; shard++) {
+                ShardMap.Group group = map.group(map.shardGroups()[shard]);
+                if (map.shardGroups()[shard] != ShardMap.NO_GROUP) {
+                    compareShard(new ShardLocation(map, group, shard), rows, progress, totalKeys);
+                }
+            }
+            rows.writeTrailingField("keys", keys);
+            rows.writeTrailingField("differences", differences);
+        }
+        if (differences > 0) {
+            throw new UserException(
+                    ExitCode.VIOLATED,
+                    "The replicas of " + differences + " keys differ.",
+                    "kvctl cluster repair NODE replaces one copy: the node copies everything from the others");
+        }
+        if (!errorsByNode.isEmpty()) {
+            String node = errorsByNode.keySet().iterator().next();
+            throw new UserException(
+                    ExitCode.UNREACHABLE,
+                    "Not compared: " + String.join(" ", errorsByNode.values()),
+                    "kvctl cluster logs " + node + " shows whether it found damaged data; kvctl cluster repair " + node
+                            + " makes it copy everything from the others");
+        }
+        shell.printInfo("All replicas are equal: " + keys + " keys, compared in "
+                + Durations.format((System.nanoTime() - startNs) / 1_000_000) + ".");
+        return 0;
+    }
+
+    private record ShardLocation(ShardMap map, ShardMap.Group group, int shard) {}
+
+    private void compareShard(ShardLocation location, RowWriter rows, BackupProgress progress, long totalKeys) {
+        List<ReplicaCursor> replicas = new ArrayList<>();
+        for (int nodeId : location.group().nodeIds()) {
+            int attempts = errorsByNode.containsKey(location.map().nodeName(nodeId)) ? 1 : MAX_OPEN_ATTEMPTS;
+            ReplicaCursor replica = new ReplicaCursor(shell, connection, location.shard(), nodeId, attempts);
+            if (replica.advance()) {
+                replicas.add(replica);
+            }
+            recordReadError(location, replica);
+        }
+        long oldestVersion =
+                replicas.stream().mapToLong(ReplicaCursor::shardVersion).min().orElse(0);
+        while (true) {
+            byte[] key = replicas.stream()
+                    .map(ReplicaCursor::currentRow)
+                    .filter(Objects::nonNull)
+                    .map(Response.Row::key)
+                    .min(Arrays::compareUnsigned)
+                    .orElse(null);
+            if (key == null) {
+                return;
+            }
+            keys++;
+            if (replicasDiffer(replicas, key, oldestVersion)) {
+                differences++;
+                for (ReplicaCursor replica : replicas) {
+                    Response.Row row = replica.currentRowIfKey(key);
+                    rows.writeRow(
+                            location.group().name(),
+                            location.shard(),
+                            key,
+                            location.map().nodeName(replica.nodeId()),
+                            row == null ? null : row.version(),
+                            row == null ? null : row.value().length);
+                }
+            }
+            for (ReplicaCursor replica : List.copyOf(replicas)) {
+                if (replica.currentRowIfKey(key) != null && !replica.advance()) {
+                    replicas.remove(replica);
+                    recordReadError(location, replica);
+                }
+            }
+            progress.update(keys, totalKeys);
+        }
+    }
+
+    private void recordReadError(ShardLocation location, ReplicaCursor replica) {
+        if (replica.errorMessage() != null) {
+            errorsByNode.put(location.map().nodeName(replica.nodeId()), replica.errorMessage());
+        }
+    }
+
+    /**
+     * Returns whether the replicas disagree about a key.
+     *
+     * <p>The snapshots of the replicas are taken at slightly different times. A row with a version above
+     * {@code oldestVersion} was written after the oldest snapshot and is ignored, and a key that is missing from a
+     * later snapshot may have been deleted since. The remaining TTL changes over time, so only its presence is
+     * compared, and a key that is about to expire may be missing on some replicas.
+     */
+    private static boolean replicasDiffer(List<ReplicaCursor> replicas, byte[] key, long oldestVersion) {
+        Response.Row previous = null;
+        boolean missing = false;
+        boolean differ = false;
+        for (ReplicaCursor replica : replicas) {
+            Response.Row row = replica.currentRowIfKey(key);
+            if (row == null) {
+                missing |= replica.shardVersion() == oldestVersion;
+            } else if (row.version() > oldestVersion) {
+                return false;
+            } else {
+                differ |= previous != null && !rowsMatch(previous, row);
+                previous = row;
+            }
+        }
+        boolean expiresSoon = previous != null && previous.ttlMs() != 0 && previous.ttlMs() < MAX_SNAPSHOT_SKEW_MS;
+        return differ || missing && !expiresSoon;
+    }
+
+    private static boolean rowsMatch(Response.Row one, Response.Row other) {
+        return one.version() == other.version()
+                && Arrays.equals(one.value(), other.value())
+                && (one.ttlMs() == 0) == (other.ttlMs() == 0);
+    }
+}

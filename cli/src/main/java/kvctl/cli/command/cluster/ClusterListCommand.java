@@ -1,0 +1,75 @@
+package kvctl.cli.command.cluster;
+
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.KvctlHome;
+import kvctl.cluster.local.Launch;
+import kvctl.cluster.process.ProcessManager;
+import kvctl.text.FileError;
+import picocli.CommandLine.Command;
+
+/** Implements {@code kvctl cluster list}, which lists the user's local clusters and marks the current one. */
+@Command(
+        name = "list",
+        header = "List your clusters on this machine.",
+        description = "%nA '*' marks the current cluster, which commands use if you name none.",
+        footer = {"  List the clusters:", "    kvctl cluster list", "  As JSON:", "    kvctl cluster list -o json"})
+final class ClusterListCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    ClusterListCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        Path home = KvctlHome.resolve(shell.console().env());
+        ClusterDir current = CurrentCluster.resolve(shell).orElse(null);
+        try (RowWriter rows = shell.openRows(
+                "cluster-list",
+                Column.text("current").withHeading(""),
+                Column.text("cluster"),
+                Column.number("nodes"),
+                Column.number("running"),
+                Column.text("mode"),
+                Column.text("started"),
+                Column.text("dir"))) {
+            for (ClusterDir dir : ClusterDir.all(home)) {
+                if (dir.exists()) {
+                    printCluster(dir, dir.equals(current), rows);
+                }
+            }
+        }
+        return 0;
+    }
+
+    private void printCluster(ClusterDir dir, boolean isCurrent, RowWriter rows) {
+        try {
+            Endpoints endpoints = dir.endpoints();
+            List<String> names =
+                    endpoints.nodes().stream().map(Endpoints.Node::name).toList();
+            int running = new ProcessManager(dir).filterAlive(names).size();
+            String mode = running == 0
+                    ? "down"
+                    : dir.launch().flatMap(Launch::launcher).isPresent() ? "foreground" : "detached";
+            rows.writeRow(
+                    isCurrent ? "*" : "",
+                    dir.name(),
+                    names.size(),
+                    running,
+                    mode,
+                    Instant.ofEpochMilli(endpoints.startedMs()).toString(),
+                    dir.root().toString());
+        } catch (UncheckedIOException e) {
+            shell.console().printErr(FileError.describe(e.getCause()));
+        }
+    }
+}

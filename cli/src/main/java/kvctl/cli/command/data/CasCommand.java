@@ -1,0 +1,165 @@
+package kvctl.cli.command.data;
+
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.AckOption;
+import kvctl.cli.core.options.TtlOption;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.WriteRequest;
+import kvctl.client.Programs;
+import kvctl.client.Result;
+import kvctl.protocol.Op;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/**
+ * Implements {@code kvctl cas}, a compare-and-set on the version of a key. External programs have no versions, so for
+ * them the command compares the value.
+ */
+@Command(
+        name = "cas",
+        header = "Store a value only if the key is still at a given version (compare and set).",
+        description = "%nVersion 0 means that the key must not exist. On a conflict nothing changes, the exit code is "
+                + "7, and the message names the key's current version. Your own program (cluster up --program) has no "
+                + "versions: there VERSION is the value that the key must hold.",
+        footer = {
+            "  Change the value if the key is still at version 7:",
+            "    kvctl cas city 7 Agra",
+            "  Take a lock, which only one of many callers can get, for 30 seconds:",
+            "    kvctl cas lock 0 mine --ttl 30s"
+        })
+public final class CasCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Parameters(index = "0", paramLabel = "KEY", description = "The key, 1 to 1024 bytes.")
+    private String key;
+
+    @Parameters(
+            index = "1",
+            paramLabel = "VERSION",
+            description = "The version that the key must have; 0 if it must not exist.")
+    private String version;
+
+    @Parameters(
+            index = "2",
+            arity = "0..1",
+            paramLabel = "VALUE",
+            description = "The new value, at most 4 MiB; - reads it from standard input.")
+    private String value;
+
+    @Mixin
+    private final ValueArgument valueSource = new ValueArgument();
+
+    @Mixin
+    private final TtlOption ttl = new TtlOption();
+
+    @Mixin
+    private final RequestIdOption requestIdOption = new RequestIdOption();
+
+    /**
+     * A hidden option that is accepted only so that the error message can explain why a CAS always needs a quorum
+     * acknowledgement.
+     */
+    @Option(names = "--ack", paramLabel = "WHO", hidden = true)
+    private String ack;
+
+    public CasCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        byte[] k = Keys.parse(key);
+        ValueArgument.warnAboutInvisibleCharacters(shell, key, value);
+        long ttlMs = ttl.ttlMs(shell);
+        byte[] v = valueSource.read(shell, spec, value);
+        if (shell.targetsExternalProgram()) {
+            return casByValue(k, v);
+        }
+        return sendAndReport(
+                shell,
+                "cas",
+                new WriteRequest(
+                        Op.CAS,
+                        k,
+                        parseVersion(),
+                        v,
+                        requestIdOption.id(),
+                        AckOption.requireQuorum(ack, "A cas"),
+                        ttlMs));
+    }
+
+    private long parseVersion() {
+        try {
+            return Long.parseLong(version);
+        } catch (NumberFormatException e) {
+            throw new UserException(
+                    ExitCode.USAGE,
+                    "'" + version + "' is not right for VERSION: it takes a number.",
+                    "kvctl get " + Keys.quoteForCommand(Keys.parse(key)) + " -o json",
+                    e);
+        }
+    }
+
+    private int casByValue(byte[] k, byte[] v) {
+        if (requestIdOption.id() != null) {
+            throw UserException.usage(
+                    "A cas by value can't be repeated with --request-id.", "kvctl get " + Keys.quoteForCommand(k));
+        }
+        byte[] expected = Bytes.of(version);
+        Result result = shell.dataConnection().write("cas", k, client -> Programs.cas(client, k, expected, v));
+        if (!result.done()) {
+            String state =
+                    result.version() == 0 ? " does not exist" : " does not hold " + Keys.formatForMessage(expected);
+            throw new UserException(
+                    ExitCode.CONFLICT,
+                    "Key " + Keys.formatForMessage(k) + state + "; nothing was changed.",
+                    "kvctl get " + Keys.quoteForCommand(k));
+        }
+        return WriteRequest.printResult(shell, "cas", k, result);
+    }
+
+    /**
+     * Sends a compare-and-set for the command named {@code commandName} and prints the result. A version mismatch fails
+     * the command with the conflict exit code.
+     */
+    static int sendAndReport(Shell shell, String commandName, WriteRequest write) {
+        if (write.version() < 0) {
+            throw UserException.usage("A version is 0 or more, not " + write.version() + ".", null);
+        }
+        Result result = shell.dataConnection().write(write);
+        if (!result.done()) {
+            throw conflictError(write.key(), write.version(), result.version());
+        }
+        return write.printResult(shell, commandName, result);
+    }
+
+    private static UserException conflictError(byte[] key, long expected, long actual) {
+        String state = "Key " + Keys.formatForMessage(key) + " " + describeMismatch(expected, actual);
+        String hint = actual == 0
+                ? "kvctl cas " + Keys.quoteForCommand(key) + " 0 VALUE"
+                : "kvctl get " + Keys.quoteForCommand(key) + " -o json";
+        return new UserException(ExitCode.CONFLICT, state + "; nothing was changed.", hint);
+    }
+
+    /**
+     * Describes a version mismatch as the rest of a sentence that begins with the key, such as "has version 3, not 7".
+     * Version 0 means that the key does not exist.
+     */
+    static String describeMismatch(long expected, long actual) {
+        if (actual == 0) {
+            return "does not exist, so it does not have version " + expected;
+        }
+        return expected == 0 ? "exists already, with version " + actual : "has version " + actual + ", not " + expected;
+    }
+}

@@ -1,0 +1,97 @@
+package kvctl.cli.command.data;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.AckOption;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.WriteRequest;
+import kvctl.client.RequestId;
+import kvctl.client.Result;
+import kvctl.protocol.Ack;
+import kvctl.protocol.Op;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * Implements {@code kvctl delete}. It deletes a single key itself, and passes several keys or a prefix to
+ * {@link MultiKeyDelete}.
+ */
+@Command(
+        name = "delete",
+        header = "Delete one key, several keys, or all keys with a prefix.",
+        description =
+                "%nA key that does not exist is no error, unless --must-exist is given. Patterns such as * are not "
+                        + "supported; use --prefix. On a terminal, --prefix shows how many keys it would delete and "
+                        + "asks first; in a script or pipe it deletes at once.",
+        footer = {
+            "  Delete a key:",
+            "    kvctl delete city",
+            "  Delete two keys:",
+            "    kvctl delete city color",
+            "  Delete all keys that begin with user:",
+            "    kvctl delete --prefix user:",
+            "  Fail if the key does not exist:",
+            "    kvctl delete city --must-exist || echo 'there was no such key'"
+        })
+public final class DeleteCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(arity = "1..*", paramLabel = "KEY", description = "The keys to delete, or with --prefix the prefix.")
+    private List<String> keys;
+
+    @Option(names = "--prefix", description = "Delete all keys that begin with KEY.")
+    private boolean isPrefix;
+
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Don't ask before deleting.")
+    private boolean skipConfirmation;
+
+    @Option(names = "--must-exist", description = "Fail with exit code 3 if the key does not exist.")
+    private boolean mustExist;
+
+    @Mixin
+    private final RequestIdOption requestIdOption = new RequestIdOption();
+
+    @Mixin
+    private final AckOption ack = new AckOption();
+
+    public DeleteCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        Ack ackLevel = mustExist ? ack.requireQuorum("A delete with --must-exist") : ack.resolve(shell);
+        RequestId id = requestIdOption.id();
+        if (isPrefix || keys.size() > 1) {
+            if (id != null) {
+                throw UserException.usage("--request-id works with a single key only.", null);
+            }
+            return MultiKeyDelete.run(
+                    shell,
+                    ackLevel,
+                    mustExist,
+                    multiDelete ->
+                            isPrefix ? multiDelete.deletePrefix(keys, skipConfirmation) : multiDelete.deleteKeys(keys));
+        }
+        byte[] k = Keys.parse(keys.get(0));
+        WriteRequest write = new WriteRequest(Op.DELETE, k, 0, null, id, ackLevel);
+        Connection connection = shell.dataConnection();
+        Result result = connection.write(write);
+        if (!result.done() && mustExist) {
+            throw connection.keyNotFoundError(k, result);
+        }
+        String keyWarning = result.done() || result.mayBeLost() ? null : Keys.notFoundHint(k);
+        if (keyWarning != null) {
+            shell.printInfo(
+                    "Nothing was deleted, there is no key " + Keys.formatForMessage(k) + ": " + keyWarning + ".");
+        }
+        return write.printResult(shell, "delete", result);
+    }
+}

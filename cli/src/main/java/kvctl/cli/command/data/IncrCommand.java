@@ -1,0 +1,74 @@
+package kvctl.cli.command.data;
+
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.Result;
+import kvctl.protocol.Txn;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** Implements {@code kvctl incr}, which atomically adds to the integer value of a key. */
+@Command(
+        name = "incr",
+        header = "Add to the integer that a key holds, and print the sum.",
+        description =
+                "%nA key that does not exist counts as 0, and a key with an end keeps it. No count is lost, however many "
+                        + "clients count at once. If the value is not a decimal integer, or the sum does not fit into 64 "
+                        + "bits, nothing changes and the exit code is 2.",
+        footer = {"  Count a visit:", "    kvctl incr visits", "  Subtract 5:", "    kvctl incr stock -5"})
+public final class IncrCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(index = "0", paramLabel = "KEY", description = "The key, 1 to 1024 bytes.")
+    private String key;
+
+    @Parameters(
+            index = "1",
+            arity = "0..1",
+            paramLabel = "N",
+            description = "The integer to add, which may be negative; 1 if missing.")
+    private long delta = 1;
+
+    @Mixin
+    private final RequestIdOption requestIdOption = new RequestIdOption();
+
+    public IncrCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    /** Sets the key directly, so that {@code incr KEY} can run without the picocli parser. */
+    public IncrCommand withKey(String keyArg) {
+        key = keyArg;
+        return this;
+    }
+
+    @Override
+    public Integer call() {
+        byte[] k = Keys.parse(key);
+        ValueArgument.warnAboutInvisibleCharacters(shell, key, null);
+        Result result = shell.dataConnection().transact("incr", Txn.of(Txn.Write.incr(k, delta)), requestIdOption.id());
+        Format format = shell.settings().format();
+        if (format == Format.AUTO || format == Format.RAW) {
+            shell.console().println(Long.toString(result.sum()));
+            shell.console().flush();
+            return 0;
+        }
+        try (RowWriter rows = shell.openSingleRow(
+                "incr",
+                Column.bytes("key"),
+                Column.number("sum"),
+                Column.number("version"),
+                Column.number("shard"),
+                Column.text("group"),
+                Column.number("index"))) {
+            String group = shell.connection().groupName(result.groupId());
+            rows.writeRow(k, result.sum(), result.version(), result.shardId(), group, result.index());
+        }
+        return 0;
+    }
+}

@@ -1,0 +1,135 @@
+package kvctl.cli.command.data;
+
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.client.Scan;
+import kvctl.protocol.Response;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Implements {@code kvctl keys}, which lists the keys with a prefix, without their values. */
+@Command(
+        name = "keys",
+        header = "List keys by prefix, one per line.",
+        description =
+                "%nKeys come in order, as their exact bytes. On a terminal only the first 100 are shown; piped, all "
+                        + "of them. A key that contains a line feed can't be printed on one line: it is left out, "
+                        + "and the exit code is 13.",
+        footer = {
+            "  List the keys that begin with user:",
+            "    kvctl keys user:",
+            "  Print the value of each:",
+            "    kvctl keys user: | while read -r key; do kvctl get \"$key\"; done",
+            "  The same, also for keys that contain line feeds:",
+            "    kvctl keys user: -0 | xargs -0 kvctl get"
+        })
+public final class KeysCommand implements Callable<Integer> {
+    private static final int MAX_TERMINAL_KEYS = 100;
+
+    private final Shell shell;
+
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "PREFIX",
+            description = "List only keys that begin with this; all keys " + "if missing.")
+    private String prefix = "";
+
+    @Option(
+            names = {"-0", "--null"},
+            description = "End each key with a zero byte instead of a line feed.")
+    private boolean isNullTerminated;
+
+    public KeysCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        Connection connection = shell.dataConnection();
+        Scan scan = connection.scan(
+                Bytes.of(prefix), new byte[0], Long.MAX_VALUE, shell.settings().reads());
+        Format format = shell.settings().format();
+        long keys = 0;
+        if (format == Format.AUTO || format == Format.RAW) {
+            keys = printKeys(
+                    connection,
+                    scan,
+                    format == Format.AUTO
+                            && !isNullTerminated
+                            && shell.console().outIsTty());
+        } else {
+            // Closed only after the last page, so that a partial result does not look complete.
+            RowWriter rows = shell.openRows("keys", Column.bytes("key"));
+            try {
+                for (var page = connection.await(scan.next()); !page.isEmpty(); page = connection.await(scan.next())) {
+                    page.forEach(row -> rows.writeRow((Object) row.key()));
+                    keys += page.size();
+                }
+            } catch (RuntimeException e) {
+                rows.abort();
+                throw e;
+            }
+            rows.close();
+        }
+        Consistency.printFreshness(shell, scan.oldest());
+        connection.explainEmptyScan(keys, prefix);
+        return 0;
+    }
+
+    /**
+     * Prints one key per line and returns the number of keys that were scanned, including any that were not printed.
+     */
+    private long printKeys(Connection connection, Scan scan, boolean isForTerminal) {
+        Console console = shell.console();
+        byte terminator = (byte) (isNullTerminated ? 0 : '\n');
+        long count = 0;
+        int skipped = 0;
+        for (var page = connection.await(scan.next()); !page.isEmpty(); page = connection.await(scan.next())) {
+            for (Response.Row row : page) {
+                count++;
+                if (isForTerminal && count > MAX_TERMINAL_KEYS) {
+                    shell.printInfo("-- more: kvctl scan " + (prefix.isEmpty() ? "" : CliText.quote(prefix) + " ")
+                            + "--from " + Keys.quoteForCommand(row.key()) + " --keys-only");
+                    return count;
+                } else if (isForTerminal) {
+                    console.println(Bytes.toPrintable(row.key(), false));
+                } else if (containsByte(row.key(), terminator)) {
+                    skipped++;
+                } else {
+                    console.write(row.key());
+                    console.write(new byte[] {terminator});
+                }
+            }
+        }
+        console.flush();
+        if (skipped > 0) {
+            throw new UserException(
+                    ExitCode.OUTPUT,
+                    CliText.formatCount(skipped, "key") + " with a " + (isNullTerminated ? "zero byte" : "line feed")
+                            + " left out.",
+                    (isNullTerminated ? "" : "-0 ends keys with a zero byte; ") + "-o json lists them all");
+        }
+        return count;
+    }
+
+    private static boolean containsByte(byte[] key, byte wanted) {
+        for (byte each : key) {
+            if (each == wanted) {
+                return true;
+            }
+        }
+        return false;
+    }
+}

@@ -1,0 +1,143 @@
+package kvctl.cli.command.data;
+
+import java.util.List;
+import java.util.function.ToIntFunction;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.ConfirmPrompt;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.RequestPipeline;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.WriteRequest;
+import kvctl.client.Result;
+import kvctl.client.Scan;
+import kvctl.protocol.Ack;
+import kvctl.protocol.Op;
+import kvctl.protocol.Response;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/**
+ * Deletes a list of keys or all keys with a prefix. The requests are pipelined, and the numbers of deleted and missing
+ * keys are reported at the end.
+ */
+final class MultiKeyDelete {
+    private final Shell shell;
+    private final Ack ack;
+    private final boolean mustExist;
+    private final Connection connection;
+    private final RequestPipeline<byte[]> pipeline;
+    private long deleted;
+    private long missing;
+    private int exitCode;
+
+    private MultiKeyDelete(Shell shell, Ack ack, boolean mustExist) {
+        this.shell = shell;
+        this.ack = ack;
+        this.mustExist = mustExist;
+        this.connection = shell.dataConnection();
+        this.pipeline = new RequestPipeline<>(connection, this::recordResult);
+    }
+
+    /**
+     * Runs {@code action} on a new instance and returns its exit code. If the user cancels the command, the error
+     * states what is known about the outcome of the deletes.
+     */
+    static int run(Shell shell, Ack ack, boolean mustExist, ToIntFunction<MultiKeyDelete> action) {
+        shell.setInFlightWrite("delete of several keys");
+        try {
+            return action.applyAsInt(new MultiKeyDelete(shell, ack, mustExist));
+        } catch (Shell.CancelledException e) {
+            throw Connection.cancelledWriteError(shell.inFlightWrite(), null, e);
+        } finally {
+            shell.setInFlightWrite(null);
+        }
+    }
+
+    int deleteKeys(List<String> args) {
+        List<byte[]> keys = args.stream().map(Keys::parse).toList();
+        keys.forEach(this::sendDelete);
+        return finish(shell.console().outIsTty());
+    }
+
+    int deletePrefix(List<String> args, boolean skipConfirmation) {
+        byte[] prefix = Bytes.of(args.get(0));
+        if (args.size() > 1) {
+            throw UserException.usage("--prefix takes one prefix, not " + args.size() + ".", null);
+        }
+        if (prefix.length == 0) {
+            throw UserException.usage("An empty prefix would match every key.", "kvctl keys lists them all");
+        }
+        String prefixClause = " that begin with " + Keys.formatForMessage(prefix);
+        long count = connection.await(startScan(prefix).count());
+        if (count == 0 && mustExist) {
+            throw new UserException(ExitCode.NOT_FOUND, "There are no keys" + prefixClause + ".", null);
+        }
+        connection.explainEmptyScan(count, args.get(0));
+        boolean needsConfirmation =
+                count > 0 && !skipConfirmation && shell.console().isInteractive();
+        if (needsConfirmation
+                && !ConfirmPrompt.confirm(shell.console(), "Delete " + formatKeyCount(count) + prefixClause + "?")) {
+            throw new UserException(
+                    ExitCode.UNSAFE, "Not confirmed: nothing was deleted.", "--yes deletes without asking");
+        }
+        Scan scan = startScan(prefix);
+        for (var page = connection.await(scan.next()); !page.isEmpty(); page = connection.await(scan.next())) {
+            for (Response.Row row : page) {
+                sendDelete(row.key());
+            }
+        }
+        return finish(true);
+    }
+
+    private Scan startScan(byte[] prefix) {
+        return connection.scan(prefix, new byte[0], Long.MAX_VALUE, null);
+    }
+
+    private void sendDelete(byte[] key) {
+        pipeline.send(key, key, 0, () -> connection.send(new WriteRequest(Op.DELETE, key, 0, null, null, ack)));
+    }
+
+    private void recordResult(byte[] key, Result result) {
+        if (result.done()) {
+            deleted++;
+            return;
+        }
+        missing++;
+        if (mustExist) {
+            exitCode = shell.errors().report(connection.keyNotFoundError(key, result));
+        }
+    }
+
+    private int finish(boolean printSummary) {
+        pipeline.awaitAll();
+        if (pipeline.failure() != null && deleted > 0) {
+            UserException error = shell.errors().toUserException(pipeline.failure());
+            throw new UserException(
+                            error.code(),
+                            error.getMessage(),
+                            formatKeyCount(deleted) + " deleted before that; the same again deletes the rest",
+                            error)
+                    .partlyDone(true);
+        } else if (pipeline.failure() != null) {
+            throw pipeline.failure();
+        }
+        Format format = shell.settings().format();
+        if (format != Format.AUTO && format != Format.RAW) {
+            try (RowWriter rows = shell.openSingleRow("deleted", Column.number("deleted"), Column.number("missing"))) {
+                rows.writeRow(deleted, missing);
+            }
+        } else if (printSummary) {
+            shell.printInfo(
+                    formatKeyCount(deleted) + " deleted" + (missing == 0 ? "." : ", " + missing + " not found."));
+        }
+        return exitCode;
+    }
+
+    private static String formatKeyCount(long keys) {
+        return String.format("%,d %s", keys, keys == 1 ? "key" : "keys");
+    }
+}

@@ -1,0 +1,101 @@
+package kvctl.cli.command.data;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.RequestPipeline;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.Reads;
+import kvctl.client.Result;
+import kvctl.protocol.Limits;
+
+/**
+ * Reads several keys for {@code kvctl get}. The requests are pipelined, and the results are printed in argument order,
+ * including those for keys that do not exist.
+ */
+final class MultiKeyGet {
+    /**
+     * The response size that is assumed for pipeline backpressure, because the real size is not known in advance. It is
+     * chosen so that the responses in flight, at most eight values of the maximum size, fit into the heap of a
+     * short-lived command.
+     */
+    private static final int ASSUMED_RESPONSE_BYTES = Limits.MAX_VALUE_BYTES / 4;
+
+    private final Shell shell;
+    private final Connection connection;
+    private final Format format;
+    private final List<Column> columns = new ArrayList<>();
+    private RowWriter rows;
+    private int exitCode;
+
+    private MultiKeyGet(Shell shell) {
+        this.shell = shell;
+        this.connection = shell.dataConnection();
+        this.format = shell.settings().format();
+    }
+
+    static int run(Shell shell, List<String> args, Reads reads) {
+        List<byte[]> keys = args.stream().map(Keys::parse).toList();
+        return new MultiKeyGet(shell).readAll(keys, reads);
+    }
+
+    private int readAll(List<byte[]> keys, Reads reads) {
+        RequestPipeline<byte[]> pipeline = new RequestPipeline<>(connection, this::printResult);
+        for (byte[] key : keys) {
+            pipeline.send(key, key, ASSUMED_RESPONSE_BYTES, () -> connection.getAsync(key, reads));
+        }
+        pipeline.awaitAll();
+        if (rows != null && pipeline.failure() != null) {
+            rows.abort();
+        } else if (rows != null) {
+            rows.close();
+        }
+        shell.console().flush();
+        if (pipeline.failure() != null) {
+            throw pipeline.failure();
+        }
+        return exitCode;
+    }
+
+    private void printResult(byte[] key, Result result) {
+        if (!result.done()) {
+            exitCode = shell.errors().report(connection.keyNotFoundError(key, result));
+        }
+        Console console = shell.console();
+        if (format != Format.AUTO && format != Format.RAW) {
+            printRow(key, result);
+        } else if (format == Format.RAW) {
+            console.write(result.done() ? result.value() : new byte[0]);
+        } else if (!console.outIsTty()) {
+            printLine(result.done() ? result.value() : new byte[0]);
+        } else if (result.done()) {
+            GetCommand.printForTerminal(shell, result);
+            Consistency.printFreshness(shell, result);
+        }
+    }
+
+    private void printRow(byte[] key, Result result) {
+        List<Column> rowColumns = new ArrayList<>();
+        List<Object> cells = GetCommand.buildRow(shell, key, result, rowColumns);
+        if (rows == null) {
+            columns.addAll(rowColumns);
+            rows = shell.openRows("get", columns.toArray(Column[]::new));
+        }
+        rows.writeRow(Arrays.copyOf(cells.toArray(), columns.size()));
+    }
+
+    /** Prints a value, followed by a line feed unless the value already ends with one. */
+    private void printLine(byte[] value) {
+        shell.console().write(value);
+        if (value.length == 0 || value[value.length - 1] != '\n') {
+            shell.console().print("\n");
+        }
+    }
+}

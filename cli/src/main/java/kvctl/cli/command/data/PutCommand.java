@@ -1,0 +1,96 @@
+package kvctl.cli.command.data;
+
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.AckOption;
+import kvctl.cli.core.options.TtlOption;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.WriteRequest;
+import kvctl.protocol.Ack;
+import kvctl.protocol.Op;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
+
+/** Implements {@code kvctl put}, which stores a value, optionally with a TTL or only if the key has a given version. */
+@Command(
+        name = "put",
+        header = "Store a value under a key.",
+        description =
+                "%nOn a terminal it prints the key's new version; piped, it prints nothing unless -o names a format. "
+                        + "Versions count all writes of a shard, so a new key may begin with any number.",
+        footer = {
+            "  Store a value:",
+            "    kvctl put city Delhi",
+            "  Store a value that ends after half an hour:",
+            "    kvctl put session:ann 4711 --ttl 30m",
+            "  Store a file:",
+            "    kvctl put photo --from-file photo.jpg",
+            "  Store what another command prints:",
+            "    date | kvctl put now -",
+            "  Store a value that begins with a dash:",
+            "    kvctl put offset -- -5",
+            "  Store it only if the key is still at version 7:",
+            "    kvctl put city Agra --if-version 7",
+            "  Return faster, at the risk of losing the write if the leader fails at once:",
+            "    kvctl put city Agra --ack leader"
+        })
+public final class PutCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Spec
+    private CommandSpec spec;
+
+    @Parameters(
+            index = "0",
+            paramLabel = "KEY",
+            description = "The key, 1 to 1024 bytes. Keys with the same {tag} " + "share a shard.")
+    private String key;
+
+    @Parameters(
+            index = "1",
+            arity = "0..1",
+            paramLabel = "VALUE",
+            description = "The value, at most 4 MiB; - reads it from standard input.")
+    private String value;
+
+    @Mixin
+    private final ValueArgument valueSource = new ValueArgument();
+
+    @Option(
+            names = "--if-version",
+            paramLabel = "VERSION",
+            description = "Store it only if the key has this version; 0: only if the key does not exist.")
+    private Long ifVersion;
+
+    @Mixin
+    private final TtlOption ttl = new TtlOption();
+
+    @Mixin
+    private final RequestIdOption requestIdOption = new RequestIdOption();
+
+    @Mixin
+    private final AckOption ack = new AckOption();
+
+    public PutCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        byte[] k = Keys.parse(key);
+        ValueArgument.warnAboutInvisibleCharacters(shell, key, value);
+        long ttlMs = ttl.ttlMs(shell);
+        byte[] v = valueSource.read(shell, spec, value);
+        if (ifVersion != null) {
+            Ack ackLevel = ack.requireQuorum("A write with --if-version");
+            return CasCommand.sendAndReport(
+                    shell, "put", new WriteRequest(Op.CAS, k, ifVersion, v, requestIdOption.id(), ackLevel, ttlMs));
+        }
+        Ack ackLevel = ttlMs == 0 ? ack.resolve(shell) : ack.requireQuorum("A write with --ttl");
+        return new WriteRequest(Op.PUT, k, 0, v, requestIdOption.id(), ackLevel, ttlMs).run(shell);
+    }
+}

@@ -1,0 +1,22 @@
+package kvctl.cli.command.data;
+
+import kvctl.client.RequestId;
+import picocli.CommandLine.Option;
+
+/**
+ * The {@code --request-id} option of all write commands. The id is an idempotency key, with which a write of unknown
+ * outcome can be retried safely.
+ */
+final class RequestIdOption {
+    @Option(
+            names = "--request-id",
+            paramLabel = "ID",
+            description = "Repeat an earlier write whose outcome was unknown, by the id in its message. The write "
+                    + "takes effect at most once.")
+    private String idText;
+
+    /** Returns the request id that the user gave, or null if this is a new request and not a retry. */
+    RequestId id() {
+        return idText == null ? null : RequestId.parse(idText);
+    }
+}

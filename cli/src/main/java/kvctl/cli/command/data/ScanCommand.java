@@ -1,0 +1,174 @@
+package kvctl.cli.command.data;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.ReadOptions;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.client.Result;
+import kvctl.protocol.Response;
+import kvctl.text.Bytes;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Implements {@code kvctl scan}, which lists or counts the keys with a prefix, in key order. */
+@Command(
+        name = "scan",
+        header = "List keys and values by prefix, in key order.",
+        description = "%nEach shard is read linearizably, unless --read relaxes that; different shards may be read at "
+                + "different moments. On a terminal 100 keys are shown, unless --limit is given; piped, all "
+                + "of them.",
+        footer = {
+            "  List the keys and values that begin with user:",
+            "    kvctl scan user:",
+            "  Count them:",
+            "    kvctl scan user: --count",
+            "  List 20 keys from a given key on:",
+            "    kvctl scan log: --from log:2024 --limit 20 -o json",
+            "  Read from the replicas on n3; the values may be old:",
+            "    kvctl scan user: --read stale --from-node n3"
+        })
+public final class ScanCommand implements Callable<Integer> {
+    private static final int DEFAULT_TERMINAL_LIMIT = 100;
+
+    private final Shell shell;
+
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "PREFIX",
+            description = "List only keys that begin with this; all keys " + "if missing.")
+    private String prefix = "";
+
+    @Option(names = "--from", paramLabel = "KEY", description = "Start at this key.")
+    private String from;
+
+    @Option(names = "--limit", paramLabel = "N", description = "List at most N keys.")
+    private Integer limit;
+
+    @Option(names = "--keys-only", description = "Leave out the values.")
+    private boolean keysOnly;
+
+    @Option(names = "--count", description = "Print only the number of keys.")
+    private boolean countOnly;
+
+    @Option(names = "--read", paramLabel = "LEVEL", description = ReadOptions.LEVEL_DESCRIPTION)
+    private String level;
+
+    @Option(names = "--from-node", paramLabel = "NODE", description = ReadOptions.NODE_DESCRIPTION)
+    private String node;
+
+    public ScanCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        if (limit != null && limit < 1) {
+            throw UserException.usage("--limit must be 1 or more, not " + limit + ".", null);
+        }
+        if (countOnly) {
+            return printCount();
+        }
+        long maxKeys = limit != null ? limit : shell.console().outIsTty() ? DEFAULT_TERMINAL_LIMIT : Long.MAX_VALUE;
+        byte[] nextKey = null;
+        Column[] columns = selectFields(
+                        Column.bytes("key"), Column.number("version"), Column.TTL, Column.bytes("value"))
+                .toArray(Column[]::new);
+        // Closed only after the last page, so that a partial result does not look complete.
+        RowWriter rows = shell.openRows("scan", columns);
+        Connection connection = shell.dataConnection();
+        // Request one extra key to find out whether more keys follow the limit.
+        long requestLimit = maxKeys == Long.MAX_VALUE ? maxKeys : maxKeys + 1;
+        kvctl.client.Scan scan = startScan(connection, requestLimit);
+        long remaining = maxKeys;
+        try {
+            for (var page = connection.await(scan.next()); !page.isEmpty(); page = connection.await(scan.next())) {
+                for (Response.Row row : page) {
+                    if (remaining-- == 0) {
+                        nextKey = row.key();
+                    } else {
+                        rows.writeRow(selectFields(row.key(), row.version(), Column.ttlCell(row.ttlMs()), row.value())
+                                .toArray());
+                    }
+                }
+            }
+        } catch (RuntimeException e) {
+            rows.abort();
+            throw e;
+        }
+        rows.writeTrailingField("more", nextKey != null);
+        if (nextKey != null) {
+            rows.writeTrailingField("next", nextKey);
+        }
+        reportStaleness(scan.oldest(), rows);
+        rows.close();
+        connection.explainEmptyScan(maxKeys - remaining, prefix);
+        if (nextKey != null && shell.console().errIsTty()) {
+            shell.printInfo("-- more: kvctl scan " + (prefix.isEmpty() ? "" : CliText.quote(prefix) + " ") + "--from "
+                    + Keys.quoteForCommand(nextKey) + (keysOnly ? " --keys-only" : ""));
+        }
+        return 0;
+    }
+
+    /**
+     * Returns the column definitions or the cells that this scan prints. The TTL is included only in some output
+     * formats, and the value is omitted with {@code --keys-only}.
+     */
+    private <T> List<T> selectFields(T key, T version, T ttl, T value) {
+        List<T> fields = new ArrayList<>(List.of(key, version));
+        if (TtlCommand.showsTtlColumn(shell)) {
+            fields.add(ttl);
+        }
+        if (!keysOnly) {
+            fields.add(value);
+        }
+        return fields;
+    }
+
+    private int printCount() {
+        Format format = shell.settings().format();
+        RowWriter rows = format == Format.AUTO ? null : shell.openSingleRow("count", Column.number("keys"));
+        Connection connection = shell.dataConnection();
+        kvctl.client.Scan scan = startScan(connection, limit == null ? Long.MAX_VALUE : limit);
+        long keys = connection.await(scan.count());
+        if (rows == null) {
+            shell.console().println("" + keys);
+            shell.console().flush();
+            Consistency.printFreshness(shell, scan.oldest());
+        } else {
+            rows.writeRow(keys);
+            reportStaleness(scan.oldest(), rows);
+            rows.close();
+        }
+        connection.explainEmptyScan(keys, prefix);
+        return 0;
+    }
+
+    /**
+     * Reports the read level and the staleness of the stalest page of a non-linearizable scan. Does nothing if
+     * {@code oldest} is null, which means that all pages were linearizable.
+     */
+    private void reportStaleness(Result oldest, RowWriter rows) {
+        if (oldest != null) {
+            rows.writeTrailingField("read", Consistency.format(oldest.relaxed().level()));
+            rows.writeTrailingField(
+                    "heard_ms",
+                    oldest.relaxed().heardMs() < 0 ? null : oldest.relaxed().heardMs());
+            Consistency.printFreshness(shell, oldest);
+        }
+    }
+
+    private kvctl.client.Scan startScan(Connection connection, long maxKeys) {
+        byte[] first = from == null ? new byte[0] : Bytes.of(from);
+        return connection.scan(Bytes.of(prefix), first, maxKeys, ReadOptions.resolve(shell, level, node));
+    }
+}

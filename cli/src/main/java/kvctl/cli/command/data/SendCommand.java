@@ -1,0 +1,58 @@
+package kvctl.cli.command.data;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.random.RandomGenerator;
+import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.Programs;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/**
+ * Implements {@code kvctl send}, which sends a Maelstrom message to a node of an external program and prints the reply.
+ */
+@Command(
+        name = "send",
+        header = "Send a message to a node of your own program, and print the reply.",
+        description = "%nFor a cluster that was started with --program and speaks Maelstrom's protocol. kvctl adds "
+                + "msg_id, and prints the body of the reply as the program wrote it, also if that is an error.",
+        footer = {"  Ask for an echo:", "    kvctl send n1 '{\"type\": \"echo\", \"echo\": \"hello\"}'"})
+public final class SendCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(index = "0", paramLabel = "NODE", description = "The node: its name, leader:g1 or follower:g1.")
+    private String node;
+
+    @Parameters(index = "1", paramLabel = "BODY", description = "The body of the message: a JSON object with a type.")
+    private String body;
+
+    public SendCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        ShardMap map = shell.connection().fetchMap();
+        if (!map.isOfPrograms()) {
+            throw new UserException(
+                    ExitCode.USAGE,
+                    "'send' is for your own program, and this cluster runs kvctl's store.",
+                    "kvctl cluster up --program COMMAND");
+        }
+        String name = NodeSelector.isRoleSelector(node)
+                ? new NodeSelector(new NodeResolver(shell), RandomGenerator.getDefault())
+                        .select(List.of(node))
+                        .get(0)
+                : node;
+        int nodeId = NodeSelector.requireNode(map, name).nodeId();
+        String reply = shell.connection().call(client -> Programs.send(client, nodeId, body));
+        shell.console().println(shell.console().outIsTty() ? Bytes.toPrintable(Bytes.of(reply), false) : reply);
+        return 0;
+    }
+}

@@ -1,0 +1,129 @@
+package kvctl.cli.command.data;
+
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.TtlOption;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.WriteRequest;
+import kvctl.client.Result;
+import kvctl.protocol.Txn;
+import kvctl.text.Durations;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** Implements {@code kvctl ttl}, which shows or sets the time to live of a key. */
+@Command(
+        name = "ttl",
+        header = "Show or set the time until a key ends (its time to live).",
+        description =
+                "%nPiped, it prints the seconds that are left, rounded up, or none; -o json has the milliseconds. A new "
+                        + "end gives the key a new version. A key never ends early, but an outage can make it end late. "
+                        + "If the key does not exist, the exit code is 3.",
+        footer = {
+            "  Show how long a key has left:",
+            "    kvctl ttl session:ann",
+            "  Let it end in half an hour:",
+            "    kvctl ttl session:ann 30m"
+        })
+public final class TtlCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(index = "0", paramLabel = "KEY", description = "The key, 1 to 1024 bytes.")
+    private String key;
+
+    @Parameters(
+            index = "1",
+            arity = "0..1",
+            paramLabel = "TIME",
+            description = "Let the key end this long from now, such as 500ms, 30s, 2h or 7d.")
+    private String time;
+
+    @Mixin
+    private final RequestIdOption requestIdOption = new RequestIdOption();
+
+    public TtlCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        byte[] k = Keys.parse(key);
+        if (time != null) {
+            Txn txn = Txn.when(Txn.Condition.exists(k)).then(Txn.Write.expire(k, TtlOption.parseMs(time)));
+            return updateTtl(shell, "expire", txn, requestIdOption);
+        }
+        if (requestIdOption.id() != null) {
+            throw UserException.usage("--request-id repeats a write, but 'ttl' without TIME only reads.", null);
+        }
+        Result result = shell.dataConnection().get(k, shell.settings().reads());
+        if (!result.done()) {
+            throw shell.dataConnection().keyNotFoundError(k, result);
+        }
+        printTtl(k, result);
+        Consistency.printFreshness(shell, result);
+        return 0;
+    }
+
+    private void printTtl(byte[] k, Result found) {
+        long ms = found.ttlMs();
+        Format format = shell.settings().format();
+        if (format == Format.AUTO || format == Format.RAW) {
+            boolean isHumanReadable = format == Format.AUTO && shell.console().outIsTty();
+            shell.console().println(ms == 0 ? "none" : isHumanReadable ? Durations.format(ms) : "" + (ms + 999) / 1000);
+            shell.console().flush();
+            return;
+        }
+        try (RowWriter rows = shell.openSingleRow("ttl", Column.bytes("key"), Column.TTL, Column.number("version"))) {
+            rows.writeRow(k, Column.ttlCell(ms), found.version());
+        }
+    }
+
+    /**
+     * Returns whether {@code get} and {@code scan} print the remaining TTL. It is printed only in tables and JSON,
+     * because scripts rely on the released columns of CSV and TSV.
+     */
+    static boolean showsTtlColumn(Shell shell) {
+        return shell.isTableOutput() || shell.settings().format().isJson();
+    }
+
+    private static int updateTtl(Shell shell, String commandName, Txn txn, RequestIdOption requestIdOption) {
+        Result result = shell.dataConnection().transact(commandName, txn, requestIdOption.id());
+        if (!result.done() && result.version() == 0) {
+            throw shell.dataConnection().keyNotFoundError(txn.firstKey(), result);
+        }
+        return WriteRequest.printResult(shell, commandName, txn.firstKey(), result);
+    }
+
+    /** Implements {@code kvctl persist}, which removes the TTL of a key. */
+    @Command(
+            name = "persist",
+            header = "Take a key's end away, so that it stays.",
+            description = "%nA key without an end stays as it is. If the key does not exist, the exit code is 3.",
+            footer = {"  Keep a key that was stored with --ttl:", "    kvctl persist session:ann"})
+    static final class Persist implements Callable<Integer> {
+        private final Shell shell;
+
+        @Parameters(paramLabel = "KEY", description = "The key, 1 to 1024 bytes.")
+        private String key;
+
+        @Mixin
+        private final RequestIdOption requestIdOption = new RequestIdOption();
+
+        Persist(Shell shell) {
+            this.shell = shell;
+        }
+
+        @Override
+        public Integer call() {
+            byte[] k = Keys.parse(key);
+            return updateTtl(
+                    shell, "persist", Txn.when(Txn.Condition.hasTtl(k)).then(Txn.Write.persist(k)), requestIdOption);
+        }
+    }
+}

@@ -1,0 +1,120 @@
+package kvctl.cli.command.deploy;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import kvctl.node.auth.AccessPolicy;
+import kvctl.node.topology.Topology;
+
+/**
+ * The files needed to deploy a cluster on one platform. Secrets are referenced by name but never included.
+ *
+ * @param files the content of each file, by name; {@code topology.yaml} describes the nodes as they will be deployed
+ * @param hasImage whether a container image is built from the output directory, which must then contain the kvctl
+ *     executable
+ * @param nextSteps the commands that the user should run next, in which {@code DIR} stands for the output directory
+ */
+record DeploymentBundle(Map<String, String> files, boolean hasImage, List<String> nextSteps) {
+    static final String TOPOLOGY_FILE = "topology.yaml";
+    private static final String DNS_LABEL_PATTERN = "[a-z]([a-z0-9-]{0,50}[a-z0-9])?";
+
+    /**
+     * Container memory for the JVM's own overhead and for a kvctl command that runs in the container next to the node.
+     */
+    private static final long OVERHEAD_MIB = 320;
+
+    /**
+     * Creates a bundle for a container platform by adding the files that all such platforms need: the topology, the
+     * Dockerfile and {@code .dockerignore}.
+     */
+    static DeploymentBundle forContainers(
+            Topology topology, Map<String, String> platformFiles, List<String> nextSteps) {
+        Map<String, String> files = new LinkedHashMap<>();
+        files.put(TOPOLOGY_FILE, topology.toYaml());
+        files.putAll(platformFiles);
+        files.put("Dockerfile", loadDockerfile());
+        files.put(".dockerignore", "*\n!kvctl\n");
+        return new DeploymentBundle(files, true, nextSteps);
+    }
+
+    /**
+     * Returns a copy of the topology for deployment, with each node mapped to its new name and address. Certificate and
+     * token paths are cleared, because the platform's configuration supplies them. Fault injection, which a local
+     * cluster allows by default, is disabled.
+     */
+    static Topology relocateNodes(Topology topology, UnaryOperator<Topology.Node> relocation) {
+        return new Topology(
+                topology.cluster(),
+                topology.shards(),
+                topology.nodes().stream()
+                        .map(relocation)
+                        .map(node -> new Topology.Node(
+                                node.id(),
+                                node.name(),
+                                node.host(),
+                                node.port(),
+                                node.settings().withoutFaults()))
+                        .toList(),
+                topology.controller(),
+                topology.groups(),
+                topology.service().guardedBy("", ""));
+    }
+
+    /** Returns the name in lower case if that is a valid DNS label for a host or service, or else {@code fallback}. */
+    static String dnsLabel(String name, String fallback) {
+        String lower = name.toLowerCase(Locale.ROOT);
+        return lower.matches(DNS_LABEL_PATTERN) ? lower : fallback;
+    }
+
+    /** Returns the JVM options that apply a node's memory settings. */
+    static String jvmOptions(Topology.Settings settings) {
+        return settings.jvmFlags().stream()
+                .filter(flag -> flag.matches("-Xmx.*|-XX:MaxDirectMemorySize.*|.*ExitOnOutOfMemoryError"))
+                .collect(Collectors.joining(" "));
+    }
+
+    /**
+     * Returns the memory limit of a node's container in MiB: the heap, half as much again for direct buffers, and a
+     * fixed overhead.
+     */
+    static long memoryLimitMiB(Topology.Settings settings) {
+        return (settings.heapBytes() * 3 / 2 >> 20) + OVERHEAD_MIB;
+    }
+
+    /**
+     * Returns the names of the files from {@code cluster certs} that a node needs. The private keys of other nodes are
+     * not included.
+     */
+    static List<String> secretFileNames(String node) {
+        return List.of(
+                "ca.pem",
+                node + ".pem",
+                node + "-key.pem",
+                AccessPolicy.ADMIN_TOKEN_FILE,
+                AccessPolicy.DATA_TOKEN_FILE);
+    }
+
+    /** Returns the names of the certificate, key and token files that any node needs, without duplicates. */
+    static List<String> secretFileNames(Topology topology) {
+        return topology.nodes().stream()
+                .flatMap(node -> secretFileNames(node.name()).stream())
+                .distinct()
+                .toList();
+    }
+
+    private static String loadDockerfile() {
+        try (InputStream in = Objects.requireNonNull(DeploymentBundle.class.getResourceAsStream("Dockerfile"))) {
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

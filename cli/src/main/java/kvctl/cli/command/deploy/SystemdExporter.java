@@ -1,0 +1,100 @@
+package kvctl.cli.command.deploy;
+
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import kvctl.node.topology.Topology;
+
+/**
+ * Exports a cluster as systemd services on the hosts that the topology names. All nodes share one template unit, whose
+ * instance name is the node name.
+ */
+final class SystemdExporter {
+    static final String UNIT_FILE = "kvctl@.service";
+
+    /**
+     * The text of the unit file. It omits MemoryDenyWriteExecute, because the JVM's JIT compiler generates code at run
+     * time.
+     */
+    private static final String UNIT_TEMPLATE = """
+            # A node of cluster '%1$s', written by 'kvctl topology export --format systemd'. On each machine with a node, put
+            # the kvctl command into /usr/local/bin, and this file and topology.yaml into /etc/kvctl. Of certs/, copy only the
+            # five files that LoadCredential names below: a machine needs no key but that of its own node. Then run, with the
+            # name of the node on that machine:
+            #
+            #   systemctl link /etc/kvctl/kvctl@.service
+            #   systemctl enable --now kvctl@%2$s
+            [Unit]
+            Description=kvctl node %%i of cluster %1$s
+            Wants=network-online.target
+            After=network-online.target
+
+            [Service]
+            Type=notify
+            NotifyAccess=all
+            ExecStart=/usr/local/bin/kvctl node run --topology /etc/kvctl/topology.yaml --node %%i \\
+                --data /var/lib/kvctl/%%i --tls ${CREDENTIALS_DIRECTORY} --tokens ${CREDENTIALS_DIRECTORY}
+            Environment="KVCTL_JAVA_OPTS=%3$s"
+            LoadCredential=ca.pem:/etc/kvctl/certs/ca.pem
+            LoadCredential=%%i.pem:/etc/kvctl/certs/%%i.pem
+            LoadCredential=%%i-key.pem:/etc/kvctl/certs/%%i-key.pem
+            LoadCredential=admin.token:/etc/kvctl/certs/admin.token
+            LoadCredential=data.token:/etc/kvctl/certs/data.token
+            Restart=on-failure
+            RestartSec=2
+            TimeoutStopSec=30
+            LimitNOFILE=65536
+
+            DynamicUser=yes
+            StateDirectory=kvctl/%%i
+            StateDirectoryMode=0700
+            UMask=0077
+            CapabilityBoundingSet=
+            NoNewPrivileges=yes
+            ProtectSystem=strict
+            ProtectHome=yes
+            PrivateTmp=yes
+            PrivateDevices=yes
+            ProtectClock=yes
+            ProtectHostname=yes
+            ProtectKernelLogs=yes
+            ProtectKernelModules=yes
+            ProtectKernelTunables=yes
+            ProtectControlGroups=yes
+            RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK
+            RestrictNamespaces=yes
+            RestrictRealtime=yes
+            RestrictSUIDSGID=yes
+            LockPersonality=yes
+            SystemCallArchitectures=native
+            SystemCallFilter=@system-service
+
+            [Install]
+            WantedBy=multi-user.target
+            """;
+
+    private SystemdExporter() {}
+
+    static DeploymentBundle export(Topology source) {
+        Topology topology = DeploymentBundle.relocateNodes(source, node -> node);
+        Topology.Node first = topology.nodes().get(0);
+        Map<String, String> files = new LinkedHashMap<>();
+        files.put(DeploymentBundle.TOPOLOGY_FILE, topology.toYaml());
+        files.put(
+                UNIT_FILE,
+                UNIT_TEMPLATE.formatted(
+                        topology.cluster(), first.name(), DeploymentBundle.jvmOptions(first.settings())));
+        return new DeploymentBundle(
+                files,
+                false,
+                List.of(
+                        "kvctl cluster certs -f DIR/topology.yaml",
+                        "then, as here for " + first.name() + " on " + first.host() + ", for each node on its machine:",
+                        "  copy kvctl to /usr/local/bin, and DIR/" + DeploymentBundle.TOPOLOGY_FILE + " and DIR/"
+                                + UNIT_FILE + " to /etc/kvctl",
+                        "  copy only these from DIR/certs to /etc/kvctl/certs: "
+                                + String.join(" ", DeploymentBundle.secretFileNames(first.name())),
+                        "  systemctl link /etc/kvctl/" + UNIT_FILE,
+                        "  systemctl enable --now kvctl@" + first.name()));
+    }
+}

@@ -1,0 +1,83 @@
+package kvctl.cli.command.fault;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import kvctl.cli.core.options.NodeResolver;
+import kvctl.cluster.RunningFaults.Answer;
+import kvctl.protocol.Fault;
+import kvctl.protocol.FaultStatus;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/**
+ * The active faults of a cluster, merged from the reports of the individual nodes.
+ *
+ * @param unresponsive the nodes that did not respond, for any reason
+ * @param paused the unresponsive nodes that timed out instead of being unreachable, and so may still have faults
+ */
+record ActiveFaults(List<Entry> entries, List<String> unresponsive, List<String> paused) {
+    /**
+     * One active fault, aggregated over all nodes that enforce it.
+     *
+     * @param command the command that reproduces the fault
+     * @param remainingMs the time until the fault expires, or 0 if it does not expire
+     * @param hits the number of messages and syncs affected, summed over all nodes
+     * @param nodes the nodes that enforce the fault
+     * @param rules the distinct rules from all nodes
+     */
+    record Entry(
+            String id, String command, long ageMs, long remainingMs, long hits, List<String> nodes, Set<Fault> rules) {}
+
+    static ActiveFaults fetch(NodeResolver resolver) {
+        Map<String, List<FaultStatus>> byId = new LinkedHashMap<>();
+        Map<String, List<String>> nodes = new LinkedHashMap<>();
+        List<String> unresponsive = new ArrayList<>();
+        List<String> paused = new ArrayList<>();
+        for (Answer result : resolver.faults().askAll(new Request.ListFaults())) {
+            if (result.response() instanceof Response.FaultsReply reply) {
+                for (FaultStatus fault : reply.faults()) {
+                    byId.computeIfAbsent(fault.id(), id -> new ArrayList<>()).add(fault);
+                    nodes.computeIfAbsent(fault.id(), id -> new ArrayList<>()).add(result.node());
+                }
+            } else if (result.isSilent()) {
+                unresponsive.add(result.node());
+                if (result.mayStillEnforce()) {
+                    paused.add(result.node());
+                }
+            }
+        }
+        List<Entry> entries = new ArrayList<>();
+        byId.forEach((id, reports) -> entries.add(mergeReports(id, reports, nodes.get(id))));
+        entries.sort((a, b) -> Long.compare(b.ageMs(), a.ageMs()));
+        return new ActiveFaults(entries, unresponsive, paused);
+    }
+
+    /** Creates the error reported when nodes timed out, so that it is unknown which faults they still enforce. */
+    static UserException unresponsiveNodesError(List<String> unresponsive, String retryCommand) {
+        boolean singular = unresponsive.size() == 1;
+        return new UserException(
+                ExitCode.UNREACHABLE,
+                String.join(", ", unresponsive) + (singular ? " does" : " do")
+                        + " not respond and may still have faults.",
+                "kvctl resume all; " + retryCommand);
+    }
+
+    private static Entry mergeReports(String id, List<FaultStatus> reports, List<String> nodes) {
+        Set<Fault> rules = new LinkedHashSet<>();
+        reports.forEach(report -> report.rules().forEach(rule -> rules.add(rule.fault())));
+        return new Entry(
+                id,
+                reports.get(0).description(),
+                reports.stream().mapToLong(FaultStatus::ageMs).max().orElse(0),
+                reports.stream().mapToLong(FaultStatus::leftMs).max().orElse(0),
+                reports.stream().mapToLong(FaultStatus::hits).sum(),
+                nodes,
+                rules);
+    }
+}

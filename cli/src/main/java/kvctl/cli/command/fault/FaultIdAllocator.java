@@ -1,0 +1,87 @@
+package kvctl.cli.command.fault;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.ThreadLocalRandom;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Target;
+import kvctl.cluster.RunningFaults;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.KvctlHome;
+
+/**
+ * Allocates short fault ids ({@code f1}, {@code f2} and so on), each higher than the ids of all active faults. A paused
+ * node cannot report its faults, so the last id is also stored in the cluster's directory, and while any node is paused
+ * the next id is higher than the stored one too.
+ */
+final class FaultIdAllocator {
+    /**
+     * Exclusive upper bound of the random offset added to an id while a node of a remote cluster is paused. No last id
+     * is stored for a remote cluster, so the offset makes a collision unlikely.
+     */
+    private static final int MAX_RANDOM_ID_OFFSET = 1_000;
+
+    private FaultIdAllocator() {}
+
+    /**
+     * Allocates the id for a new fault.
+     *
+     * @param active the faults reported by the nodes that responded
+     */
+    static String allocate(Shell shell, ActiveFaults active) {
+        int last = active.entries().stream()
+                .mapToInt(item -> RunningFaults.number(item.id()))
+                .max()
+                .orElse(0);
+        Path file = lastIdFile(shell);
+        if (!active.paused().isEmpty()) {
+            last = file == null
+                    ? last + ThreadLocalRandom.current().nextInt(MAX_RANDOM_ID_OFFSET)
+                    : Math.max(last, readLastId(file));
+        }
+        String id = "f" + (last + 1);
+        if (file != null) {
+            writeLastId(file, id);
+        }
+        return id;
+    }
+
+    /**
+     * Returns whether the id was allocated recently, according to the stored last id. This distinguishes a fault that
+     * has expired or been healed from one that never existed.
+     */
+    static boolean wasAllocated(Shell shell, String id) {
+        Path file = lastIdFile(shell);
+        return RunningFaults.number(id) > 0 && file != null && RunningFaults.number(id) <= readLastId(file);
+    }
+
+    /** Returns the file that stores the last allocated id, or null if the cluster does not run on this machine. */
+    private static Path lastIdFile(Shell shell) {
+        Target target = shell.connection().target();
+        ClusterDir dir = target.dir() != null
+                ? target.dir()
+                : ClusterDir.running(
+                        KvctlHome.resolve(shell.console().env()),
+                        target.addresses().get(0));
+        return dir == null ? null : dir.root().resolve("last-fault");
+    }
+
+    private static int readLastId(Path file) {
+        try {
+            return RunningFaults.number(Files.readString(file).strip());
+        } catch (IOException e) {
+            return 0;
+        }
+    }
+
+    private static void writeLastId(Path file, String id) {
+        try {
+            ClusterDir.writeAtomically(file, id.getBytes(StandardCharsets.UTF_8));
+        } catch (IOException e) {
+            // A full disk should not prevent fault injection. The only risk is that the id is reused while a node is
+            // paused.
+        }
+    }
+}

@@ -1,0 +1,149 @@
+package kvctl.cli.command.fault;
+
+import java.util.List;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.function.Function;
+import java.util.random.RandomGenerator;
+import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.FaultSpec;
+import kvctl.cluster.RunningFaults;
+import kvctl.cluster.RunningFaults.Question;
+import kvctl.protocol.Request;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/**
+ * Injects one fault: sends its rules to every affected node, probes the cut links to verify that they block messages,
+ * and prints the result. The fault has the same id on all nodes.
+ */
+final class FaultInjector {
+    private static final long ROLE_POLL_INTERVAL_MS = 200;
+
+    private final Shell shell;
+    private final NodeResolver resolver;
+    private final RunningFaults faults;
+    private final FaultOptions options;
+
+    FaultInjector(Shell shell, NodeResolver resolver, FaultOptions options) {
+        this.shell = shell;
+        this.resolver = resolver;
+        this.faults = resolver.faults();
+        this.options = options;
+    }
+
+    /**
+     * Injects the fault that {@code faultFactory} creates, whose command text must not include the shared options. With
+     * {@code --follow}, the factory is called repeatedly to track role changes.
+     */
+    int inject(Function<LinkSelector, FaultSpec> faultFactory) {
+        long durationMs = options.durationMs();
+        FaultSpec spec = resolveFault(faultFactory);
+        String id = FaultIdAllocator.allocate(shell, ActiveFaults.fetch(resolver));
+        long injectedNs = shell.time().nowNs();
+        Set<String> unresponsive = sendToNodes(id, spec, durationMs);
+        RunningFaults.Proof probeResult = faults.prove(spec, unresponsive, injectedNs);
+        boolean expired = durationMs > 0 && shell.time().nowNs() - injectedNs >= durationMs * 1_000_000;
+        if (probeResult.open() > 0 && expired) {
+            probeResult = new RunningFaults.Proof(0, 0); // The fault may have expired before the probes were sent.
+        }
+        printResult(id, spec, durationMs, unresponsive, probeResult);
+        if (probeResult.open() > 0) {
+            throw new UserException(
+                    ExitCode.EXPECTATION,
+                    id + " does not work: " + probeResult.open() + " of " + probeResult.cuts()
+                            + " cut links still let messages through.",
+                    "kvctl faults; kvctl heal " + id);
+        }
+        if (options.shouldFollowRoles()) {
+            followRoleChanges(id, spec, faultFactory, durationMs);
+        }
+        return 0;
+    }
+
+    /**
+     * Creates the fault with its node selectors resolved to concrete nodes. The random source is reseeded on each call,
+     * so the same seed always selects the same nodes.
+     */
+    private FaultSpec resolveFault(Function<LinkSelector, FaultSpec> faultFactory) {
+        RandomGenerator random = new SplittableRandom(options.seed());
+        return faultFactory.apply(new LinkSelector(resolver.nodeNames(), new NodeSelector(resolver, random)));
+    }
+
+    private Set<String> sendToNodes(String id, FaultSpec spec, long durationMs) {
+        return faults.tell(
+                id,
+                new FaultSpec(spec.text() + options.toCommandLineSuffix(), spec.rules()),
+                durationMs,
+                options.seed());
+    }
+
+    private void printResult(
+            String id, FaultSpec spec, long durationMs, Set<String> unresponsive, RunningFaults.Proof probeResult) {
+        try (RowWriter rows = shell.openSingleRow(
+                "fault",
+                Column.text("id"),
+                Column.text("fault"),
+                Column.number("rules"),
+                Column.number("seed"),
+                Column.durationMs("for_ms", "FOR"),
+                Column.text("verified"))) {
+            String probed = probeResult.cuts() == 0
+                    ? null
+                    : probeResult.open() == 0
+                            ? "verified"
+                            : probeResult.cuts() - probeResult.open() + " of " + probeResult.cuts();
+            rows.writeRow(
+                    id, spec.text(), spec.rules().size(), options.seed(), durationMs == 0 ? null : durationMs, probed);
+        }
+        for (String node : unresponsive) {
+            shell.printInfo(node + " does not respond; the fault works only at the other ends of its links.");
+        }
+        if (!options.shouldFollowRoles()) {
+            shell.printInfo("undo: kvctl heal " + id);
+        }
+    }
+
+    // --- moving the fault when roles change (--follow) ---
+
+    private void followRoleChanges(
+            String id, FaultSpec initial, Function<LinkSelector, FaultSpec> faultFactory, long durationMs) {
+        FaultSpec current = initial;
+        long deadlineNs = shell.time().nowNs() + durationMs * 1_000_000;
+        try {
+            while (durationMs == 0 || shell.time().nowNs() < deadlineNs) {
+                shell.sleep(ROLE_POLL_INTERVAL_MS);
+                resolver.invalidateView();
+                FaultSpec next = resolveOrKeepCurrent(faultFactory, current);
+                if (!next.rules().equals(current.rules())) {
+                    Set<String> noLongerAffected = faults.concerned(current);
+                    noLongerAffected.removeAll(faults.concerned(next));
+                    resolver.sendFaultRequests(noLongerAffected.stream()
+                            .map(node -> new Question(node, new Request.HealFaults(id)))
+                            .toList());
+                    sendToNodes(id, next, durationMs);
+                    shell.printInfo(id + " is now " + next.text());
+                    current = next;
+                }
+            }
+        } finally {
+            faults.heal(List.of(id));
+        }
+    }
+
+    /**
+     * Resolves the fault again for the current roles. Returns {@code current} if that is not possible, for example
+     * while the group has no leader.
+     */
+    private FaultSpec resolveOrKeepCurrent(Function<LinkSelector, FaultSpec> faultFactory, FaultSpec current) {
+        try {
+            return resolveFault(faultFactory);
+        } catch (UserException e) {
+            return current;
+        }
+    }
+}

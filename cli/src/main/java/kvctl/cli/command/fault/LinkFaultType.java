@@ -1,0 +1,75 @@
+package kvctl.cli.command.fault;
+
+import java.util.List;
+import java.util.Locale;
+import kvctl.protocol.Fault;
+
+/**
+ * The kinds of link fault that take no parameter other than the links and, for some, a probability. Each constant is
+ * named after its command.
+ */
+enum LinkFaultType {
+    CUT(
+            "Cut links completely.",
+            List.of(
+                    "  Cut what n1 sends to n2:",
+                    "    kvctl cut 'n1>n2'",
+                    "  Cut two links, in both directions:",
+                    "    kvctl cut n1-n2,n3",
+                    "  Let nobody hear the leader of g1:",
+                    "    kvctl cut 'leader:g1>all'")),
+    CLOG(
+            "Hold back messages on links, and deliver them when the fault is healed.",
+            List.of(
+                    "  Hold back what n1 sends to n2, for 5 seconds:",
+                    "    kvctl clog 'n1>n2' --for 5s",
+                    "  Hold back both directions:",
+                    "    kvctl clog n1-n2")),
+    DROP(
+            "Lose some of the messages on links.",
+            List.of(
+                    "  Lose 10 percent of the messages between n1 and n2:",
+                    "    kvctl drop n1-n2 10%%",
+                    "  Lose 5 percent of all messages, for a minute:",
+                    "    kvctl drop all 5%% --seed 42 --for 1m")),
+    DUPLICATE(
+            "Deliver some of the messages on links twice.",
+            List.of(
+                    "  Deliver half of the messages between n1 and n2 twice:",
+                    "    kvctl duplicate n1-n2 50%%",
+                    "  Deliver 10 percent of all messages twice:",
+                    "    kvctl duplicate all 10%%"));
+
+    private final String header;
+    private final List<String> examples;
+
+    LinkFaultType(String header, List<String> examples) {
+        this.header = header;
+        this.examples = examples;
+    }
+
+    String commandName() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+
+    String header() {
+        return header;
+    }
+
+    List<String> examples() {
+        return examples;
+    }
+
+    boolean takesProbability() {
+        return this == DROP || this == DUPLICATE;
+    }
+
+    Fault createRule(int from, int to, int probability) {
+        return switch (this) {
+            case CUT -> new Fault.Cut(from, to);
+            case CLOG -> new Fault.Clog(from, to);
+            case DROP -> new Fault.Drop(from, to, probability);
+            case DUPLICATE -> new Fault.Duplicate(from, to, probability);
+        };
+    }
+}

@@ -1,0 +1,241 @@
+package kvctl.cli.command.fault;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.SplittableRandom;
+import kvctl.cli.core.options.NodeSelector;
+import kvctl.text.UserException;
+
+/**
+ * Resolves link expressions and partition shapes to sets of directed network links. {@code A>B} is the link from A to
+ * B, and {@code A-B} is both directions. A and B are comma-separated lists of nodes in the syntax of
+ * {@link NodeSelector}. A node has no link to itself.
+ */
+final class LinkSelector {
+    private static final String LINK_SYNTAX_HINT =
+            "a link is 'A>B' (one way) or A-B (both ways); in a shell it needs the quotes";
+
+    private final List<String> nodes;
+    private final NodeSelector selector;
+
+    /** A directed link between two nodes, identified by their names. */
+    record Link(String from, String to) {}
+
+    /**
+     * Creates a selector for the links of one cluster.
+     *
+     * @param nodes the names of all nodes
+     */
+    LinkSelector(List<String> nodes, NodeSelector selector) {
+        this.nodes = nodes;
+        this.selector = selector;
+    }
+
+    /**
+     * Parses link expressions such as {@code n1>n2,n3} or {@code leader:g1-all}. The expression {@code all} on its own
+     * selects every link.
+     *
+     * @throws UserException if an argument is not a valid link expression
+     */
+    Set<Link> parse(List<String> args) {
+        Set<Link> links = new LinkedHashSet<>();
+        for (String token : args) {
+            if (token.equals("all")) {
+                links.addAll(linksBetween(nodes, nodes));
+            } else if (token.indexOf('>') >= 0) {
+                int at = token.indexOf('>');
+                links.addAll(linksBetween(resolveNodes(token.substring(0, at)), resolveNodes(token.substring(at + 1))));
+            } else {
+                int at = findSeparatorHyphen(token);
+                List<String> left = resolveNodes(token.substring(0, at));
+                List<String> right = resolveNodes(token.substring(at + 1));
+                links.addAll(linksBetween(left, right));
+                links.addAll(linksBetween(right, left));
+            }
+        }
+        if (links.isEmpty()) {
+            throw UserException.usage(
+                    "'" + String.join(" ", args) + "' is not a link between two nodes.", LINK_SYNTAX_HINT);
+        }
+        return links;
+    }
+
+    /** Resolves one side of a link or partition, a list separated by commas or spaces, to node names. */
+    List<String> resolveNodes(String text) {
+        if (NodeSelector.splitSelectors(text).isEmpty()) {
+            throw UserException.usage("A node is missing.", LINK_SYNTAX_HINT);
+        }
+        return selector.select(List.of(text));
+    }
+
+    /**
+     * Returns the index of the hyphen that separates the two sides of a link. Node names may contain hyphens too, so
+     * the separator is the only hyphen with valid nodes on both sides.
+     */
+    private int findSeparatorHyphen(String token) {
+        List<Integer> found = new ArrayList<>();
+        for (int at = token.indexOf('-'); at >= 0; at = token.indexOf('-', at + 1)) {
+            if (isNodeList(token.substring(0, at)) && isNodeList(token.substring(at + 1))) {
+                found.add(at);
+            }
+        }
+        if (found.size() == 1) {
+            return found.get(0);
+        }
+        throw UserException.usage(
+                found.isEmpty()
+                        ? "'" + token + "' is not a link."
+                        : "'" + token + "' can be read in more than one way.",
+                LINK_SYNTAX_HINT);
+    }
+
+    private boolean isNodeList(String text) {
+        List<String> items = NodeSelector.splitSelectors(text);
+        return !items.isEmpty()
+                && items.stream()
+                        .allMatch(token -> nodes.contains(token)
+                                || token.equals("all")
+                                || token.equals("random")
+                                || NodeSelector.isRoleSelector(token));
+    }
+
+    private static Set<Link> linksBetween(List<String> from, List<String> to) {
+        Set<Link> links = new LinkedHashSet<>();
+        for (String a : from) {
+            for (String b : to) {
+                if (!a.equals(b)) {
+                    links.add(new Link(a, b));
+                }
+            }
+        }
+        return links;
+    }
+
+    /** Formats the links as compact expressions in the syntax that {@link #parse} accepts. */
+    String format(Set<Link> links) {
+        if (links.containsAll(linksBetween(nodes, nodes))) {
+            return "all";
+        }
+        boolean namesHaveHyphens = nodes.stream().anyMatch(node -> node.indexOf('-') >= 0);
+        Set<Link> remaining = new LinkedHashSet<>(links);
+        Map<String, List<String>> bothWays = new LinkedHashMap<>();
+        for (Link link : namesHaveHyphens ? Set.<Link>of() : links) {
+            Link reverse = new Link(link.to(), link.from());
+            if (remaining.contains(link) && remaining.contains(reverse)) {
+                remaining.removeAll(Set.of(link, reverse));
+                bothWays.computeIfAbsent(link.from(), from -> new ArrayList<>()).add(link.to());
+            }
+        }
+        Map<String, List<String>> oneWay = new LinkedHashMap<>();
+        remaining.forEach(link ->
+                oneWay.computeIfAbsent(link.from(), from -> new ArrayList<>()).add(link.to()));
+        List<String> expressions = new ArrayList<>();
+        expressions.addAll(formatGroupedByTargets(bothWays, "-", ""));
+        expressions.addAll(formatGroupedByTargets(oneWay, ">", "'"));
+        return String.join(" ", expressions);
+    }
+
+    /** Formats one link expression for each set of source nodes that have the same targets. */
+    private static List<String> formatGroupedByTargets(
+            Map<String, List<String>> targets, String separator, String quote) {
+        Map<String, List<String>> sources = new LinkedHashMap<>();
+        targets.forEach((from, to) -> sources.computeIfAbsent(String.join(",", to), all -> new ArrayList<>())
+                .add(from));
+        List<String> expressions = new ArrayList<>();
+        sources.forEach((to, from) -> expressions.add(quote + String.join(",", from) + separator + to + quote));
+        return expressions;
+    }
+
+    // --- partitions ---
+
+    /**
+     * Returns the links to cut so that no side of a partition can reach another. Nodes that are not listed form one
+     * additional side.
+     *
+     * @param oneWay whether to cut only the links leaving the first side
+     */
+    Set<Link> partitionCuts(List<List<String>> sides, boolean oneWay) {
+        List<List<String>> all = new ArrayList<>(sides);
+        List<String> rest = new ArrayList<>(nodes);
+        sides.forEach(rest::removeAll);
+        if (!rest.isEmpty()) {
+            all.add(rest);
+        }
+        Set<Link> links = new LinkedHashSet<>();
+        for (List<String> from : oneWay ? all.subList(0, 1) : all) {
+            for (List<String> to : all) {
+                if (from != to) {
+                    if (!Collections.disjoint(from, to)) {
+                        throw UserException.usage(
+                                "A node is on two sides of the partition.", "kvctl partition 'n1,n2 | n3'");
+                    }
+                    links.addAll(linksBetween(from, to));
+                }
+            }
+        }
+        if (links.isEmpty()) {
+            throw UserException.usage(
+                    "All nodes are on the same side of the partition.", "kvctl partition 'n1,n2 | n3'");
+        }
+        return links;
+    }
+
+    /** Splits the nodes randomly into two halves. With an odd number of nodes, the second half is the majority. */
+    List<List<String>> randomHalves(long seed) {
+        List<String> order = shuffledNodes(seed);
+        int half = order.size() / 2;
+        return List.of(order.subList(0, half), order.subList(half, order.size()));
+    }
+
+    /**
+     * Returns the links to cut for a random bridge partition, in which two halves can reach each other only through one
+     * node.
+     */
+    Set<Link> bridgeCuts(long seed) {
+        List<String> order = shuffledNodes(seed);
+        int half = (order.size() - 1) / 2;
+        List<String> left = order.subList(0, half);
+        List<String> right = order.subList(half, order.size() - 1);
+        Set<Link> links = linksBetween(left, right);
+        links.addAll(linksBetween(right, left));
+        if (links.isEmpty()) {
+            throw UserException.usage("A bridge needs at least 3 nodes.", null);
+        }
+        return links;
+    }
+
+    /**
+     * Returns the links to cut for a ring partition. The nodes are arranged in a ring in random order and reach only
+     * their nearest neighbors, so that each node sees a majority but no two see the same one.
+     */
+    Set<Link> ringCuts(long seed) {
+        List<String> order = shuffledNodes(seed);
+        int size = order.size();
+        int reach = (size / 2 + 1) / 2; // Number of reachable neighbors in each direction.
+        Set<Link> links = new LinkedHashSet<>();
+        for (int a = 0; a < size; a++) {
+            for (int b = 0; b < size; b++) {
+                int distance = Math.min(Math.floorMod(a - b, size), Math.floorMod(b - a, size));
+                if (distance > reach) {
+                    links.add(new Link(order.get(a), order.get(b)));
+                }
+            }
+        }
+        if (links.isEmpty()) {
+            throw UserException.usage("A ring needs at least 4 nodes.", null);
+        }
+        return links;
+    }
+
+    private List<String> shuffledNodes(long seed) {
+        List<String> order = new ArrayList<>(nodes);
+        Collections.shuffle(order, new Random(new SplittableRandom(seed).nextLong()));
+        return order;
+    }
+}

@@ -1,0 +1,185 @@
+package kvctl.cli.command.importexport;
+
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.ReadOptions;
+import kvctl.cli.core.output.AtomicOutputStream;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.OutputOptions;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.client.Scan;
+import kvctl.protocol.Response;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.FileError;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Implements {@code kvctl export}, which writes keys, values and TTLs in a format that {@code import} can read. */
+@Command(
+        name = "export",
+        header = "Write keys and values in a form that 'import' can read.",
+        description =
+                "%nWrites all keys, or those with a prefix, in order, to standard output or a file. The format is "
+                        + "TSV, unless -o or the file's name says json, ndjson or csv. Each shard is read "
+                        + "linearizably; different shards may be read at different moments. A key with an end is written "
+                        + "with the milliseconds that it has left, as ttl_ms.",
+        footer = {
+            "  Save all keys to a file:",
+            "    kvctl export --out all.tsv",
+            "  Save the keys that begin with user:",
+            "    kvctl export user: --out users.csv",
+            "  Copy all keys to another cluster:",
+            "    kvctl export | kvctl -c other import -"
+        })
+public final class ExportKeysCommand implements Callable<Integer> {
+    /** Matches a PREFIX argument that looks like a file name, which suggests that the user meant {@code --out}. */
+    private static final String FILE_NAME_REGEX = "-|(~|[.]{1,2})?/.*|.*[.][A-Za-z][A-Za-z0-9]{1,7}";
+
+    private static final long RESTART_NEEDED = -1;
+
+    /**
+     * Determines how an export writes TTLs. A table without TTLs must keep its released columns, but its header is
+     * written before it is known whether any key has a TTL.
+     */
+    private enum TtlOutputMode {
+        COLUMN,
+        /**
+         * Appends an extra {@code ttl_ms=} cell to each row that has a TTL. Used when the output cannot be rewritten or
+         * has no header.
+         */
+        EXTRA_CELL,
+        /** Aborts the export at the first key with a TTL, so that it can be restarted with a TTL column. */
+        RESTART_ON_TTL
+    }
+
+    private final Shell shell;
+
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "PREFIX",
+            description = "Write only keys that begin with this; all keys " + "if missing.")
+    private String prefix = "";
+
+    @Option(
+            names = "--out",
+            paramLabel = "FILE",
+            description = "Write to this file. An existing file is replaced when the new one is complete.")
+    private String out;
+
+    @Option(names = "--read", paramLabel = "LEVEL", description = ReadOptions.LEVEL_DESCRIPTION)
+    private String level;
+
+    @Option(names = "--from-node", paramLabel = "NODE", description = ReadOptions.NODE_DESCRIPTION)
+    private String node;
+
+    public ExportKeysCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        out = "-".equals(out) ? null : out;
+        Format format = shell.settings().format();
+        if (format == Format.AUTO) {
+            shell.applySettings(shell.settings().withFormat(defaultFormat()));
+        } else if (format == Format.TABLE) {
+            throw UserException.usage(
+                    "'import' can't read tables.", "choose -o tsv, csv, json or ndjson; kvctl scan shows a table");
+        }
+        OutputOptions output = shell.settings().output();
+        boolean isJson = output.format().isJson();
+        boolean canRestart = out != null && output.header() && !AtomicOutputStream.isWrittenInPlace(Path.of(out));
+        TtlOutputMode ttlMode =
+                isJson ? TtlOutputMode.COLUMN : canRestart ? TtlOutputMode.RESTART_ON_TTL : TtlOutputMode.EXTRA_CELL;
+        long keys = out == null ? writeRows(ttlMode) : exportToFile(ttlMode);
+        if (keys == RESTART_NEEDED) {
+            keys = exportToFile(TtlOutputMode.COLUMN);
+        }
+        if (out != null) {
+            shell.printInfo(String.format("%,d %s written to %s.", keys, keys == 1 ? "key" : "keys", out));
+        }
+        if (keys == 0 && prefix.matches(FILE_NAME_REGEX)) {
+            shell.printInfo("No key begins with '" + prefix + "'. To write a file: " + shell.commandPrefix()
+                    + " export --out " + (prefix.equals("-") ? "FILE" : CliText.quote(prefix)));
+        }
+        return 0;
+    }
+
+    /** Returns the format that the output file's extension implies, or else TSV, which is the fastest to parse. */
+    private Format defaultFormat() {
+        for (Format each : List.of(Format.CSV, Format.NDJSON, Format.JSON)) {
+            if (out != null && out.toLowerCase(Locale.ROOT).endsWith("." + each.optionValue())) {
+                return each;
+            }
+        }
+        return Format.TSV;
+    }
+
+    private long exportToFile(TtlOutputMode ttlMode) {
+        Console console = shell.console();
+        try (AtomicOutputStream file = AtomicOutputStream.open(Path.of(out))) {
+            Console.Destination previousTarget =
+                    console.redirect(new Console.Destination(new BufferedOutputStream(file), false));
+            long keys;
+            try {
+                keys = writeRows(ttlMode);
+            } finally {
+                console.restore(previousTarget);
+            }
+            if (keys != RESTART_NEEDED) {
+                file.commit();
+            }
+            return keys;
+        } catch (IOException e) {
+            throw new UserException(ExitCode.OUTPUT, "Cannot write " + out + ": " + FileError.reason(e) + ".", null, e);
+        }
+    }
+
+    /**
+     * Writes all matching keys and returns their number, or {@code RESTART_NEEDED} if the export must be repeated with
+     * a TTL column. Nothing is written before the first page arrives, and the output is closed only after the last
+     * page, so that a partial result does not look complete.
+     */
+    private long writeRows(TtlOutputMode ttlMode) {
+        Connection connection = shell.dataConnection();
+        Scan scan =
+                connection.scan(Bytes.of(prefix), new byte[0], Long.MAX_VALUE, ReadOptions.resolve(shell, level, node));
+        List<Response.Row> page = connection.await(scan.next());
+        Column[] columns = {Column.bytes("key"), Column.number("version"), Column.bytes("value"), Column.TTL};
+        RowWriter rows = shell.openRows("scan", Arrays.copyOf(columns, ttlMode == TtlOutputMode.COLUMN ? 4 : 3));
+        long keys = 0;
+        while (!page.isEmpty()) {
+            if (ttlMode == TtlOutputMode.RESTART_ON_TTL && Response.Row.anyEnds(page)) {
+                return RESTART_NEEDED;
+            }
+            for (Response.Row row : page) {
+                if (ttlMode == TtlOutputMode.COLUMN) {
+                    rows.writeRow(row.key(), row.version(), row.value(), Column.ttlCell(row.ttlMs()));
+                } else if (row.ttlMs() == 0) {
+                    rows.writeRow(row.key(), row.version(), row.value());
+                } else {
+                    rows.writeRowWithExtraCells(
+                            row.key(), row.version(), row.value(), ImportEntry.TTL_CELL_PREFIX + row.ttlMs());
+                }
+            }
+            keys += page.size();
+            page = connection.await(scan.next());
+        }
+        rows.close();
+        connection.explainEmptyScan(keys, prefix);
+        return keys;
+    }
+}

@@ -1,0 +1,58 @@
+package kvctl.cli.command.importexport;
+
+import java.util.Set;
+import kvctl.cli.core.output.CsvFormulas;
+
+/**
+ * Removes the leading apostrophe that CSV output adds to cells that a spreadsheet would evaluate as formulas
+ * ({@link CsvFormulas}).
+ *
+ * <p>kvctl always quotes an escaped cell. If a cell looks escaped but has no quotes, then either the apostrophe is
+ * data, written by a release that did not escape formulas, or a spreadsheet saved the file again and dropped the
+ * quotes.
+ */
+final class FormulaUnescaper {
+    /** The program that last wrote a CSV file, which determines whether leading apostrophes are escapes or data. */
+    enum Origin {
+        /** The table was not exported by kvctl as CSV, so apostrophes are data. */
+        FOREIGN,
+        KVCTL,
+        /** The table was exported by kvctl and then saved again by a spreadsheet. */
+        SPREADSHEET,
+        /** The table was last written by either kvctl or a spreadsheet, so an unquoted escape is ambiguous. */
+        UNKNOWN
+    }
+
+    private final SourceReader text;
+    private final Origin origin;
+    private final Set<String> warnings;
+    private boolean hasWarned;
+
+    FormulaUnescaper(SourceReader text, Origin origin, Set<String> warnings) {
+        this.text = text;
+        this.origin = origin;
+        this.warnings = warnings;
+    }
+
+    /** Returns the cell's text without its formula escape, or unchanged if its leading apostrophe is data. */
+    String unescape(SourceReader.Position start, String cell, boolean isQuoted) {
+        if (origin == Origin.FOREIGN || !CsvFormulas.isEscaped(cell)) {
+            return cell;
+        }
+        if (isQuoted || origin == Origin.SPREADSHEET) {
+            return cell.substring(1);
+        }
+        if (origin == Origin.UNKNOWN) {
+            throw text.syntaxError(
+                    start,
+                    "Is the apostrophe part of the text?",
+                    "if a spreadsheet saved this file, --separator ',' removes it; --format csv keeps it");
+        }
+        if (!hasWarned) {
+            hasWarned = true;
+            warnings.add("The leading apostrophe in line " + start.line()
+                    + " was kept. If a spreadsheet saved this file, import it with --separator ','.");
+        }
+        return cell;
+    }
+}

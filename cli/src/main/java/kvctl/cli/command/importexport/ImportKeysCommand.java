@@ -1,0 +1,269 @@
+package kvctl.cli.command.importexport;
+
+import java.io.IOException;
+import java.io.Reader;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.function.Predicate;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.RequestPipeline;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.WriteRequest;
+import kvctl.protocol.Ack;
+import kvctl.protocol.Op;
+import kvctl.text.FileError;
+import kvctl.text.TextDecoder;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * Implements {@code kvctl import}, which stores the entries of a text file with pipelined puts. A regular file is
+ * validated completely before the first write; a stream is written as it is read.
+ */
+@Command(
+        name = "import",
+        header = "Store the keys and values of a file.",
+        description = "%nReads CSV, TSV and JSON as 'export' and spreadsheets write them, Markdown tables, .env and "
+                + ".properties files, and lines with a key, a blank and its value. "
+                + "A header must name the columns key and value; without a "
+                + "header there may be only these two. The whole file is checked first: if one line is "
+                + "wrong, nothing is written. It is safe to import a file again. A column or field ttl_ms lets "
+                + "a key end so many milliseconds after the import.",
+        footer = {
+            "  Import a table:",
+            "    kvctl import users.csv",
+            "  Only check it:",
+            "    kvctl import users.csv --dry-run",
+            "  Import lines from another command:",
+            "    printf 'city Delhi\\ncolor red\\n' | kvctl import -",
+            "  Import the fields of a JSON object:",
+            "    jq -c 'to_entries[]' settings.json | kvctl import -",
+            "  Import lines such as NAME=value:",
+            "    kvctl import .env"
+        })
+public final class ImportKeysCommand implements Callable<Integer> {
+    /** The default timeout of each write. It is long enough that a leader election does not abort the import. */
+    private static final long DEFAULT_REQUEST_TIMEOUT_MS = 30_000;
+
+    /** The maximum number of keys whose line numbers are remembered in order to warn about duplicates. */
+    private static final int MAX_TRACKED_KEYS = 100_000;
+
+    private final Shell shell;
+
+    @Parameters(arity = "0..1", paramLabel = "FILE", description = "The file to read; - is standard input.")
+    private String file;
+
+    @Option(
+            names = "--format",
+            paramLabel = "FORM",
+            completionCandidates = FormatCandidates.class,
+            description =
+                    "lines, env, properties, or csv, tsv or json exactly as 'scan -o' writes them. Needed only if the "
+                            + "file is ambiguous.")
+    private String format;
+
+    @Option(
+            names = "--separator",
+            paramLabel = "CHARACTER",
+            description = "The character between cells, for tables that may use quotes, such as CSV; tab is allowed, "
+                    + "too.")
+    private String separator;
+
+    @Option(names = "--dry-run", description = "Check the file and write nothing.")
+    private boolean dryRun;
+
+    private final Set<String> warnings = new LinkedHashSet<>();
+    private long written;
+    private boolean isTtlSupportChecked;
+
+    public ImportKeysCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        shell.rejectRawFormat("import");
+        written = 0;
+        isTtlSupportChecked = false;
+        boolean isStdin = file == null || file.equals("-");
+        if (isStdin && shell.isStdinReserved()) {
+            throw UserException.usage(
+                    "Standard input already holds the commands, so it can't hold the data, too.", "import FILE");
+        }
+        if (file == null && shell.console().inIsTty()) {
+            throw UserException.usage("'import' needs FILE; - is standard input.", "kvctl help import");
+        }
+        FormatDetector.FormatOptions options =
+                FormatDetector.FormatOptions.of(format, separator, isStdin ? "stdin" : file);
+        boolean isFile = !isStdin && Files.isRegularFile(Path.of(file));
+        long found = 0;
+        if (isFile || dryRun) {
+            found = readEntries(options, entry -> true);
+        }
+        if (!dryRun) {
+            writeEntries(options, isFile);
+        }
+        printSummary(dryRun ? found : written);
+        return 0;
+    }
+
+    private void printSummary(long keys) {
+        warnings.forEach(shell::printInfo);
+        if (shell.settings().format() != Format.AUTO) {
+            try (RowWriter rows = shell.openSingleRow("import", Column.number("keys"), Column.flag("written"))) {
+                rows.writeRow(keys, !dryRun);
+            }
+            return;
+        }
+        shell.printInfo(
+                String.format("%,d %s %s.", keys, keys == 1 ? "key" : "keys", dryRun ? "can be written" : "written"));
+    }
+
+    /**
+     * Reads the input and writes its entries to the cluster.
+     *
+     * @param isValidated whether the input has already been parsed once, so that no syntax error can interrupt the
+     *     writes
+     */
+    private void writeEntries(FormatDetector.FormatOptions options, boolean isValidated) throws IOException {
+        shell.applySettings(
+                shell.settings().withTimeout(shell.settings().timeoutOrDefault(DEFAULT_REQUEST_TIMEOUT_MS)));
+        Connection connection = shell.dataConnection();
+        RequestPipeline<Integer> pipeline = new RequestPipeline<>(connection, (line, result) -> written++);
+        Ack ack = shell.settings().ack();
+        shell.setInFlightWrite("import of " + options.file());
+        try {
+            readEntries(options, entry -> {
+                WriteRequest write = new WriteRequest(Op.PUT, entry.key(), 0, entry.value(), null, ack, entry.ttlMs());
+                return pipeline.send(entry.line(), entry.key(), entry.value().length, () -> connection.send(write));
+            });
+            pipeline.awaitAll();
+        } catch (UserException e) {
+            pipeline.awaitAll();
+            throw isValidated
+                    ? e
+                    : new UserException(e.code(), e.getMessage(), addProgressToHint(e.hint()), e)
+                            .partlyDone(written > 0);
+        } catch (Shell.CancelledException e) {
+            throw Connection.cancelledWriteError("import of " + options.file(), null, e);
+        } finally {
+            shell.setInFlightWrite(null);
+        }
+        if (pipeline.failure() != null) {
+            throw toImportError(options, pipeline.failedLabel(), pipeline.failure());
+        }
+    }
+
+    private RuntimeException toImportError(FormatDetector.FormatOptions options, int line, RuntimeException failure) {
+        if (written == 0) {
+            return failure;
+        }
+        UserException error = shell.errors().toUserException(failure);
+        return new UserException(
+                        error.code(),
+                        options.file() + ":" + line + ": " + error.getMessage(),
+                        addProgressToHint(error.hint()),
+                        failure)
+                .partlyDone(true);
+    }
+
+    private String addProgressToHint(String hint) {
+        String done = "everything before that line was written; it is safe to import the file again";
+        return written == 0 ? hint : hint == null ? done : hint + "\n" + done;
+    }
+
+    /**
+     * Parses the input and passes each entry to {@code consumer} until it returns false.
+     *
+     * @return the number of entries that the consumer accepted
+     */
+    private long readEntries(FormatDetector.FormatOptions options, Predicate<ImportEntry> consumer) throws IOException {
+        warnings.clear();
+        Map<ByteBuffer, Integer> lineByKey = new HashMap<>();
+        long count = 0;
+        try (SourceReader text = new SourceReader(options.file(), openInput(options))) {
+            EntryReader entries = FormatDetector.openReader(text, options, warnings);
+            for (ImportEntry entry = entries.next(); entry != null; entry = entries.next()) {
+                checkTtlSupported(entry);
+                if (!consumer.test(entry)) {
+                    break;
+                }
+                count++;
+                Integer previousLine = lineByKey.size() < MAX_TRACKED_KEYS
+                        ? lineByKey.put(ByteBuffer.wrap(entry.key()), entry.line())
+                        : null;
+                if (previousLine != null) {
+                    warnOnce(
+                            "Key ",
+                            Keys.formatForMessage(entry.key()) + " is in line " + previousLine + " and again in line "
+                                    + entry.line() + ": if a key occurs several times, its last value counts.");
+                }
+                if (isSpaceOrTab(entry.key()[0]) || isSpaceOrTab(entry.key()[entry.key().length - 1])) {
+                    warnOnce("The blanks ", "around the key in line " + entry.line() + " are part of it.");
+                }
+            }
+            return count;
+        } catch (TextDecoder.UnreadableTextException e) {
+            throw UserException.usage(
+                    options.file() + ":" + e.line() + ":" + e.column() + ": "
+                            + Character.toUpperCase(e.getMessage().charAt(0))
+                            + e.getMessage().substring(1) + ".",
+                    null);
+        } catch (IOException e) {
+            throw UserException.usage("Cannot read " + options.file() + ": " + FileError.reason(e) + ".", null);
+        }
+    }
+
+    /** Rejects an entry with a TTL if the cluster runs an external program, which does not support TTLs. */
+    private void checkTtlSupported(ImportEntry entry) {
+        if (entry.ttlMs() != 0 && !isTtlSupportChecked) {
+            shell.requireBuiltInStore(ImportEntry.TTL_FIELD);
+            isTtlSupportChecked = true;
+        }
+    }
+
+    /** Adds a warning unless one with the same prefix has already been added. */
+    private void warnOnce(String prefix, String rest) {
+        if (warnings.stream().noneMatch(each -> each.startsWith(prefix))) {
+            warnings.add(prefix + rest);
+        }
+    }
+
+    private static boolean isSpaceOrTab(byte character) {
+        return character == ' ' || character == '\t';
+    }
+
+    private Reader openInput(FormatDetector.FormatOptions options) throws IOException {
+        if (options.file().equals("stdin") && !"stdin".equals(file)) {
+            return new TextDecoder(shell.console().in());
+        }
+        Path path = Path.of(file);
+        if (options.isProperties() && Files.isRegularFile(path) && Latin1Detector.isLatin1(path)) {
+            warnings.add("The file is not UTF-8, so it was read as ISO 8859-1.");
+            return Files.newBufferedReader(path, StandardCharsets.ISO_8859_1);
+        }
+        return new TextDecoder(Files.newInputStream(path));
+    }
+
+    /** Supplies the values of {@code --format} for tab completion. */
+    static final class FormatCandidates implements Iterable<String> {
+        @Override
+        public Iterator<String> iterator() {
+            return FormatDetector.FORMATS.iterator();
+        }
+    }
+}

@@ -1,0 +1,169 @@
+package kvctl.cli.command.importexport;
+
+import java.io.IOException;
+import java.util.Locale;
+import java.util.Set;
+import java.util.regex.Pattern;
+import kvctl.cli.core.syntax.CommandTable;
+import kvctl.text.Confusables;
+
+/** Reads entries from lines that consist of a key, whitespace and a value that extends to the end of the line. */
+final class LineEntryReader implements EntryReader {
+    private static final String FORMAT_LINES_HINT = "--format lines reads every line as it is";
+    private static final String RUN_SCRIPT_HINT = "to run commands such as 'put city Delhi': kvctl -f FILE; ";
+
+    /** Command names that start lines copied from a terminal or from a Redis script. */
+    private static final Set<String> SCRIPT_COMMANDS = Set.of("kvctl", "set", "del");
+
+    /** Matches a marker at the start of a line: a list bullet or number, an email quote marker or a shell prompt. */
+    private static final Pattern LINE_MARKER =
+            Pattern.compile("[0-9]+[.)]|[-*+>$%\u2022\u2023\u25aa\u25cb\u25cf\u25e6\u00b7\u00bb\u2013\u2014]+");
+
+    private final SourceReader text;
+    private final boolean isExplicit;
+    private final Set<String> warnings;
+    private boolean hasWarnedOfInvisible;
+
+    /**
+     * Creates a reader for lines of keys and values.
+     *
+     * @param isExplicit whether the user gave {@code --format lines}, so that ambiguous lines are read literally
+     *     instead of being rejected
+     */
+    LineEntryReader(SourceReader text, boolean isExplicit, Set<String> warnings) {
+        this.text = text;
+        this.isExplicit = isExplicit;
+        this.warnings = warnings;
+    }
+
+    @Override
+    public ImportEntry next() throws IOException {
+        while (true) {
+            text.skipLineEnds();
+            skipSpaces();
+            if (text.peek() == SourceReader.EOF) {
+                return null;
+            }
+            if (text.isAtLineEnd()) {
+                continue;
+            }
+            SourceReader.Position start = text.position();
+            if (!isExplicit && text.peek() == '#') {
+                text.readRestOfLine();
+                warnings.add("Lines that begin with # were skipped as comments.");
+                continue;
+            }
+            return readEntry(start);
+        }
+    }
+
+    /**
+     * Returns whether the character separates a key from its value. If the format was guessed, every Unicode space
+     * does, because they all look alike on screen.
+     */
+    private boolean isSeparator(int c) {
+        return isExplicit ? c == ' ' || c == '\t' : SourceReader.isSpace(c);
+    }
+
+    private void skipSpaces() throws IOException {
+        while (isSeparator(text.peek())) {
+            text.next();
+        }
+    }
+
+    private ImportEntry readEntry(SourceReader.Position start) throws IOException {
+        StringBuilder key = new StringBuilder();
+        while (!text.isAtLineEnd() && !isSeparator(text.peek())) {
+            text.appendToCell(key, text.next(), start);
+        }
+        skipSpaces();
+        SourceReader.Position valueStart = text.position();
+        String value = text.readRestOfLine();
+        if (value.isEmpty()) {
+            String hint = "in CSV a value may be empty: key,value";
+            throw text.missingSeparatorError(start, key.toString(), "There is no value after the key.", hint);
+        }
+        if (!isExplicit) {
+            rejectLineMarker(text, start, key.toString(), value);
+            rejectAmbiguousLine(start, key.toString(), value);
+            text.rejectInvisibleCharacters(start, key.toString(), true, FORMAT_LINES_HINT);
+            text.rejectInvisibleCharacters(valueStart, value, false, FORMAT_LINES_HINT);
+            warnAboutInvisibleCharacter(start, value);
+        }
+        return ImportEntry.of(text, start, CsvEntryReader.toBytes(key.toString()), CsvEntryReader.toBytes(value));
+    }
+
+    /**
+     * Rejects a line that starts with a shell prompt, a list marker or a quote marker. The marker would otherwise
+     * become the key of every line, and each line would overwrite the previous one.
+     *
+     * @param first the first token of the line
+     * @param rest the remainder of the line
+     */
+    static void rejectLineMarker(SourceReader text, SourceReader.Position start, String first, String rest) {
+        if (isCommand(rest.split("[ \t]", 2)[0]) && first.matches(".*[$%>]|.+#")) {
+            throw text.syntaxError(
+                    start,
+                    "Is '" + first + "' the prompt of a terminal, or a key?",
+                    RUN_SCRIPT_HINT + FORMAT_LINES_HINT);
+        } else if (LINE_MARKER.matcher(first).matches()) {
+            throw text.syntaxError(
+                    start,
+                    "Is '" + first + "' a key, or a mark in front of the line, as in lists, mails and terminals?",
+                    "remove it if it is only a mark; --format lines, csv or tsv reads every line as it is");
+        }
+    }
+
+    /**
+     * Returns whether the token names a command that reads or writes keys, which suggests that the file is a script and
+     * not data.
+     */
+    private static boolean isCommand(String token) {
+        String name = token.toLowerCase(Locale.ROOT);
+        CommandTable.CommandInfo row = CommandTable.lookup(name);
+        return SCRIPT_COMMANDS.contains(name)
+                || row != null && row.isAllowedInWebUi() && !row.effect().needsTimeToSettle();
+    }
+
+    /**
+     * Warns once about an invisible character inside a value. It may be intended, like a no-break space before a unit,
+     * but the user could not otherwise discover it.
+     */
+    private void warnAboutInvisibleCharacter(SourceReader.Position start, String value) {
+        int index = hasWarnedOfInvisible ? -1 : SourceReader.indexOfInvisible(value, 0);
+        if (index >= 0) {
+            hasWarnedOfInvisible = true;
+            warnings.add("The value in line " + start.line() + " contains "
+                    + Confusables.describeCharacter(value.charAt(index)) + ", which was kept.");
+        }
+    }
+
+    private void rejectAmbiguousLine(SourceReader.Position start, String key, String value) {
+        int lookalikeIndex = SourceReader.indexOfSeparatorLookalike(key);
+        if (key.equals("export") && value.contains("=")
+                || key.endsWith("\\") && value.contains("=")
+                || value.matches("(?s)[=:]\\h.*")) {
+            throw ConfigFormatDetector.unexpectedConfigLineError(text, start, FORMAT_LINES_HINT);
+        } else if (isCommand(key)) {
+            throw text.syntaxError(start, "Is '" + key + "' a command or a key?", RUN_SCRIPT_HINT + FORMAT_LINES_HINT);
+        } else if (key.equals("|")) {
+            String hint = "name the columns in the first line of the file: | key | value |; " + FORMAT_LINES_HINT;
+            throw text.syntaxError(start, "Is this a row of a table?", hint);
+        } else if (lookalikeIndex >= 0) {
+            throw text.confusableCharacterError(start, key, lookalikeIndex, FORMAT_LINES_HINT);
+        } else if (key.indexOf('=') >= 0) {
+            throw text.syntaxError(
+                    start,
+                    "Does the key end at the = or at the blank?",
+                    "if at the =, add --separator =; " + FORMAT_LINES_HINT);
+        } else if (key.endsWith(":")) {
+            throw text.syntaxError(
+                    start, "Is the colon part of the key?", "--separator : leaves it out; " + FORMAT_LINES_HINT);
+        } else if (SourceReader.isQuoted(value) || SourceReader.isQuoted(key)) {
+            String quotedPart = SourceReader.isQuoted(value) ? "value" : "key";
+            String removalHint = value.startsWith("\"") ? "--separator ' ' removes them; " : "remove them if not; ";
+            throw text.syntaxError(
+                    start, "Are the quotes part of the " + quotedPart + "?", removalHint + FORMAT_LINES_HINT);
+        }
+    }
+}

@@ -1,0 +1,79 @@
+package kvctl.cli.command.importexport;
+
+import java.io.IOException;
+import java.io.StringReader;
+import java.nio.charset.StandardCharsets;
+import java.util.Properties;
+import kvctl.text.Bytes;
+
+/**
+ * Reads a Java {@code .properties} file. This class only splits the file into logical lines, so that entries are streamed and errors have
+ * line numbers; {@link Properties} parses each of them.
+ */
+final class PropertiesEntryReader implements EntryReader {
+    private final SourceReader text;
+
+    PropertiesEntryReader(SourceReader text) {
+        this.text = text;
+    }
+
+    @Override
+    public ImportEntry next() throws IOException {
+        while (true) {
+            text.skipLineEnds();
+            skipWhitespace();
+            if (text.peek() == SourceReader.EOF) {
+                return null;
+            }
+            SourceReader.Position start = text.position();
+            String line = text.readRestOfLine();
+            if (!line.isEmpty() && !line.equals("\\") && !line.startsWith("#") && !line.startsWith("!")) {
+                return parse(start, joinContinuationLines(start, line));
+            }
+        }
+    }
+
+    private void skipWhitespace() throws IOException {
+        while (text.peek() == ' ' || text.peek() == '\t' || text.peek() == '\f') {
+            text.next();
+        }
+    }
+
+    private String joinContinuationLines(SourceReader.Position start, String first) throws IOException {
+        StringBuilder joined = new StringBuilder(first);
+        String line = first;
+        while (isContinued(line)) {
+            joined.setLength(joined.length() - 1);
+            text.skipLineEnd();
+            skipWhitespace();
+            line = text.readRestOfLine();
+            line.chars().forEach(c -> text.appendToCell(joined, c, start));
+        }
+        return joined.toString();
+    }
+
+    /** Returns whether the line ends with an odd number of backslashes. */
+    private static boolean isContinued(String line) {
+        int backslashes = 0;
+        while (backslashes < line.length() && line.charAt(line.length() - 1 - backslashes) == '\\') {
+            backslashes++;
+        }
+        return backslashes % 2 == 1;
+    }
+
+    private ImportEntry parse(SourceReader.Position start, String line) throws IOException {
+        Properties parsed = new Properties();
+        try {
+            parsed.load(new StringReader(line));
+        } catch (IllegalArgumentException e) {
+            throw text.syntaxError(start, "\\u needs four hexadecimal digits.", "write a backslash as \\\\");
+        }
+        String key = parsed.stringPropertyNames().iterator().next();
+        String value = parsed.getProperty(key);
+        if (!StandardCharsets.UTF_8.newEncoder().canEncode(key + "=" + value)) {
+            throw text.syntaxError(
+                    start, "The line has an unpaired surrogate: \\ud800 to \\udfff must come in pairs.", null);
+        }
+        return ImportEntry.of(text, start, Bytes.of(key), Bytes.of(value));
+    }
+}

@@ -1,0 +1,56 @@
+package kvctl.cli.command.node;
+
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import kvctl.cli.command.cluster.NodeStarter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.KvctlHome;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** Implements {@code kvctl cluster restart}, which is equivalent to {@code kvctl restart all} on the given cluster. */
+@Command(
+        name = "restart",
+        header = "Restart all nodes of a cluster, one after the other.",
+        description = {
+            "%nEach node hands over its leaderships before it stops, and the next one waits until it has caught up again, so",
+            "clients see no error. Afterwards the nodes run this release; kvctl status shows the release of each node."
+        },
+        footer = {
+            "  Restart all nodes, one after the other:",
+            "    kvctl cluster restart",
+            "  Restart them all at once, which is quicker but interrupts clients:",
+            "    kvctl cluster restart demo --at-once"
+        })
+final class ClusterRestartCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(paramLabel = "NAME", arity = "0..1", description = "The cluster (default: the current one).")
+    private String name;
+
+    @Mixin
+    private final RestartOptions restartOptions = new RestartOptions();
+
+    @Option(
+            names = "--wait",
+            paramLabel = "TIME",
+            description = "How long to wait until a node has joined its groups (default 30s).")
+    private String wait;
+
+    ClusterRestartCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        ClusterDir dir = ClusterDir.selected(
+                KvctlHome.resolve(shell.console().env()),
+                name != null ? name : shell.settings().cluster());
+        return new ProcessCommand(shell, CommandTable.lookup("restart"))
+                .applyToAll(dir, restartOptions, NodeStarter.startTimeoutMs(shell, wait));
+    }
+}

@@ -1,0 +1,125 @@
+package kvctl.cli.command.node;
+
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Color;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.KvctlHome;
+import kvctl.cluster.local.NodeRun.State;
+import kvctl.cluster.process.ProcessManager;
+import kvctl.cluster.view.Survey;
+import kvctl.cluster.view.WipedNode;
+import kvctl.node.NodeMain;
+import kvctl.protocol.NodeStatus;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * Implements {@code kvctl cluster status}, which shows the process state, groups and resource usage of each node of a
+ * local cluster.
+ */
+@Command(
+        name = "status",
+        header = "Show the node processes of a cluster.",
+        description = {
+            "%nSTATE is running, silent (the process runs, but the node does not respond), paused, stopped, killed, died",
+            "(it ended by itself) or new (never started). LEADS and HOLDS list groups. APART lists groups whose current",
+            "leader the node does not follow, with the node's own role and term; an old leader that was cut off is one."
+        },
+        footer = {
+            "  Show the current cluster:",
+            "    kvctl cluster status",
+            "  Show another cluster as JSON:",
+            "    kvctl cluster status demo -o json",
+            "  Show all your clusters:",
+            "    kvctl cluster status --all"
+        })
+final class ClusterStatusCommand implements Callable<Integer> {
+    private static final int STATUS_TIMEOUT_MS = 1_000;
+
+    private final Shell shell;
+
+    @Parameters(paramLabel = "NAME", arity = "0..1", description = "The cluster (default: the current one).")
+    private String name;
+
+    @Option(names = "--all", description = "All your clusters on this machine.")
+    private boolean all;
+
+    ClusterStatusCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        if (all && name != null) {
+            throw UserException.usage("Give either a cluster's name or --all, not both.", null);
+        }
+        Path home = KvctlHome.resolve(shell.console().env());
+        List<ClusterDir> dirs = all
+                ? ClusterDir.all(home).stream().filter(ClusterDir::exists).toList()
+                : List.of(ClusterDir.selected(
+                        home, name != null ? name : shell.settings().cluster()));
+        try (RowWriter rows = shell.openRows(
+                "cluster-status",
+                Column.text("cluster"),
+                Column.text("node"),
+                Column.text("state"),
+                Column.number("pid"),
+                Column.text("addr"),
+                Column.text("leads"),
+                Column.text("holds").asOptional(),
+                Column.durationMs("uptime_ms", "UPTIME").asOptional(),
+                Column.size("rss_bytes", "MEMORY").asOptional(),
+                Column.size("data_bytes", "DISK").asOptional(),
+                Column.text("apart"))) {
+            for (ClusterDir dir : dirs) {
+                printCluster(dir, rows);
+            }
+        }
+        return 0;
+    }
+
+    private void printCluster(ClusterDir dir, RowWriter rows) {
+        Endpoints endpoints = dir.endpoints();
+        ProcessManager manager = new ProcessManager(dir);
+        List<Endpoints.Node> running = endpoints.nodes().stream()
+                .filter(node -> manager.state(node.name()) == State.RUNNING)
+                .toList();
+        Survey survey = Survey.of(dir, running, STATUS_TIMEOUT_MS);
+        for (Endpoints.Node node : endpoints.nodes()) {
+            State state = manager.state(node.name());
+            NodeStatus status = survey.answers().get(node.name());
+            boolean unresponsive = state == State.RUNNING && status == null;
+            Long pid = state.alive() ? (Long) manager.pid(node.name()) : null;
+            List<String> hostedGroups = status == null
+                    ? List.of()
+                    : status.replicas().stream().map(NodeStatus.Replica::group).toList();
+            Color color =
+                    status != null ? Color.GREEN : state == State.STOPPED || state == State.NEW ? Color.DIM : Color.RED;
+            rows.writeRow(
+                    Arrays.asList(null, null, color),
+                    dir.name(),
+                    node.name(),
+                    unresponsive ? "silent" : state.text(),
+                    pid,
+                    node.address(),
+                    survey.leads(node.name()),
+                    hostedGroups,
+                    status == null ? null : (Object) status.uptimeMs(),
+                    status == null || status.rssBytes() == 0 ? null : (Object) status.rssBytes(),
+                    status == null ? null : (Object) status.dataBytes(),
+                    status == null ? List.of() : survey.apart(node.name()));
+            if (status == null && NodeMain.hasLostData(dir.dataDir(node.name()))) {
+                shell.printInfo(WipedNode.messageWithHint(node.name()));
+            }
+        }
+    }
+}

@@ -1,0 +1,275 @@
+package kvctl.cli.command.repl;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Target;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.client.Scan;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Bytes;
+import kvctl.text.UserException;
+
+/**
+ * Polls the cluster on a background thread, so that the REPL's prompt, completion and notices never block on the
+ * cluster. The poller uses its own connection. {@link #latest} and {@link #cachedKeys} may be called from any thread.
+ */
+final class ReplClusterPoller implements AutoCloseable {
+    private static final long POLL_INTERVAL_MS = 700;
+    private static final long REQUEST_TIMEOUT_MS = 600;
+    private static final long KEY_CACHE_TTL_MS = 1_000;
+
+    private final Map<String, String> env;
+    private final Consumer<List<String>> changeListener;
+    private final Thread thread;
+    private volatile Settings settings;
+    private volatile PollResult latest = new PollResult(null, null, 0);
+    private volatile KvClient client;
+    private volatile boolean closed;
+    private volatile CachedKeys cachedKeys;
+    private volatile Target target;
+    private boolean connectionLost;
+
+    /**
+     * The result of one poll of the cluster.
+     *
+     * @param name the name of the cluster, or null if no cluster is running
+     * @param view the state of the cluster, or null if no node responded
+     * @param atNs the time of the poll, from {@link System#nanoTime}
+     */
+    record PollResult(String name, ClusterView view, long atNs) {
+        long ageMs() {
+            return (System.nanoTime() - atNs) / 1_000_000;
+        }
+    }
+
+    private record CachedKeys(String prefix, List<byte[]> found, long atNs) {}
+
+    /**
+     * Creates the poller and starts its thread.
+     *
+     * @param changeListener called on the polling thread after each poll with a description of each change, often an
+     *     empty list
+     */
+    ReplClusterPoller(Map<String, String> env, Settings settings, Consumer<List<String>> changeListener) {
+        this.env = env;
+        this.settings = settings;
+        this.changeListener = changeListener;
+        this.thread = new Thread(this::run, "kvctl-poll");
+        thread.setDaemon(true);
+        thread.start();
+    }
+
+    PollResult latest() {
+        return latest;
+    }
+
+    /** Returns whether the polled cluster is a local cluster with no running process. */
+    boolean isLocalClusterStopped() {
+        Target currentTarget = target;
+        return currentTarget != null && currentTarget.isDown();
+    }
+
+    /** Switches to the cluster that the given settings select, starting with the next poll. */
+    void switchCluster(Settings newSettings) {
+        settings = newSettings;
+    }
+
+    /**
+     * Returns up to {@code limit} keys that start with the prefix, for tab completion. Returns an empty list if the
+     * scan fails or takes longer than {@code waitMs}. The last result is cached briefly.
+     */
+    List<byte[]> findKeys(String prefix, int limit, long waitMs) {
+        CachedKeys cached = cachedKeys;
+        if (cached != null
+                && cached.prefix().equals(prefix)
+                && (System.nanoTime() - cached.atNs()) / 1_000_000 < KEY_CACHE_TTL_MS) {
+            return cached.found();
+        }
+        KvClient currentClient = client;
+        if (currentClient == null) {
+            return List.of();
+        }
+        try {
+            List<byte[]> found = new ArrayList<>();
+            Scan scan = currentClient.scan(Bytes.of(prefix), new byte[0], limit);
+            long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(waitMs);
+            List<Response.Row> page;
+            do { // One page at a time, because the values may be large.
+                page = scan.next().get(deadlineNs - System.nanoTime(), TimeUnit.NANOSECONDS);
+                page.forEach(row -> found.add(row.key()));
+            } while (!page.isEmpty());
+            cachedKeys = new CachedKeys(prefix, found, System.nanoTime());
+            return found;
+        } catch (ExecutionException | TimeoutException e) {
+            return List.of();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return List.of();
+        }
+    }
+
+    private void run() {
+        while (!closed) {
+            try {
+                pollOnce();
+            } catch (RuntimeException e) {
+                latest = new PollResult(latest.name(), null, System.nanoTime());
+            }
+            synchronized (this) {
+                notifyAll();
+                try {
+                    if (!closed) {
+                        wait(POLL_INTERVAL_MS);
+                    }
+                } catch (InterruptedException e) {
+                    return;
+                }
+            }
+        }
+    }
+
+    /**
+     * Waits up to {@code timeoutMs} until a poll has either received a response from the cluster or found that no
+     * cluster is running.
+     */
+    synchronized void awaitFirstResult(long timeoutMs) {
+        long deadlineNs = System.nanoTime() + timeoutMs * 1_000_000;
+        try {
+            while ((latest.atNs() == 0 || latest.name() != null && latest.view() == null)
+                    && System.nanoTime() < deadlineNs) {
+                wait(Math.max(1, (deadlineNs - System.nanoTime()) / 1_000_000));
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void pollOnce() {
+        Target currentTarget;
+        try {
+            currentTarget = Target.resolve(env, settings);
+        } catch (UserException e) {
+            currentTarget = null;
+        }
+        if (currentTarget == null || !currentTarget.equals(target)) {
+            disconnect();
+            target = currentTarget;
+            client = currentTarget == null ? null : currentTarget.connect(REQUEST_TIMEOUT_MS);
+        }
+        ClusterView before = latest.view();
+        ClusterView view = target == null ? null : fetchView(before == null ? null : before.map());
+        latest = new PollResult(target == null ? null : target.name(), view, System.nanoTime());
+        changeListener.accept(describeChanges(before, view));
+    }
+
+    private ClusterView fetchView(ShardMap knownMap) {
+        try {
+            CompletableFuture<ClusterView> future = ClusterView.fetch(client, knownMap);
+            return future.get(3 * REQUEST_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+        } catch (ExecutionException | CompletionException | TimeoutException e) {
+            return null;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return null;
+        }
+    }
+
+    private List<String> describeChanges(ClusterView before, ClusterView now) {
+        List<String> notices = new ArrayList<>();
+        boolean isReachable = now != null && now.upCount() > 0;
+        if (before != null && before.upCount() > 0 && !isReachable && !connectionLost) {
+            connectionLost = true;
+            notices.add("connection lost: no node responds; trying again");
+            return notices;
+        }
+        if (connectionLost && isReachable) {
+            connectionLost = false;
+            notices.add(
+                    "connected again: " + now.upCount() + " of " + now.nodes().size() + " nodes respond");
+            return notices;
+        }
+        if (before == null
+                || now == null
+                || connectionLost
+                || !before.map().clusterId().equals(now.map().clusterId())) {
+            return notices;
+        }
+        for (ClusterView.Node node : now.nodes()) {
+            ClusterView.Node old = before.node(node.info().nodeId());
+            if (old != null && old.isUp() != node.isUp()) {
+                notices.add(node.info().name() + (node.isUp() ? " is back" : describeNodeFailure(node.problem())));
+            }
+        }
+        for (ShardMap.Group group : now.map().groups()) {
+            addLeaderChangeNotice(before, now, group, notices);
+        }
+        addMigrationNotices(before.map(), now.map(), notices);
+        return notices;
+    }
+
+    private static void addMigrationNotices(ShardMap before, ShardMap now, List<String> notices) {
+        if (now.revision() <= before.revision()) {
+            return; // The shard map is not newer. This poll may have been served by another node whose map is stale.
+        }
+        if (now.number() > before.number()) {
+            notices.add("configuration " + now.number() + ": "
+                    + (now.moves() == 0 ? "in force" : CliText.formatCount(now.moves(), "shard") + " to move"));
+        } else if (now.moves() == 0 && before.moves() > 0) {
+            notices.add("configuration " + now.number() + ": all shards have moved");
+        }
+    }
+
+    private static String describeNodeFailure(KvException problem) {
+        return problem.code() == KvException.Code.UNREACHABLE ? " is down" : " does not respond";
+    }
+
+    private static void addLeaderChangeNotice(
+            ClusterView before, ClusterView now, ShardMap.Group group, List<String> notices) {
+        ClusterView.Node old = before.leader(group.groupId());
+        ClusterView.Node leader = now.leader(group.groupId());
+        String from = old == null ? "none" : old.info().name();
+        String to = leader == null ? "none" : leader.info().name();
+        if (from.equals(to)) {
+            return;
+        }
+        NodeStatus.Replica leaderReplica = leader == null ? null : leader.replica(group.groupId());
+        String term = leaderReplica == null ? "" : " (term " + leaderReplica.term() + ")";
+        notices.add(group.name() + ": leader " + from + " -> " + to + term);
+    }
+
+    private void disconnect() {
+        KvClient old = client;
+        client = null;
+        connectionLost = false;
+        latest = new PollResult(null, null, 0);
+        if (old != null) {
+            old.close();
+        }
+    }
+
+    @Override
+    public void close() {
+        synchronized (this) {
+            closed = true;
+            notifyAll();
+        }
+        thread.interrupt();
+        KvClient currentClient = client;
+        if (currentClient != null) {
+            currentClient.close();
+        }
+    }
+}

@@ -1,0 +1,300 @@
+package kvctl.cli.command.repl;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.LocalDate;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import kvctl.cli.core.options.TildeExpansion;
+import kvctl.cli.core.shell.LineExecutor;
+import kvctl.cli.core.shell.ReplListener;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.CommandTable.Effect;
+import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.client.KvException;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.SymbolicLinks;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.FileError;
+import kvctl.text.TextDecoder;
+import kvctl.text.UserException;
+
+/**
+ * Records the commands typed in the REPL as a script that reproduces the session.
+ *
+ * <p>A user types slowly, so by the time the next command is entered a new leader may have been elected or all nodes
+ * may have restarted. A script has to wait for that explicitly. After a command that changes the cluster, the recorder
+ * therefore inspects the cluster's state when the next command starts, and inserts matching {@code wait} commands.
+ */
+final class SessionRecorder implements ReplListener {
+    private static final Set<String> EXIT_COMMANDS = Set.of("exit", "quit", "\\q");
+
+    /**
+     * The exit codes of a request that the cluster could not serve. Which one occurs depends on timing, so a recorded
+     * script accepts any of them.
+     */
+    private static final List<ExitCode> UNAVAILABLE_EXIT_CODES =
+            List.of(ExitCode.NO_QUORUM, ExitCode.UNKNOWN_OUTCOME, ExitCode.UNREACHABLE);
+
+    private static final long MAX_ELECTION_SLEEP_MS = 3_000;
+    private static final long VIEW_TIMEOUT_MS = 5_000;
+
+    private final Shell shell;
+    private final Path file;
+    private final OutputStream out;
+    private int lineCount;
+
+    /** The effect of the last recorded command on nodes or groups, or null if the script has nothing to wait for. */
+    private Effect pendingChange;
+
+    private long lastChangeNs;
+    private long pauseMs;
+    private CompletableFuture<ClusterView> viewFuture;
+
+    /**
+     * Creates the script file, which must not exist yet, and writes its header.
+     *
+     * @param name the file name, or null to use the first unused one of {@code session.kv}, {@code session-2.kv} and so
+     *     on
+     */
+    SessionRecorder(Shell shell, String name) {
+        this.shell = shell;
+        Path path = Path.of(name == null ? "session.kv" : name);
+        for (int i = 2; name == null && Files.exists(path); i++) {
+            path = Path.of("session-" + i + ".kv");
+        }
+        file = path;
+        try {
+            out = Files.newOutputStream(
+                    SymbolicLinks.resolve(file), StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
+            out.write(Bytes.of("# Typed at the prompt of kvctl on " + LocalDate.now()
+                    + ". To run it again, on a fresh cluster:\n" + "#   " + replayCommand() + "\n"));
+        } catch (FileAlreadyExistsException e) {
+            throw new UserException(
+                    ExitCode.CONFLICT, "The file " + file + " exists already.", "record on OTHER-FILE", e);
+        } catch (IOException e) {
+            throw new UserException(
+                    ExitCode.CONFIG, "Cannot write " + file + ": " + FileError.reason(e) + ".", null, e);
+        }
+    }
+
+    Path file() {
+        return file;
+    }
+
+    /** Describes the progress of the recording, for example {@code session.kv has 3 lines}. */
+    String describeProgress() {
+        return file + " has " + CliText.formatCount(lineCount, "line");
+    }
+
+    /** Returns the shell command that replays the recorded script. */
+    String replayCommand() {
+        return "kvctl -f " + CliText.quote(file.toString());
+    }
+
+    @Override
+    public void onCommandStart() {
+        viewFuture = null;
+        // Clears the previous error and implied option, so that any found afterwards belong to this command.
+        shell.errors().takeLastError();
+        shell.console().takeImpliedOption();
+        if (pendingChange == null) {
+            return;
+        }
+        pauseMs = (System.nanoTime() - lastChangeNs) / 1_000_000;
+        try { // Fetches the cluster's state in the background, so that unresponsive nodes do not delay the command.
+            shell.connection().call(client -> {
+                viewFuture = ClusterView.fetch(client, null);
+                return CompletableFuture.completedFuture(null);
+            });
+        } catch (UserException | KvException e) {
+            viewFuture = null; // No cluster is available.
+        }
+    }
+
+    @Override
+    public void onCommandFinish(String text, Tokenizer.Line line, int code) {
+        String[] args = LineExecutor.stripPastePrefix(line.args());
+        String name = args.length == 0 ? "" : args[0];
+        String impliedOption = shell.console().takeImpliedOption();
+        CommandTable.CommandInfo command = findCommand(args);
+        boolean didNothing = code == ExitCode.USAGE.code() || code == ExitCode.UNSAFE.code();
+        if (didNothing || EXIT_COMMANDS.contains(name) || command != null && command.isInteractive()) {
+            return;
+        }
+        if (name.startsWith("\\")) {
+            recordMetaCommand(text, args);
+        } else if (shell.isCancelled() || code == ExitCode.INTERRUPTED.code()) {
+            writeLine("# ended by Ctrl-C: " + text.replace("\n", "\n# "));
+        } else if (purgesCurrentCluster(args)) {
+            writeLine("# left out, because it deletes the cluster that runs: " + text.replace("\n", "\n# "));
+        } else {
+            takeWaitCommands().forEach(this::writeLine);
+            String scriptLine = code == 0
+                    ? insertOption(impliedOption, text, line)
+                    : "expect-error " + formatExpectedExitCodes(code) + " " + text;
+            // A pipe to a failing command, such as a grep without matches, stops a script but not the REPL. Appending
+            // "|| true" ignores that failure.
+            writeLine(scriptLine.stripTrailing() + (line.pipe() == null ? "" : " || true"));
+            lineCount++;
+            if (command != null && command.effect().needsTimeToSettle()) {
+                pendingChange = command.effect();
+                lastChangeNs = System.nanoTime();
+            }
+        }
+    }
+
+    /**
+     * Returns whether the arguments are {@code cluster down --purge} without a cluster name. Such a command is recorded
+     * only as a comment, because the user confirmed the deletion for their own cluster, not for whichever cluster the
+     * script is replayed on.
+     */
+    static boolean purgesCurrentCluster(String... args) {
+        List<String> all = List.of(args);
+        return all.size() > 1
+                && all.subList(0, 2).equals(List.of("cluster", "down"))
+                && all.contains("--purge")
+                && all.stream().skip(2).allMatch(word -> word.startsWith("-"));
+    }
+
+    /** Returns the command table entry for the command in the arguments, or null if the command is unknown. */
+    private static CommandTable.CommandInfo findCommand(String... args) {
+        return CommandTable.lookup(Arrays.copyOfRange(args, commandNameIndex(args), args.length));
+    }
+
+    /** Returns the index of the command name in the arguments, skipping any global options that precede it. */
+    private static int commandNameIndex(String... args) {
+        int first = 0;
+        while (first < args.length - 1 && args[0].startsWith("-") && !CommandTable.isTopLevelCommand(args[first])) {
+            first++;
+        }
+        return first;
+    }
+
+    private static String formatExpectedExitCodes(int code) {
+        ExitCode actual = ExitCode.of(code);
+        return UNAVAILABLE_EXIT_CODES.contains(actual)
+                ? String.join(
+                        ",", UNAVAILABLE_EXIT_CODES.stream().map(ExitCode::name).toList())
+                : actual.name();
+    }
+
+    /**
+     * Returns the command line with the option inserted after the command name. Returns it unchanged if the option is
+     * empty or the command is unknown.
+     */
+    static String insertOption(String option, String text, Tokenizer.Line line) {
+        String[] args = LineExecutor.stripPastePrefix(line.args());
+        CommandTable.CommandInfo command = findCommand(args);
+        if (option.isEmpty() || command == null) {
+            return text;
+        }
+        int nameIndex = line.tokens().size() - args.length + commandNameIndex(args);
+        int at = line.tokens()
+                .get(nameIndex + (command.name().indexOf(' ') < 0 ? 0 : 1))
+                .end();
+        return text.substring(0, at) + " " + option + text.substring(at);
+    }
+
+    private void recordMetaCommand(String text, String[] args) {
+        boolean failed = shell.errors().takeLastError() != null;
+        if (args[0].equals("\\i") && args.length > 1) {
+            writeLine((failed ? "# failed: " : "# ") + text);
+            if (!failed) {
+                inlineScript(Path.of(TildeExpansion.expandPath(shell, args[1])));
+            }
+        } else if (args[0].equals("\\set") && args.length > 2 && !failed) {
+            writeLine("# " + text + "     (in a script each line has its own --read, --ack and --timeout)");
+        }
+    }
+
+    private void inlineScript(Path script) {
+        try {
+            writeLine(TextDecoder.readFile(script).stripTrailing());
+            lineCount++;
+            pendingChange = Effect.CHANGES;
+            lastChangeNs = System.nanoTime();
+        } catch (IOException e) {
+            writeLine("# the file is gone");
+        }
+    }
+
+    /**
+     * Returns the {@code sleep} and {@code wait} commands that make the script wait for the state that the cluster had
+     * reached, after the last change, when the user entered the current command. Clears the pending change.
+     */
+    private List<String> takeWaitCommands() {
+        List<String> waits = new ArrayList<>();
+        if (pendingChange == null) {
+            return waits;
+        }
+        if (pendingChange == Effect.BREAKS) {
+            // An isolated or slow node remains the leader for a while, so allow time for an election.
+            waits.add("sleep " + Math.min(pauseMs, MAX_ELECTION_SLEEP_MS) + "ms");
+        }
+        ClusterView view = viewFuture == null ? null : awaitClusterView();
+        // Right after a link is cut the cluster still looks healthy. With a fault active, "wait healthy" could wait for
+        // a state that never returns.
+        if (view != null && view.isHealthy() && view.faultIds().isEmpty()) {
+            waits.add("wait healthy");
+        } else if (view != null) {
+            for (ShardMap.Group group : view.groups()) {
+                if (view.leader(group.groupId()) != null) {
+                    waits.add("wait leader:" + group.name());
+                }
+            }
+        }
+        if (view != null && pendingChange == Effect.MOVES && view.map().moves() == 0) {
+            waits.add("wait migrated");
+        }
+        pendingChange = null;
+        return waits;
+    }
+
+    private ClusterView awaitClusterView() {
+        try {
+            return viewFuture.get(VIEW_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            return null;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return null;
+        }
+    }
+
+    private void writeLine(String line) {
+        try {
+            out.write(Bytes.of(line + "\n"));
+        } catch (IOException e) {
+            shell.setReplListener(null);
+            shell.printInfo("recording has stopped: cannot write " + file + ": " + FileError.reason(e));
+        }
+    }
+
+    /** Stops the recording and prints the command that replays the script. */
+    @Override
+    public void onReplExit() {
+        shell.setReplListener(null);
+        try {
+            out.close();
+        } catch (IOException e) {
+            shell.printInfo("cannot write " + file + ": " + FileError.reason(e));
+        }
+        shell.printInfo("recorded " + CliText.formatCount(lineCount, "line")
+                + "; to run them again, on a fresh cluster: " + replayCommand());
+    }
+}

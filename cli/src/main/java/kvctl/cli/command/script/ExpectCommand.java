@@ -1,0 +1,103 @@
+package kvctl.cli.command.script;
+
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.CapturedOutput;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** The {@code expect} command, which runs another command and asserts that it succeeds with the given output. */
+@Command(
+        name = "expect",
+        header = "Run a command and check what it prints.",
+        description =
+                "%nThe last word is the expected output, without the line feed at its end. If the output differs, the "
+                        + "exit code is 10 and the script stops.",
+        footer = {
+            "  Stop the script unless the value of city is Delhi:",
+            "    expect get city Delhi",
+            "  Expect an empty value:",
+            "    expect get empty ''",
+            "  Expect a single key:",
+            "    expect scan user: --keys-only --no-header user:1"
+        })
+public final class ExpectCommand implements Callable<Integer> {
+    /**
+     * The number of bytes captured beyond the length of the expected output. It is enough to detect a difference and to
+     * quote it in the error message.
+     */
+    private static final int EXTRA_CAPTURE_BYTES = 1024;
+
+    private final Shell shell;
+    private final CommandRunner commands;
+
+    @Parameters(
+            arity = "2..*",
+            paramLabel = "COMMAND VALUE",
+            description = "A command, followed by the output that it should print.")
+    private List<String> args;
+
+    public ExpectCommand(Shell shell, CommandRunner commands) {
+        this.shell = shell;
+        this.commands = commands;
+    }
+
+    @Override
+    public Integer call() {
+        String[] command = args.subList(0, args.size() - 1).toArray(String[]::new);
+        byte[] expected = Bytes.of(args.get(args.size() - 1));
+        Console console = shell.console();
+        CapturedOutput printed = new CapturedOutput(expected.length + EXTRA_CAPTURE_BYTES);
+        Settings settings = shell.settings();
+        Console.Destination before = console.redirect(new Console.Destination(printed, false));
+        shell.errors().setMuted(true);
+        int code;
+        try {
+            code = commands.runNested(command);
+            console.flush();
+        } finally {
+            shell.errors().setMuted(false);
+            console.restore(before);
+        }
+        UserException error = shell.errors().takeLastError();
+        byte[] actual = stripTrailingNewline(printed.toByteArray());
+        if (code != 0) {
+            throw createAssertionFailure(
+                    expected, command, "it failed: " + (error == null ? "exit " + code : error.getMessage()), error);
+        }
+        if (!Arrays.equals(actual, stripTrailingNewline(expected))) {
+            throw createAssertionFailure(expected, command, "got " + Keys.formatForMessage(actual) + ".", null);
+        }
+        if (settings.debug()) {
+            shell.printInfo("as expected: " + Keys.formatForMessage(actual));
+        }
+        return 0;
+    }
+
+    private static UserException createAssertionFailure(
+            byte[] expected, String[] command, String detail, UserException cause) {
+        String commandText =
+                String.join(" ", Arrays.stream(command).map(CliText::quote).toList());
+        return new UserException(
+                ExitCode.EXPECTATION,
+                "Expected " + Keys.formatForMessage(expected) + " from '" + commandText + "', "
+                        + (cause == null ? "" : "but ") + detail,
+                cause == null ? null : cause.hint(),
+                cause);
+    }
+
+    private static byte[] stripTrailingNewline(byte[] text) {
+        boolean hasNewline = text.length > 0 && text[text.length - 1] == '\n';
+        return hasNewline ? Arrays.copyOf(text, text.length - 1) : text;
+    }
+}

@@ -1,0 +1,30 @@
+package kvctl.cli.command.script;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.shell.Shell;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** The {@code echo} command, which prints its arguments on one line. */
+@Command(
+        name = "echo",
+        header = "Print some words.",
+        footer = {"  Print a line (in a script or at the prompt):", "    echo Now the leader dies"})
+public final class ScriptEchoCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(paramLabel = "WORD", arity = "0..*", description = "The words; one blank is printed between them.")
+    private List<String> args;
+
+    public ScriptEchoCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        shell.console().println(args == null ? "" : String.join(" ", args));
+        shell.console().flush();
+        return 0;
+    }
+}

@@ -1,0 +1,288 @@
+package kvctl.cli.command.script;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.Reader;
+import java.io.StringReader;
+import java.io.Writer;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.List;
+import java.util.OptionalInt;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.LineExecutor;
+import kvctl.cli.core.shell.ScriptPosition;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CommandReader;
+import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.text.ExitCode;
+import kvctl.text.FileError;
+import kvctl.text.TextDecoder;
+import kvctl.text.UserException;
+import picocli.CommandLine.ITypeConverter;
+
+/**
+ * Runs a sequence of commands in one {@link Shell}. The commands come from {@code -e} options, {@code -f} files or
+ * standard input.
+ */
+public final class ScriptRunner {
+    /** Exit codes from this value upwards indicate termination by a signal. */
+    private static final int MIN_SIGNAL_EXIT_CODE = 128;
+
+    private final Shell shell;
+    private final CommandRunner commands;
+    private final RunOptions options;
+    private int firstFailureCode;
+
+    /**
+     * Whether a command has failed in a way that stops the script, unless {@code --keep-going} or {@code --dry-run} is
+     * set.
+     */
+    private boolean hasFailed;
+
+    /**
+     * The options that control how a script runs.
+     *
+     * @param keepGoing whether to continue after a command fails
+     * @param echo whether to print each command before running it
+     * @param dryRun whether to only validate the commands, without running them
+     */
+    public record RunOptions(boolean keepGoing, boolean echo, boolean dryRun) {}
+
+    public ScriptRunner(Shell shell, CommandRunner commands, RunOptions options) {
+        this.shell = shell;
+        this.commands = commands;
+        this.options = options;
+    }
+
+    /**
+     * The value of one {@code -e} or {@code -f} option, with a sequence number that preserves the command-line order
+     * across both options.
+     */
+    public record SourceArgument(String value, int sequence) {
+        private static final AtomicInteger SEQUENCE_COUNTER = new AtomicInteger();
+
+        /**
+         * A picocli converter that numbers the {@code -e} and {@code -f} values in the order in which they are parsed.
+         */
+        public static final class Converter implements ITypeConverter<SourceArgument> {
+            @Override
+            public SourceArgument convert(String value) {
+                return new SourceArgument(value, SEQUENCE_COUNTER.incrementAndGet());
+            }
+        }
+    }
+
+    /**
+     * Runs the {@code -e} commands and the {@code -f} files in command-line order. If there are none, runs the commands
+     * on standard input.
+     *
+     * @return 0, or the exit code of the first command that failed
+     */
+    public int runAll(List<SourceArgument> lines, List<SourceArgument> files) {
+        List<SourceArgument> all = Stream.concat(lines.stream(), files.stream())
+                .sorted(Comparator.comparingInt(SourceArgument::sequence))
+                .toList();
+        for (int i = 0; i < all.size() && shouldContinue(); i++) {
+            SourceArgument argument = all.get(i);
+            if (files.contains(argument)) {
+                runFile(argument.value());
+            } else {
+                String source = lines.size() == 1 ? "-e" : "-e#" + (lines.indexOf(argument) + 1);
+                runSource(source, new BufferedReader(new StringReader(argument.value())));
+            }
+        }
+        if (all.isEmpty()) {
+            runFile("-");
+        }
+        return firstFailureCode;
+    }
+
+    private boolean shouldContinue() {
+        return !shell.isCancelled()
+                && (!hasFailed || (options.keepGoing() || options.dryRun()) && !shell.isOutputClosed());
+    }
+
+    /**
+     * Runs the commands in a script file.
+     *
+     * @param file the path of the file, or {@code -} for standard input
+     * @return 0, or the exit code of the first command that failed
+     */
+    public int runFile(String file) {
+        if (file.equals("-")) {
+            shell.reserveStdin();
+            runSource("stdin", openReader(shell.console().in()));
+            return firstFailureCode;
+        }
+        Path path = Path.of(file);
+        try {
+            if (Files.isRegularFile(path)) {
+                // Decodes the whole file first, so that an encoding error is found before any command has run.
+                try (Reader decoder = new TextDecoder(Files.newInputStream(path))) {
+                    decoder.transferTo(Writer.nullWriter());
+                }
+            }
+            try (InputStream in = Files.newInputStream(path)) {
+                runSource(file, openReader(in));
+            }
+        } catch (NoSuchFileException e) {
+            reportFailure(UserException.usage("There is no file " + file + ".", null));
+        } catch (IOException e) {
+            reportReadFailure(file, e);
+        }
+        return firstFailureCode;
+    }
+
+    private void reportReadFailure(String source, IOException e) {
+        if (e instanceof TextDecoder.UnreadableTextException unreadable) {
+            shell.setPosition(
+                    new ScriptPosition(source, unreadable.line(), "", Tokenizer.tokenize(""), unreadable.column() - 1));
+            reportFailure(UserException.usage(capitalize(unreadable.getMessage()) + ".", null));
+            shell.setPosition(null);
+        } else if (e instanceof CommandReader.TooLongException tooLong) {
+            shell.setPosition(new ScriptPosition(source, tooLong.line(), "", Tokenizer.tokenize(""), 0));
+            reportFailure(UserException.usage(tooLong.getMessage() + " Is this file a script?", null));
+            shell.setPosition(null);
+        } else {
+            reportFailure(UserException.usage("Cannot read " + source + ": " + FileError.reason(e) + ".", null));
+        }
+    }
+
+    private void reportFailure(UserException error) {
+        recordExitCode(shell.errors().report(error));
+    }
+
+    private void recordExitCode(int code) {
+        recordExitCode(code, true);
+    }
+
+    private void recordExitCode(int code, boolean stopsScript) {
+        hasFailed |= code != 0 && stopsScript;
+        firstFailureCode = firstFailureCode == 0 ? code : firstFailureCode;
+    }
+
+    private static BufferedReader openReader(InputStream in) {
+        return new BufferedReader(new TextDecoder(in));
+    }
+
+    private void runSource(String source, BufferedReader lines) {
+        CommandReader commandLines = new CommandReader(lines);
+        try {
+            while (shouldContinue()) {
+                CommandReader.Command next = commandLines.next();
+                if (next == null) {
+                    break;
+                }
+                runUnlessBlank(ScriptPosition.of(source, next));
+                if (!lines.ready()) {
+                    flushOutput();
+                }
+            }
+        } catch (IOException e) {
+            if (shouldContinue()) {
+                reportReadFailure(source, e);
+            }
+        } finally {
+            shell.setPosition(null);
+        }
+    }
+
+    /**
+     * Flushes the output before blocking on input, because the process that writes the script may be waiting for that
+     * output.
+     */
+    private void flushOutput() {
+        try {
+            shell.console().flush();
+        } catch (Console.BrokenPipeException | UserException e) {
+            recordExitCode(shell.errors().report(e));
+        }
+    }
+
+    private void runUnlessBlank(ScriptPosition position) {
+        boolean isBlank = position.parsed().state() == Tokenizer.State.COMPLETE
+                && position.parsed().tokens().isEmpty()
+                && position.parsed().pipe() == null;
+        if (!isBlank && shouldContinue()) {
+            int code = runCommand(position);
+            recordExitCode(code, code != 0 && !isNonFatalLessonFailure(position, code));
+        }
+    }
+
+    private static boolean isNonFatalLessonFailure(ScriptPosition position, int code) {
+        CommandTable.CommandInfo command = CommandTable.lookup(
+                LineExecutor.stripPastePrefix(position.parsed().args()));
+        return command != null
+                && command.isLectureCommand()
+                && code != ExitCode.USAGE.code()
+                && code < MIN_SIGNAL_EXIT_CODE;
+    }
+
+    private int runCommand(ScriptPosition position) {
+        String text = position.text();
+        Tokenizer.Line line = position.parsed();
+        shell.setPosition(position);
+        shell.resetSettings();
+        shell.console().markCommandBoundary();
+        if (shell.isOutputClosed() && !line.tokens().isEmpty()) {
+            return shell.errors()
+                    .report(new UserException(
+                            ExitCode.OUTPUT,
+                            "The program that reads the output has ended, so the remaining commands were not run.",
+                            null));
+        }
+        switch (line.state()) {
+            case INVALID -> {
+                return shell.errors()
+                        .report(UserException.usage(formatSyntaxError(line.error(), text, line.errorOffset()), null));
+            }
+            case OPEN_QUOTE -> {
+                String lookalikeQuote = Tokenizer.findTypographicQuote(text, line.errorOffset());
+                return shell.errors()
+                        .report(UserException.usage(
+                                "This quote is never closed"
+                                        + (lookalikeQuote == null ? "" : " (" + lookalikeQuote + " does not close it)")
+                                        + ": " + excerptAt(text, line.errorOffset()) + ".",
+                                null));
+            }
+            default -> {}
+        }
+        if (line.tokens().isEmpty()) {
+            return line.pipe() == null ? 0 : shell.errors().report(UserException.usage("A command is missing.", null));
+        }
+        if (options.echo()) {
+            shell.echo(text);
+        }
+        String[] args = LineExecutor.stripPastePrefix(line.args());
+        if (options.dryRun()) {
+            return commands.validate(args);
+        }
+        OptionalInt code = line.pipe() == null ? commands.runPlainWrite(args) : OptionalInt.empty();
+        return code.orElseGet(() -> LineExecutor.run(shell, commands, line));
+    }
+
+    private static String formatSyntaxError(String problem, String text, int offset) {
+        return capitalize(problem) + ": " + excerptAt(text, offset) + ".";
+    }
+
+    private static String capitalize(String sentence) {
+        return Character.toUpperCase(sentence.charAt(0)) + sentence.substring(1);
+    }
+
+    private static String excerptAt(String text, int offset) {
+        int start = Math.min(offset, text.length());
+        String rest = text.substring(start, Math.min(start + 31, text.length()))
+                .lines()
+                .findFirst()
+                .orElse("");
+        return rest.length() > 30 ? rest.substring(0, 27) + "..." : rest;
+    }
+}

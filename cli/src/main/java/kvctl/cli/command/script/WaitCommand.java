@@ -1,0 +1,175 @@
+package kvctl.cli.command.script;
+
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.NodeSelector;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Target;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.client.KvException;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.LostQuorums;
+import kvctl.cluster.view.WipedNode;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Durations;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** The {@code wait} command, which polls the cluster until it reaches a given state or the timeout expires. */
+@Command(
+        name = "wait",
+        header = "Wait until the cluster reaches a state; exit with 10 if that takes longer than --timeout.",
+        description = "%nhealthy: every node responds, and every group has a leader that all its replicas follow. "
+                + "leader:GROUP: the group has a leader; GROUP is its name or the number of one of its shards. "
+                + "leader-of:KEY: the group that stores the key has a leader. ready:NODE: the node responds, knows "
+                + "the leaders of its groups and has caught up with them. migrated: no shard and no replica is "
+                + "moving. The default --timeout is 30s. The command fails at once if waiting can't help.",
+        footer = {
+            "  Wait until all nodes and groups work:",
+            "    kvctl wait healthy",
+            "  Wait until g1 has a leader, for 5 seconds at most:",
+            "    kvctl wait leader:g1 --timeout 5s",
+            "  Wait until n1 has caught up:",
+            "    kvctl wait ready:n1",
+            "  Wait until all shards have moved:",
+            "    kvctl wait migrated --timeout 5m"
+        })
+public final class WaitCommand implements Callable<Integer> {
+    private static final String HEALTHY = "healthy";
+    private static final String MIGRATED = "migrated";
+    private static final String READY_PREFIX = "ready:";
+    private static final long DEFAULT_TIMEOUT_MS = 30_000;
+    private static final long POLL_INTERVAL_MS = 50;
+
+    private final Shell shell;
+
+    @Parameters(paramLabel = "STATE", description = "healthy, migrated, ready:NODE, leader:GROUP or leader-of:KEY.")
+    private String state;
+
+    /** The shard map from the latest poll, or null before the first poll. */
+    private ShardMap knownMap;
+
+    public WaitCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        validateStateArgument(state);
+        Settings settings = shell.settings();
+        long timeoutMs = settings.timeoutOrDefault(DEFAULT_TIMEOUT_MS);
+        knownMap = null;
+        String reason = shell.poll(timeoutMs, POLL_INTERVAL_MS, this::findUnmetCondition, Objects::isNull);
+        if (reason != null) {
+            String period = reason.endsWith(".") ? "" : ".";
+            throw new UserException(
+                    ExitCode.EXPECTATION,
+                    "Waited " + Durations.format(timeoutMs) + " for '" + state + "': " + reason + period,
+                    timeoutHint());
+        }
+        return 0;
+    }
+
+    /**
+     * Polls the cluster once. Returns the reason why the requested state has not been reached yet, or null if it has
+     * been reached.
+     *
+     * @throws UserException if further waiting cannot help
+     */
+    private String findUnmetCondition() {
+        try {
+            if (state.equals(MIGRATED)) {
+                return describePendingMigrations();
+            } else if (state.startsWith(READY_PREFIX)) {
+                return describeNodeNotReady(state.substring(READY_PREFIX.length()));
+            }
+            ClusterView view = shell.connection().fetchView(knownMap);
+            knownMap = view.map();
+            String reason = state.equals(HEALTHY) ? view.unhealthyReason() : describeMissingLeader(view, state);
+            if (reason != null) {
+                failIfWaitingCannotSucceed(view);
+            }
+            return reason;
+        } catch (KvException | UserException e) {
+            if (e instanceof UserException cli
+                    && (cli.code() == ExitCode.USAGE || cli.code() == ExitCode.EXPECTATION)) {
+                throw e;
+            }
+            return e.getMessage();
+        }
+    }
+
+    /**
+     * Returns the reason why the named node is not ready, or null if it is ready. Queries only that node, because the
+     * others may be down.
+     */
+    private String describeNodeNotReady(String name) {
+        int nodeId =
+                NodeSelector.requireNode(shell.connection().fetchMap(), name).nodeId();
+        return ClusterView.notReadyReason(shell.connection().call(client -> client.statusAsync(nodeId)));
+    }
+
+    /**
+     * Fails early if the requested state cannot be reached, because a group has permanently lost its quorum or a node
+     * has lost its data.
+     *
+     * @throws UserException if further waiting cannot help
+     */
+    private void failIfWaitingCannotSucceed(ClusterView view) {
+        LostQuorums lost = view.lostQuorums();
+        boolean isAffected = state.equals(HEALTHY)
+                || lost.groups()
+                        .contains(NodeSelector.resolveGroup(view.map(), state).name());
+        Target target = shell.connection().target();
+        if (lost.isPermanent() && isAffected) {
+            throw new UserException(ExitCode.EXPECTATION, lost.describe(), lost.recoveryHint(target.name()));
+        }
+        List<String> wiped = WipedNode.findWipedNodes(view, target.dir());
+        if (state.equals(HEALTHY) && !wiped.isEmpty()) {
+            throw WipedNode.toException(ExitCode.EXPECTATION, wiped.get(0));
+        }
+    }
+
+    private String timeoutHint() {
+        if (!state.equals(MIGRATED)) {
+            return "kvctl status";
+        }
+        try {
+            return shell.connection().fetchMap().steering().paused()
+                    ? "moves are paused; kvctl migrate resume continues them"
+                    : "kvctl migrations";
+        } catch (KvException e) {
+            return "kvctl status";
+        }
+    }
+
+    private static void validateStateArgument(String state) {
+        boolean leader = state.startsWith("leader") && NodeSelector.isRoleSelector(state);
+        if (!leader && !state.equals(HEALTHY) && !state.equals(MIGRATED) && !state.startsWith(READY_PREFIX)) {
+            throw UserException.usage(
+                    "'" + state + "' is not a state to wait for.", "wait healthy, wait migrated or wait leader:g1");
+        }
+    }
+
+    /**
+     * Describes the unfinished migrations, or returns null if there are none. Queries the controller directly, because
+     * a node's shard map may not include the latest change yet.
+     */
+    private String describePendingMigrations() {
+        var response = shell.connection().fetchConfiguration(0);
+        int remaining = response.movesLeft();
+        return remaining == 0
+                ? null
+                : CliText.formatCount(remaining, "move") + " of configuration "
+                        + response.configuration().number() + (remaining == 1 ? " is" : " are") + " not finished";
+    }
+
+    private static String describeMissingLeader(ClusterView view, String leader) {
+        ShardMap.Group group = NodeSelector.resolveGroup(view.map(), leader);
+        return view.leader(group.groupId()) == null ? group.name() + " has no leader" : null;
+    }
+}

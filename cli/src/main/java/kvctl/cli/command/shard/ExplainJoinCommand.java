@@ -1,0 +1,162 @@
+package kvctl.cli.command.shard;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import kvctl.cli.command.status.ShardsView;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.Change;
+import kvctl.protocol.Configuration;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardStatus;
+import kvctl.text.Durations;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/**
+ * The {@code explain join} command, which adds a group and reports which shards migrate, when each migration starts and
+ * when the new group begins to serve the shard.
+ */
+@Command(
+        header = "Add a group as 'join' does, and show which shards move there, and when.",
+        footer = {"  Add a group:", "    kvctl explain join g3 n1 n2 n3"})
+final class ExplainJoinCommand implements Callable<Integer> {
+    private static final long POLL_INTERVAL_MS = 10;
+
+    /** How long to wait before reporting what the migrations are waiting for. Most joins finish sooner. */
+    private static final long STALL_REPORT_DELAY_MS = 2_000;
+
+    private final Shell shell;
+    private final Map<Integer, MigrationTiming> timings = new HashMap<>();
+
+    @Parameters(arity = "1..*", paramLabel = "GROUP NODE", description = "The new group's name and its nodes.")
+    private List<String> args;
+
+    private long startNs;
+    private String lastWaitReason = "";
+
+    /**
+     * The size and timing of one shard's migration. Times are in milliseconds since the join was requested, and are
+     * null until the migration reaches that point.
+     */
+    private static final class MigrationTiming {
+        private Long keys;
+        private Long bytes;
+        private Long startedMs;
+        private Long servedMs;
+    }
+
+    ExplainJoinCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        timings.clear();
+        Change.Join join = new JoinCommand(shell).parseJoinRequest(args);
+        QuorumPrecheck.requireQuorums(shell, join, 0);
+        startNs = shell.time().nowNs();
+        Response.Reconfigured change = shell.connection().reconfigure("join " + String.join(" ", args), join, 0);
+        long committedMs = elapsedMs();
+        List<Configuration.Move> moves = change.before().movesTo(change.after());
+        trackMigrations(moves);
+        printTimings(change, moves, committedMs);
+        return 0;
+    }
+
+    private long elapsedMs() {
+        return (shell.time().nowNs() - startNs) / 1_000_000;
+    }
+
+    private void trackMigrations(List<Configuration.Move> moves) {
+        moves.forEach(move -> timings.put(move.shardId(), new MigrationTiming()));
+        MigrationProgress.pollUntilDone(shell, POLL_INTERVAL_MS, () -> {
+            ShardsView view = shell.connection().call(ShardsView::fetch);
+            moves.forEach(move -> updateTiming(view, move, timings.get(move.shardId())));
+            reportWaitReason(view);
+            return timings.values().stream().noneMatch(timing -> timing.servedMs == null);
+        });
+    }
+
+    private void reportWaitReason(ShardsView view) {
+        if (elapsedMs() < STALL_REPORT_DELAY_MS) {
+            return;
+        }
+        String reason = timings.entrySet().stream()
+                .filter(timing -> timing.getValue().servedMs == null)
+                .map(timing -> view.waitReason(timing.getKey()))
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(lastWaitReason);
+        if (!reason.equals(lastWaitReason)) {
+            shell.printInfo("The shards are waiting: " + reason);
+            lastWaitReason = reason;
+        }
+    }
+
+    private void updateTiming(ShardsView view, Configuration.Move move, MigrationTiming timing) {
+        ShardStatus owner = view.status(move.shardId(), move.fromGroupId());
+        if (owner != null && timing.servedMs == null) {
+            timing.keys = owner.keys();
+            timing.bytes = owner.bytes();
+        }
+        ShardStatus target = view.status(move.shardId(), move.toGroupId());
+        boolean started = owner != null && !owner.state().equals("serving") || target != null;
+        timing.startedMs = timing.startedMs == null && started ? Long.valueOf(elapsedMs()) : timing.startedMs;
+        if (timing.servedMs == null && target != null && target.state().equals("serving")) {
+            timing.servedMs = elapsedMs();
+            timing.keys = target.keys();
+            timing.bytes = target.bytes();
+        }
+    }
+
+    private void printTimings(Response.Reconfigured change, List<Configuration.Move> moves, long committedMs) {
+        long number = change.after().number();
+        boolean table = shell.isTableOutput();
+        if (table) {
+            shell.console().println("controller -> configuration " + number + ", decided after " + committedMs + " ms");
+        }
+        try (RowWriter rows = shell.openRows(
+                "explain",
+                Column.number("shard"),
+                Column.text("from"),
+                Column.text("to"),
+                Column.number("keys"),
+                Column.size("data_bytes", "BYTES"),
+                Column.number("left_ms").withHeading("LEFT AFTER"),
+                Column.number("served_ms").withHeading("SERVED AFTER"))) {
+            for (Configuration.Move move : moves) {
+                MigrationTiming timing = timings.get(move.shardId());
+                rows.writeRow(
+                        move.shardId(),
+                        groupName(change, move.fromGroupId()),
+                        groupName(change, move.toGroupId()),
+                        timing.keys,
+                        timing.bytes,
+                        timing.startedMs,
+                        timing.servedMs);
+            }
+            rows.writeTrailingField("configuration", number);
+            rows.writeTrailingField("decided_ms", committedMs);
+        }
+        if (table) {
+            int unmoved = change.after().shardGroups().length - moves.size();
+            List<String> lines = List.of(
+                    ReconfigurationRunner.formatShardCount(moves.size()) + " moved in " + Durations.format(elapsedMs())
+                            + ", " + unmoved + " stayed.",
+                    "The old group serves a shard until the new one has copied it. From then on it answers \"moved\",",
+                    "and clients go to the new group.");
+            lines.forEach(shell.console()::println);
+            shell.console().flush();
+        }
+    }
+
+    private static String groupName(Response.Reconfigured change, int groupId) {
+        Configuration.Group group = change.after().group(groupId);
+        return group == null ? null : group.name();
+    }
+}

@@ -1,0 +1,114 @@
+package kvctl.cli.command.shard;
+
+import java.util.concurrent.Callable;
+import kvctl.cli.core.options.RateParser;
+import kvctl.cli.core.output.Color;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.SizeText;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** The {@code migrate} command, whose subcommands pause, resume and throttle all shard migrations. */
+@Command(
+        name = "migrate",
+        header = "Pause, resume or slow down the moves of shards.",
+        description = "%nThis applies to all moves, including those of later changes, until you change it again.",
+        footer = {
+            "  Pause all moves:",
+            "    kvctl migrate pause",
+            "  Let each group copy at most 4 MiB per second:",
+            "    kvctl migrate throttle 4MiB",
+            "  Continue:",
+            "    kvctl migrate resume"
+        })
+public final class MigrateCommand {
+    /**
+     * Confirms that migrations were paused, resumed or throttled. There is no other result, so the default output is
+     * only an "ok" line on a terminal.
+     */
+    private static int printConfirmation(Shell shell, Boolean paused, Long bytesPerS, String text) {
+        Format format = shell.settings().format();
+        if (format == Format.AUTO || format == Format.RAW) {
+            if (shell.console().outIsTty() && !shell.settings().quiet()) {
+                shell.console().println(shell.console().colorize(Color.GREEN, "ok") + "  " + text);
+            }
+            return 0;
+        }
+        try (RowWriter rows = shell.openSingleRow(
+                "migrate", Column.flag("paused"), new Column("limit_bytes_per_s", "LIMIT/S", Column.Kind.SIZE))) {
+            rows.writeRow(paused, bytesPerS);
+        }
+        return 0;
+    }
+
+    @Command(
+            name = "pause",
+            header = "Pause all moves until 'migrate resume'.",
+            description = "%nA shard that is just being handed over is still finished, because no group serves it at "
+                    + "that moment.",
+            footer = {"  Pause all moves:", "    kvctl migrate pause"})
+    static final class Pause implements Callable<Integer> {
+        private final Shell shell;
+
+        Pause(Shell shell) {
+            this.shell = shell;
+        }
+
+        @Override
+        public Integer call() {
+            shell.connection().controlMigrations("migrate pause", true, -1);
+            return printConfirmation(shell, true, null, "moves are paused");
+        }
+    }
+
+    @Command(
+            name = "resume",
+            header = "Continue after 'migrate pause'.",
+            footer = {"  Continue:", "    kvctl migrate resume"})
+    static final class Resume implements Callable<Integer> {
+        private final Shell shell;
+
+        Resume(Shell shell) {
+            this.shell = shell;
+        }
+
+        @Override
+        public Integer call() {
+            shell.connection().controlMigrations("migrate resume", false, -1);
+            return printConfirmation(shell, false, null, "moves continue");
+        }
+    }
+
+    @Command(
+            name = "throttle",
+            header = "Limit how many bytes per second each group copies.",
+            footer = {
+                "  At most 4 MiB per second:",
+                "    kvctl migrate throttle 4MiB",
+                "  Without a limit:",
+                "    kvctl migrate throttle off"
+            })
+    static final class Throttle implements Callable<Integer> {
+        private final Shell shell;
+
+        @Parameters(paramLabel = "RATE", description = "Bytes per second, such as 500000, 512KiB or 4MiB/s; or off.")
+        private String rate;
+
+        Throttle(Shell shell) {
+            this.shell = shell;
+        }
+
+        @Override
+        public Integer call() {
+            long bytesPerS = RateParser.parse(rate);
+            shell.connection().controlMigrations("migrate throttle", null, bytesPerS);
+            String text = bytesPerS == 0
+                    ? "moves run at full speed"
+                    : "each group copies at most " + SizeText.format(bytesPerS) + "/s";
+            return printConfirmation(shell, null, bytesPerS, text);
+        }
+    }
+}

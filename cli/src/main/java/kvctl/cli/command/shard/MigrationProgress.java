@@ -1,0 +1,190 @@
+package kvctl.cli.command.shard;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Supplier;
+import kvctl.cli.command.status.ShardsView;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.view.Time;
+import kvctl.protocol.Configuration;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.SizeText;
+import kvctl.text.Durations;
+
+/**
+ * Displays the progress of one configuration's shard migrations on standard error until all have finished. A terminal
+ * gets a progress bar that is redrawn in place; other output gets one line per step.
+ */
+final class MigrationProgress {
+    private static final long POLL_INTERVAL_MS = 150;
+    private static final long UNRESPONSIVE_TIMEOUT_MS = 30_000;
+    private static final int BAR_WIDTH = 24;
+
+    /** How long progress must stall before the reason is reported. Most migrations and most elections finish sooner. */
+    private static final long STALL_REPORT_DELAY_MS = 1_000;
+
+    /**
+     * Weight of the latest sample in the moving average of the transfer rate. Chunks arrive in bursts, so an unsmoothed
+     * rate would be unreadable.
+     */
+    private static final double RATE_SMOOTHING_FACTOR = 0.1;
+
+    private final Shell shell;
+    private final Console console;
+    private final boolean redrawInPlace;
+    private final long configurationNumber;
+    private final List<Configuration.Move> moves;
+    private final long startNs;
+    private final Map<Integer, Long> copiedBytesByShard = new HashMap<>();
+    private long lastSampleNs;
+    private double bytesPerS;
+    private boolean drawn;
+    private String lastLine = "";
+    private int lastCompleted = -1;
+    private long lastProgressNs;
+    private boolean stallReported;
+
+    MigrationProgress(Shell shell, Response.Reconfigured change) {
+        this.shell = shell;
+        this.startNs = shell.time().nowNs();
+        this.lastSampleNs = startNs;
+        this.console = shell.console();
+        this.redrawInPlace = console.errIsTty() && !"dumb".equals(console.env().get("TERM"));
+        this.configurationNumber = change.after().number();
+        this.moves = change.before().movesTo(change.after());
+    }
+
+    /**
+     * Displays progress until all migrations have finished.
+     *
+     * @throws KvException if the controller does not respond for {@code UNRESPONSIVE_TIMEOUT_MS}
+     */
+    void displayUntilComplete() {
+        if (moves.isEmpty()) {
+            return;
+        }
+        pollUntilDone(shell, POLL_INTERVAL_MS, () -> {
+            int remaining =
+                    shell.connection().fetchConfiguration(configurationNumber).movesLeft();
+            if (remaining > 0) {
+                updateDisplay(Math.max(0, moves.size() - remaining));
+            }
+            return remaining == 0;
+        });
+        String time = Durations.format((shell.time().nowNs() - startNs) / 1_000_000);
+        printProgressLine(ReconfigurationRunner.formatShardCount(moves.size()) + " moved in " + time);
+    }
+
+    /**
+     * Polls {@code isDone} every {@code intervalMs} until it reports that the migrations have finished, retrying
+     * transient errors.
+     *
+     * @throws KvException if the cluster does not respond for {@code UNRESPONSIVE_TIMEOUT_MS}
+     */
+    static void pollUntilDone(Shell shell, long intervalMs, Supplier<Boolean> isDone) {
+        try {
+            shell.poll(
+                    Time.FOREVER_MS,
+                    intervalMs,
+                    () -> shell.retry(
+                            UNRESPONSIVE_TIMEOUT_MS, intervalMs, Connection::isRetryable, last -> isDone.get()));
+        } catch (Shell.CancelledException e) {
+            shell.printInfo("The moves continue in the background; kvctl migrations shows them.");
+            throw e;
+        }
+    }
+
+    private void updateDisplay(int completed) {
+        if (!redrawInPlace) {
+            printProgressLine(completed + " of " + ReconfigurationRunner.formatShardCount(moves.size()) + " moved");
+            reportStallOnce(completed);
+            return;
+        }
+        ShardsView view = shell.connection().call(ShardsView::fetch);
+        double progress = completed;
+        String waitsFor = "";
+        for (Configuration.Move move : moves) {
+            if (view.map().movingTo()[move.shardId()] == ShardMap.NO_GROUP) {
+                continue;
+            }
+            progress += view.migrationProgress(move.shardId());
+            String reason = view.waitReason(move.shardId());
+            waitsFor = waitsFor.isEmpty() && reason != null ? "  shard " + move.shardId() + ": " + reason : waitsFor;
+        }
+        updateTransferRate(view);
+        double fraction = Math.min(1, progress / moves.size());
+        int filled = (int) (fraction * BAR_WIDTH);
+        printProgressLine(String.format(
+                Locale.ROOT,
+                "[%s%s] %3d %%  %d of %s%s%s",
+                "#".repeat(filled),
+                "-".repeat(BAR_WIDTH - filled),
+                (int) (fraction * 100),
+                completed,
+                ReconfigurationRunner.formatShardCount(moves.size()),
+                bytesPerS < 1 ? "" : "  " + SizeText.format((long) bytesPerS) + "/s",
+                waitsFor));
+    }
+
+    /**
+     * Reports, at most once, why the migrations have stalled. A migration that is paused or is waiting for a group
+     * without a leader may never finish.
+     */
+    private void reportStallOnce(int completed) {
+        if (completed != lastCompleted) {
+            lastCompleted = completed;
+            lastProgressNs = shell.time().nowNs();
+        }
+        if (stallReported || shell.time().nowNs() - lastProgressNs < STALL_REPORT_DELAY_MS * 1_000_000) {
+            return;
+        }
+        ShardsView view = shell.connection().call(ShardsView::fetch);
+        moves.stream()
+                .map(Configuration.Move::shardId)
+                .filter(shardId -> view.map().movingTo()[shardId] != ShardMap.NO_GROUP)
+                .map(view::blockingReason)
+                .filter(Objects::nonNull)
+                .findFirst()
+                .ifPresent(reason -> {
+                    stallReported = true;
+                    boolean isPaused = view.map().steering().paused();
+                    shell.printInfo("The shards are waiting: " + reason
+                            + (isPaused ? "; kvctl migrate resume continues them" : "; kvctl status " + "shows more"));
+                });
+    }
+
+    /**
+     * Updates the smoothed transfer rate from the bytes copied since the previous poll. Shards that have finished
+     * migrating are no longer counted.
+     */
+    private void updateTransferRate(ShardsView view) {
+        long nowNs = shell.time().nowNs();
+        Map<Integer, Long> current = view.copiedBytesByShard();
+        long bytes = 0;
+        for (var shard : current.entrySet()) {
+            bytes += Math.max(0, shard.getValue() - copiedBytesByShard.getOrDefault(shard.getKey(), 0L));
+        }
+        double sample = bytes / Math.max(0.001, (nowNs - lastSampleNs) / 1e9);
+        bytesPerS = bytesPerS == 0 ? sample : bytesPerS + RATE_SMOOTHING_FACTOR * (sample - bytesPerS);
+        copiedBytesByShard.clear();
+        copiedBytesByShard.putAll(current);
+        lastSampleNs = nowNs;
+    }
+
+    private void printProgressLine(String text) {
+        if (shell.settings().quiet() || text.equals(lastLine)) {
+            return;
+        }
+        lastLine = text;
+        int width = console.width();
+        String line = redrawInPlace && width > 1 && text.length() >= width ? text.substring(0, width - 1) : text;
+        console.printErr((redrawInPlace && drawn ? "\u001b[1A\u001b[2K" : "") + line);
+        drawn = true;
+    }
+}

@@ -1,0 +1,55 @@
+package kvctl.cli.command.shard;
+
+import java.util.concurrent.Callable;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.Change;
+import kvctl.protocol.ShardMap;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** The {@code move} command, which migrates one shard to a given group. */
+@Command(
+        name = "move",
+        header = "Move one shard to a group of your choice.",
+        description = "%nIt stays there until the next 'join' or 'leave', which balances all shards again.",
+        footer = {
+            "  Find the shard of a key:",
+            "    kvctl locate city",
+            "  Move shard 3 to group g2:",
+            "    kvctl move 3 g2",
+            "  Only show what would move:",
+            "    kvctl move 3 g2 --plan"
+        })
+public final class MoveShardCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    @Parameters(index = "0", paramLabel = "SHARD", description = "The number of the shard.")
+    private int shard;
+
+    @Parameters(index = "1", paramLabel = "GROUP", description = "The group that takes it over.")
+    private String group;
+
+    @Mixin
+    private final SkipQuorumCheckOption skipQuorumCheck = new SkipQuorumCheckOption();
+
+    @Mixin
+    private final ReconfigurationRunner runner = new ReconfigurationRunner();
+
+    public MoveShardCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        ShardMap map = shell.connection().fetchMap();
+        int shards = map.shardGroups().length;
+        if (shard < 0 || shard >= shards) {
+            throw UserException.usage(
+                    "There is no shard " + shard + "; shards are 0 to " + (shards - 1) + ".", "kvctl shards");
+        }
+        LeaveCommand.requireDataGroup(map, group);
+        return runner.submit(shell, "move", shard + " " + group, new Change.Move(shard, group), skipQuorumCheck.yes);
+    }
+}

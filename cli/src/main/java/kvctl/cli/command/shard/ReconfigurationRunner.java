@@ -1,0 +1,297 @@
+package kvctl.cli.command.shard;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
+import kvctl.cli.command.status.ShardsView;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cluster.view.Time;
+import kvctl.protocol.Change;
+import kvctl.protocol.Configuration;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardStatus;
+import kvctl.protocol.SizeText;
+import kvctl.text.Durations;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Option;
+
+/**
+ * Runs a cluster reconfiguration for commands such as {@code join}, {@code leave} and {@code move}: it plans or submits
+ * the change, prints the result and follows the migrations. As a picocli mixin it also provides the options that these
+ * commands share.
+ */
+final class ReconfigurationRunner {
+    @Option(names = "--plan", description = "Only show what would move.")
+    private boolean plan;
+
+    @Option(
+            names = "--expect",
+            paramLabel = "NUMBER",
+            description = "Make the change only if this is the number of the newest configuration; otherwise exit "
+                    + "with 7.")
+    private Long expectedNumber;
+
+    @Option(names = "--wait", description = "Wait until everything has moved, even if the output is piped.")
+    private boolean wait;
+
+    @Option(names = "--no-wait", description = "Return as soon as the change is decided, even on a terminal.")
+    private boolean noWait;
+
+    boolean isPlanOnly() {
+        return plan;
+    }
+
+    /**
+     * Submits a change that is relative to the current configuration, such as adding a group, to the controller and
+     * prints the result.
+     *
+     * @param commandName the name of the command
+     * @param args the arguments that describe the change
+     * @param skipQuorumCheck whether to proceed even if the source or target group of a migration has lost its quorum
+     */
+    int submit(Shell shell, String commandName, String args, Change change, boolean skipQuorumCheck) {
+        validateOptions();
+        long number = expectedNumber == null ? 0 : expectedNumber;
+        if (!skipQuorumCheck && !plan) {
+            QuorumPrecheck.requireQuorums(shell, change, number);
+        }
+        return reportResult(
+                shell,
+                commandName,
+                planOrCommit(shell, commandName + " " + args, change, number),
+                isReplicaChange(change));
+    }
+
+    /**
+     * Submits a change that lists all replicas of a group, and prints the result. The change is computed from a shard
+     * map and would undo anything committed since then, so it is conditional on that map's configuration number. If a
+     * concurrent change wins, the change is recomputed from the new map and retried, unless the user passed
+     * {@code --expect}.
+     */
+    int submitReplicaPlacement(Shell shell, String commandName, String args, Function<ShardMap, Change> change) {
+        validateOptions();
+        long timeoutMs = shell.settings().requestTimeoutMs();
+        ShardMap map = shell.connection().awaitCommittedMap(timeoutMs);
+        Response.Reconfigured result = null;
+        while (result == null) {
+            long number = expectedNumber == null ? map.number() : expectedNumber;
+            try {
+                result = planOrCommit(shell, commandName + " " + args, change.apply(map), number);
+            } catch (UserException e) {
+                ShardMap next = e.code() == ExitCode.CONFLICT && expectedNumber == null
+                        ? shell.connection().awaitCommittedMap(timeoutMs)
+                        : map;
+                if (next.number() == map.number()) {
+                    throw e;
+                }
+                map = next;
+            }
+        }
+        return reportResult(shell, commandName, result, true);
+    }
+
+    /**
+     * Reports that the requested change is already part of the configuration. Nothing is submitted, but the command can
+     * still wait for replica changes that are in progress.
+     */
+    int reportAlreadyApplied(Shell shell, String commandName, Configuration current) {
+        validateOptions();
+        return reportResult(
+                shell,
+                commandName,
+                new Response.Reconfigured(current, current, "Already done; nothing changed."),
+                true);
+    }
+
+    /**
+     * Returns whether the user passed {@code --expect}, in which case the change must start from that configuration and
+     * it is not enough that the desired result already holds.
+     */
+    boolean hasExpectedConfiguration() {
+        return expectedNumber != null;
+    }
+
+    private void validateOptions() {
+        if (expectedNumber != null && expectedNumber < 1) {
+            throw UserException.usage("Configurations are numbered from 1, not " + expectedNumber + ".", "kvctl query");
+        }
+        if (wait && (noWait || plan)) {
+            throw UserException.usage("--wait and --" + (plan ? "plan" : "no-wait") + " exclude each other.", null);
+        }
+    }
+
+    private Response.Reconfigured planOrCommit(Shell shell, String description, Change change, long number) {
+        Connection connection = shell.connection();
+        return plan
+                ? connection.planReconfiguration(change, number)
+                : connection.reconfigure(description, change, number);
+    }
+
+    private int reportResult(Shell shell, String commandName, Response.Reconfigured result, boolean replicaChange) {
+        if (plan) {
+            return replicaChange ? printReplicaPlan(shell, result) : printMigrationPlan(shell, result);
+        }
+        printCommittedChange(shell, commandName, result, replicaChange);
+        boolean terminal = shell.console().outIsTty() && shell.console().errIsTty();
+        if (wait || terminal && !noWait) {
+            if (replicaChange) {
+                awaitReplicas(shell);
+            } else {
+                new MigrationProgress(shell, result).displayUntilComplete();
+            }
+        }
+        return 0;
+    }
+
+    private static boolean isReplicaChange(Change change) {
+        return change instanceof Change.Place || change instanceof Change.Spread;
+    }
+
+    /** Waits until every group has its assigned replicas and all of them are voters. */
+    private static void awaitReplicas(Shell shell) {
+        long startNs = shell.time().nowNs();
+        int remaining = -1;
+        while (remaining != 0) {
+            int before = remaining;
+            remaining = shell.connection().awaitReplicas(Time.FOREVER_MS, count -> count != before);
+            if (remaining > 0) {
+                shell.printInfo(CliText.formatCount(remaining, "group")
+                        + (remaining == 1 ? " still copies" : " still copy") + " data to other nodes");
+            }
+        }
+        shell.printInfo("All replicas are in place after "
+                + Durations.format((shell.time().nowNs() - startNs) / 1_000_000));
+    }
+
+    /**
+     * Prints the plan for a replica change, with one row for each data group whose nodes change. Changes to the
+     * controller group appear only in the explanation below the rows.
+     */
+    private static int printReplicaPlan(Shell shell, Response.Reconfigured plan) {
+        List<ShardMap.Node> nodes = shell.connection().fetchMap().nodes();
+        try (RowWriter rows = shell.openRows("plan", Column.text("group"), Column.text("from"), Column.text("to"))) {
+            for (Configuration.Group after : plan.after().groups()) {
+                Configuration.Group before = plan.before().group(after.groupId());
+                if (!before.nodeIds().equals(after.nodeIds())) {
+                    rows.writeRow(after.name(), nodeNames(nodes, before.nodeIds()), nodeNames(nodes, after.nodeIds()));
+                }
+            }
+            rows.writeTrailingField("configuration", plan.after().number());
+            rows.writeTrailingField("why", plan.why());
+        }
+        if (shell.settings().format() != Format.JSON) {
+            shell.printInfo(plan.why());
+        }
+        return 0;
+    }
+
+    private static List<String> nodeNames(List<ShardMap.Node> nodes, List<Integer> nodeIds) {
+        return nodes.stream()
+                .filter(node -> nodeIds.contains(node.nodeId()))
+                .map(ShardMap.Node::name)
+                .toList();
+    }
+
+    private static void printCommittedChange(
+            Shell shell, String commandName, Response.Reconfigured result, boolean replicaChange) {
+        long number = result.after().number();
+        int moves = result.before().movesTo(result.after()).size();
+        if (shell.settings().format() == Format.AUTO) {
+            String summary = replicaChange
+                    ? result.why()
+                    : moves == 0 ? "nothing moves" : formatShardCount(moves) + (moves == 1 ? " moves" : " move");
+            shell.console().println("configuration " + number + ": " + summary);
+            shell.console().flush();
+            return;
+        }
+        try (RowWriter rows =
+                shell.openSingleRow(commandName, Column.number("configuration"), Column.number("moves"))) {
+            rows.writeRow(number, moves);
+        }
+    }
+
+    /** Prints the plan for a shard change, with one row per migration followed by the totals. */
+    private static int printMigrationPlan(Shell shell, Response.Reconfigured plan) {
+        List<Configuration.Move> moves = plan.before().movesTo(plan.after());
+        ShardsView view = moves.isEmpty() ? null : shell.connection().call(ShardsView::fetch);
+        List<ShardStatus> statuses = new ArrayList<>();
+        try (RowWriter rows = shell.openRows(
+                "plan",
+                Column.number("shard"),
+                Column.text("from"),
+                Column.text("to"),
+                Column.number("keys"),
+                Column.size("data_bytes", "BYTES"))) {
+            for (Configuration.Move move : moves) {
+                ShardStatus status = view.status(move.shardId(), move.fromGroupId());
+                if (status != null) {
+                    statuses.add(status);
+                }
+                rows.writeRow(
+                        move.shardId(),
+                        groupName(plan, move.fromGroupId()),
+                        groupName(plan, move.toGroupId()),
+                        status == null ? null : (Object) status.keys(),
+                        status == null ? null : (Object) status.bytes());
+            }
+            rows.writeTrailingField("configuration", plan.after().number());
+            rows.writeTrailingField("moves", moves.size());
+            rows.writeTrailingField(
+                    "keys", statuses.stream().mapToLong(ShardStatus::keys).sum());
+            rows.writeTrailingField(
+                    "total_bytes",
+                    statuses.stream().mapToLong(ShardStatus::bytes).sum());
+            rows.writeTrailingField("why", plan.why());
+        }
+        printPlanSummary(shell, plan, moves.size(), statuses);
+        return 0;
+    }
+
+    /**
+     * Prints the totals and the explanation of a plan after its rows. JSON output is skipped because it already has
+     * them as fields.
+     */
+    private static void printPlanSummary(
+            Shell shell, Response.Reconfigured plan, int moves, List<ShardStatus> statuses) {
+        if (shell.settings().format() == Format.JSON) {
+            return;
+        }
+        boolean table = shell.isTableOutput();
+        String total = moves == 0
+                ? "nothing would move"
+                : formatShardCount(moves) + " would move, "
+                        + statuses.stream().mapToLong(ShardStatus::keys).sum() + " keys, "
+                        + SizeText.format(
+                                statuses.stream().mapToLong(ShardStatus::bytes).sum());
+        List<String> lines = new ArrayList<>();
+        lines.add("configuration " + plan.after().number() + ": " + total);
+        if (!plan.why().isEmpty()) {
+            lines.add(plan.why());
+        }
+        for (String line : lines) {
+            if (table) {
+                shell.console().println(line);
+            } else {
+                shell.printInfo(line);
+            }
+        }
+    }
+
+    private static String groupName(Response.Reconfigured plan, int groupId) {
+        Configuration.Group group = plan.after().group(groupId);
+        group = group == null ? plan.before().group(groupId) : group;
+        return group == null ? null : group.name();
+    }
+
+    /** Formats a number of shards, for example {@code 1 shard} or {@code 6 shards}. */
+    static String formatShardCount(int count) {
+        return CliText.formatCount(count, "shard");
+    }
+}

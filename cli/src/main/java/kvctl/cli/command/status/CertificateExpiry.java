@@ -1,0 +1,58 @@
+package kvctl.cli.command.status;
+
+import java.util.Comparator;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import kvctl.client.KvClient;
+import kvctl.client.Machines;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.Tls;
+import kvctl.protocol.Vitals;
+
+/**
+ * Reports when the TLS certificates that the running nodes have loaded expire. The files on disk may have been renewed
+ * since they were loaded.
+ */
+final class CertificateExpiry {
+    private CertificateExpiry() {}
+
+    /**
+     * Fetches the certificate expiry times, keyed by node name. Nodes that do not respond, do not use TLS or run a
+     * release too old to report them are omitted.
+     */
+    static CompletableFuture<Map<String, Tls.Ends>> fetch(KvClient client, ClusterView view) {
+        return view.queryEachNode(id ->
+                        Machines.vitals(client, id, ClusterView.NODE_TIMEOUT_MS).thenApply(Vitals::ends))
+                .thenApply(view::keyByNodeName);
+    }
+
+    /**
+     * Formats the earliest expiry dates, followed by renewal advice if they are near.
+     *
+     * @param expiries the expiry times of at least one node
+     */
+    static String formatSummary(Map<String, Tls.Ends> expiries, long nowMs) {
+        Map.Entry<String, Tls.Ends> first = expiries.entrySet().stream()
+                .min(Comparator.comparingLong((Map.Entry<String, Tls.Ends> each) ->
+                                each.getValue().certificateMs())
+                        .thenComparing(Map.Entry::getKey))
+                .orElseThrow();
+        long authorityMs = expiries.values().stream()
+                .mapToLong(Tls.Ends::authorityMs)
+                .min()
+                .orElseThrow();
+        Tls.Ends earliest = new Tls.Ends(first.getValue().certificateMs(), authorityMs);
+        String day = Tls.Ends.day(earliest.certificateMs());
+        boolean allExpireSameDay = expiries.values().stream()
+                .allMatch(each -> Tls.Ends.day(each.certificateMs()).equals(day));
+        String dates =
+                (allExpireSameDay ? "The nodes' certificates are" : "The certificate of " + first.getKey() + " is")
+                        + " valid until " + day + ", the authority until " + Tls.Ends.day(authorityMs) + ".";
+        if (!earliest.isSoon(nowMs)) {
+            return dates;
+        }
+        boolean needsNewAuthority = new Tls.Ends(authorityMs, authorityMs).isSoon(nowMs);
+        return dates + " Renew now: kvctl cluster certs -f TOPOLOGY "
+                + (needsNewAuthority ? "--new-authority add" : "--days 365");
+    }
+}

@@ -1,0 +1,233 @@
+package kvctl.cli.command.status;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import kvctl.cli.core.output.Color;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.output.TextWidth;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Target;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.client.KvException;
+import kvctl.client.Machines;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.WipedNode;
+import kvctl.protocol.Build;
+import kvctl.protocol.FileFlaw;
+import kvctl.protocol.Tls;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import picocli.CommandLine.Command;
+
+/**
+ * The {@code doctor} command, which gathers information about a cluster and its machines, runs {@link DoctorChecks} on
+ * it and prints the findings.
+ */
+@Command(
+        name = "doctor",
+        header = "Check a cluster and its machines, and say what to do about each finding.",
+        description =
+                "%nIt checks the nodes, their groups and links, the owner and rights of folders, free space, open files, "
+                        + "clocks, certificates, versions, active faults and the age of the last backup. It changes "
+                        + "nothing.%n%nA finding is ok, a warning (the cluster serves, but needs attention) or a problem "
+                        + "(something has failed, or is about to). The exit code is 10 if there is a problem, and 0 "
+                        + "otherwise.",
+        footer = {
+            "  Check the current cluster:",
+            "    kvctl doctor",
+            "  One line of JSON for each finding:",
+            "    kvctl doctor -o ndjson"
+        })
+public final class DoctorCommand implements Callable<Integer> {
+    private static final int LEVEL_WIDTH = 9;
+    private static final int CHECK_WIDTH = 14;
+    private static final int MIN_TEXT_WIDTH = 30;
+
+    private final Shell shell;
+
+    public DoctorCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        shell.rejectRawFormat("doctor");
+        List<Finding> findings = runChecks(Target.resolve(shell.console().env(), shell.settings()));
+        printFindings(findings);
+        long problems = findings.stream()
+                .filter(finding -> finding.level() == Finding.Level.PROBLEM)
+                .count();
+        if (problems > 0) {
+            throw new UserException(
+                    ExitCode.EXPECTATION,
+                    problems == 1 ? "1 problem was found." : problems + " problems were found.",
+                    null);
+        }
+        return 0;
+    }
+
+    private List<Finding> runChecks(Target target) {
+        Connection connection;
+        ClusterView view;
+        try {
+            connection = shell.connection();
+            view = connection.fetchViewWithFullTimeout();
+        } catch (KvException | UserException e) {
+            UserException error = shell.errors().toUserException(e);
+            String advice = error.hint() == null
+                    ? "Look at the processes of the nodes, and at their logs."
+                    : DoctorChecks.hintToSentence(error.hint());
+            return DoctorChecks.runOfflineChecks(collectLocalInfo(target, List.of()), error.getMessage(), advice);
+        }
+        long timeoutMs = shell.settings().requestTimeoutMs();
+        Map<Integer, String> builds = connection.call(client -> view.fetchVersions(client, timeoutMs));
+        return DoctorChecks.runAll(
+                collectLocalInfo(target, WipedNode.findWipedNodes(view, target.dir())),
+                view,
+                builds,
+                fetchHealthSamples(connection, view));
+    }
+
+    /** Fetches the host health of each node that responds, keyed by node name in shard map order. */
+    private Map<String, DoctorChecks.HealthSample> fetchHealthSamples(Connection connection, ClusterView view) {
+        return view.keyByNodeName(connection.call(client -> view.queryEachNode(id -> {
+            long sentMs = System.currentTimeMillis();
+            return Machines.vitals(client, id, shell.settings().requestTimeoutMs())
+                    .thenApply(vitals -> new DoctorChecks.HealthSample(vitals, sentMs, System.currentTimeMillis()));
+        })));
+    }
+
+    /** Returns {@code kvctl} followed by the options needed to reach this cluster, for use in suggested commands. */
+    private String commandPrefix() {
+        Settings settings = shell.settings();
+        return "kvctl" + formatOption("-c", settings.cluster())
+                + formatOption("--tls", settings.auth().tls())
+                + formatOption("--token-file", settings.auth().tokenFile());
+    }
+
+    private static String formatOption(String name, String value) {
+        return value == null ? "" : " " + name + " " + CliText.quote(value);
+    }
+
+    private DoctorChecks.LocalInfo collectLocalInfo(Target target, List<String> wiped) {
+        ClusterDir dir = target.dir();
+        Map<String, List<FileFlaw>> dataDirProblems = new LinkedHashMap<>();
+        List<Path> secrets = new ArrayList<>();
+        if (dir != null) {
+            Endpoints endpoints = dir.endpoints();
+            endpoints
+                    .nodes()
+                    .forEach(node -> dataDirProblems.put(node.name(), FileFlaw.ofData(dir.dataDir(node.name()))));
+            secrets.addAll(
+                    listSecretFiles(endpoints.tokens().isEmpty() ? dir.tokensDir() : Path.of(endpoints.tokens())));
+        }
+        Path tls = target.credentials().folder();
+        if (tls != null) {
+            secrets.addAll(listSecretFiles(tls));
+        }
+        if (shell.settings().auth().tokenFile() != null) {
+            secrets.add(Path.of(shell.settings().auth().tokenFile()));
+        }
+        return new DoctorChecks.LocalInfo(
+                target.name(),
+                commandPrefix(),
+                Build.CURRENT.name(),
+                System.currentTimeMillis(),
+                dir != null,
+                dataDirProblems,
+                wiped,
+                secrets.stream()
+                        .flatMap(file -> FileFlaw.ofSecret(file).stream())
+                        .distinct()
+                        .toList(),
+                tls == null ? null : readClientCertificateExpiry(tls));
+    }
+
+    private static List<Path> listSecretFiles(Path directory) {
+        try (Stream<Path> files = Files.list(directory)) {
+            return files.filter(file -> file.toString().endsWith(".token")
+                            || file.toString().endsWith("-key.pem"))
+                    .sorted()
+                    .toList();
+        } catch (IOException e) {
+            return List.of(); // Connecting fails in this case too, and reports the reason.
+        }
+    }
+
+    private static Tls.Ends readClientCertificateExpiry(Path directory) {
+        try {
+            return Tls.ends(directory, "client");
+        } catch (IOException e) {
+            return null; // A client need not have a certificate, and a corrupt one is reported when connecting.
+        }
+    }
+
+    void printFindings(List<Finding> findings) {
+        if (shell.isTableOutput()) {
+            findings.forEach(this::printWrappedFinding);
+            return;
+        }
+        try (RowWriter rows = shell.openRows(
+                "doctor",
+                Column.text("level"),
+                Column.text("check"),
+                Column.text("node"),
+                Column.text("finding"),
+                Column.text("advice"))) {
+            findings.forEach(each ->
+                    rows.writeRow(each.level().displayName(), each.check(), each.node(), each.text(), each.advice()));
+        }
+    }
+
+    /** Prints one finding as wrapped text, because a table would truncate its sentences at the edge of the terminal. */
+    private void printWrappedFinding(Finding finding) {
+        Console console = shell.console();
+        Color color = switch (finding.level()) {
+            case OK -> Color.GREEN;
+            case WARNING -> Color.YELLOW;
+            case PROBLEM -> Color.RED;
+        };
+        String prefix =
+                console.colorize(color, TextWidth.padOrTruncate(finding.level().displayName(), LEVEL_WIDTH))
+                        + TextWidth.padOrTruncate(finding.check(), CHECK_WIDTH);
+        String indent = " ".repeat(LEVEL_WIDTH + CHECK_WIDTH);
+        for (String line : escapeAndWrap(finding.text())) {
+            console.println(prefix + line);
+            prefix = indent;
+        }
+        if (finding.advice() != null) {
+            escapeAndWrap(finding.advice())
+                    .forEach(line -> console.println(indent + console.colorize(Color.CYAN, line)));
+        }
+    }
+
+    /**
+     * Escapes control characters in the text and wraps it to the terminal width. Paths and rejection messages come from
+     * other machines, and the terminal would interpret any control characters in them.
+     */
+    private List<String> escapeAndWrap(String text) {
+        int columns = shell.console().outIsTty() ? shell.console().widthOrDefault() : 0;
+        int textWidth = columns - LEVEL_WIDTH - CHECK_WIDTH;
+        return text.lines()
+                .map(line -> Bytes.toPrintable(Bytes.of(line.strip()), true))
+                // Commands are not wrapped, so that they can be copied.
+                .flatMap(line -> textWidth < MIN_TEXT_WIDTH || line.matches("(kvctl|chmod|sudo) .*")
+                        ? Stream.of(line)
+                        : TextWidth.wrap(line, textWidth).stream())
+                .toList();
+    }
+}

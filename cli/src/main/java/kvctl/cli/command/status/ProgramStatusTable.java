@@ -1,0 +1,72 @@
+package kvctl.cli.command.status;
+
+import java.util.List;
+import kvctl.cli.core.output.Color;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+
+/**
+ * Prints the {@code status} table for a cluster that runs an external program. Such a cluster has a single group, and
+ * its Raft state is known only as far as the program reports it.
+ */
+final class ProgramStatusTable {
+    private ProgramStatusTable() {}
+
+    static void print(Shell shell, ClusterView view) {
+        ShardMap.Group group = view.groups().get(0);
+        try (RowWriter rows = shell.openRows(
+                "status",
+                Column.text("node").withHeading("  NODE"),
+                Column.text("state"),
+                Column.number("pid"),
+                Column.text("addr"),
+                Column.text("role"),
+                Column.number("term"),
+                Column.number("commit"),
+                Column.number("log"),
+                Column.size("data_bytes", "DATA"))) {
+            view.nodes().forEach(node -> printNodeRow(rows, view, node, node.replica(group.groupId())));
+        }
+        FaultTolerance tolerance = FaultTolerance.of(view, group);
+        // Omit the quorum summary for a program with its own port that reports roles: Redis, for example, has a master
+        // that no majority elects.
+        if (tolerance.quorum().rolesUnknown()
+                || !ProgramHostDir.programHasPorts(shell.connection().target().dir())) {
+            FaultTolerance.describe(List.of(tolerance)).forEach(shell.console()::println);
+        }
+    }
+
+    private static void printNodeRow(
+            RowWriter rows, ClusterView view, ClusterView.Node node, NodeStatus.Replica replica) {
+        String name = node.info().name();
+        String address = node.info().host() + ":" + node.info().port();
+        if (replica == null) {
+            String state = node.problem().code() == KvException.Code.UNREACHABLE ? "down" : "silent";
+            rows.writeRow(
+                    List.of(Color.PLAIN, Color.RED), "x " + name, state, null, address, null, null, null, null, null);
+            return;
+        }
+        boolean isLeader = node.equals(view.leader(replica.groupId()));
+        boolean isNotFollowingLeader =
+                node.describeIfNotFollowing(replica.groupId(), view.leaderId(replica.groupId())) != null;
+        boolean reportsRole = !replica.is(Role.UNTOLD);
+        rows.writeRow(
+                List.of(isLeader ? Color.BOLD : Color.PLAIN, Color.GREEN),
+                (isLeader ? "* " : isNotFollowingLeader ? "~ " : "  ") + name,
+                "up",
+                node.status().pid(),
+                address,
+                reportsRole ? replica.role() : null,
+                reportsRole ? replica.term() : null,
+                reportsRole ? replica.commitIndex() : null,
+                reportsRole ? replica.lastLogIndex() : null,
+                node.status().dataBytes());
+    }
+}

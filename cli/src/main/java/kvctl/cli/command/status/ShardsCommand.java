@@ -1,0 +1,85 @@
+package kvctl.cli.command.status;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import kvctl.cli.core.output.Color;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardStatus;
+import picocli.CommandLine.Command;
+
+/** The {@code shards} command, which lists each shard with its owning group, state, size and request counts. */
+@Command(
+        name = "shards",
+        header = "Show which group owns which shard, and how much data is in it.",
+        description = "%nKEYS, BYTES, READS and WRITES come from the leader of the owning group; reads and writes are "
+                + "counted since its node started. In the state 'copying' the group still serves the shard; "
+                + "'frozen' means that another group is about to take over. On a terminal a drawing comes "
+                + "first, with one cell per shard.",
+        footer = {
+            "  Show all shards:",
+            "    kvctl shards",
+            "  Show only those that are moving:",
+            "    kvctl shards -o json | jq '.rows[] | select(.moving_to)'"
+        })
+public final class ShardsCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    public ShardsCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        ShardsView view = shell.connection().call(ShardsView::fetch);
+        Format format = shell.settings().format();
+        Console console = shell.console();
+        if (console.outIsTty() && (format == Format.TABLE || format == Format.AUTO)) {
+            new ShardGrid(console, view.map()).draw();
+        }
+        try (RowWriter rows = shell.openRows(
+                "shards",
+                Column.number("shard"),
+                Column.text("group"),
+                Column.text("state"),
+                Column.text("moving_to"),
+                Column.number("keys"),
+                Column.size("data_bytes", "BYTES"),
+                Column.number("reads"),
+                Column.number("writes"))) {
+            for (int shard = 0; shard < view.map().shardGroups().length; shard++) {
+                ShardStatus status = view.statusAtOwner(shard);
+                rows.writeRow(
+                        List.of(Color.PLAIN, Color.PLAIN, stateColor(view, shard, status)),
+                        shard,
+                        view.groupName(view.map().shardGroups()[shard]),
+                        stateLabel(view, shard, status),
+                        view.groupName(view.map().movingTo()[shard]),
+                        status == null ? null : (Object) status.keys(),
+                        status == null ? null : (Object) status.bytes(),
+                        status == null ? null : (Object) status.reads(),
+                        status == null ? null : (Object) status.writes());
+            }
+            rows.writeTrailingField("configuration", view.map().number());
+        }
+        return 0;
+    }
+
+    private static String stateLabel(ShardsView view, int shard, ShardStatus status) {
+        if (status != null) {
+            return status.state();
+        }
+        return view.map().shardGroups()[shard] == ShardMap.NO_GROUP ? "unowned" : "silent";
+    }
+
+    private static Color stateColor(ShardsView view, int shard, ShardStatus status) {
+        if (view.map().movingTo()[shard] != ShardMap.NO_GROUP) {
+            return Color.YELLOW;
+        }
+        return status == null ? Color.RED : Color.GREEN;
+    }
+}

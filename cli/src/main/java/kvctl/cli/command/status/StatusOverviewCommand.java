@@ -1,0 +1,593 @@
+package kvctl.cli.command.status;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import kvctl.cli.core.output.Color;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Target;
+import kvctl.client.KvException;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.LostQuorums;
+import kvctl.cluster.view.WipedNode;
+import kvctl.protocol.Build;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Tls;
+import picocli.CommandLine.Command;
+
+/** The {@code status} command, which prints the state of a cluster's nodes and groups as the nodes report it. */
+@Command(
+        name = "status",
+        header = "Show the cluster's nodes and groups, as the nodes themselves report them.",
+        description =
+                "%nThe first table has a line for each node, the second one for each group of nodes that share data. The "
+                        + "group 'controller' stores no keys; it knows which group has which shard. * marks a leader, x a "
+                        + "node that does not respond, ~ a node that does not follow its group's leader, such as an old "
+                        + "leader that was cut off, and ! a group without a leader. The last lines say how many more nodes "
+                        + "each group can lose.%n%nNodes: STATE is up, down, silent (it does not respond), full (it has "
+                        + "no room for writes), wiped (its data is gone) or new (it waits for the others). GROUPS 3/3 "
+                        + "means that the node leads 3 of its 3 groups. TERM is the highest of them; COMMIT and APPLIED are sums "
+                        + "of the log entries that are committed and that it has carried out. LAG is how many entries it "
+                        + "is behind its leaders. DATA is what it stores on disk or in memory, and LIVE%% the part of it "
+                        + "that is in use; the rest is freed gradually.%n%nGroups: LEADER accepts the writes, TERM "
+                        + "counts its elections, COMMIT its log entries, and REPLICAS are the nodes with a copy of its "
+                        + "data.%n%nPiped, each row ends with the groups that the node leads, follows, or is apart from "
+                        + "(GROUP:ROLE:TERM). 'kvctl cluster status' shows the processes instead.",
+        footer = {
+            "  Show nodes and groups:",
+            "    kvctl status",
+            "  As JSON:",
+            "    kvctl status -o json",
+            "  Repeat it every second, at the prompt:",
+            "    \\watch 1 status"
+        })
+public final class StatusOverviewCommand implements Callable<Integer> {
+    private final Shell shell;
+
+    public StatusOverviewCommand(Shell shell) {
+        this.shell = shell;
+    }
+
+    @Override
+    public Integer call() {
+        Connection connection = shell.connection();
+        ClusterView view = connection.fetchView(null);
+        Map<Integer, String> versions =
+                connection.call(client -> view.fetchVersions(client, ClusterView.NODE_TIMEOUT_MS));
+        boolean hasTls = connection.target().credentials().folder() != null;
+        printStatus(
+                view,
+                versions,
+                hasTls ? connection.call(client -> CertificateExpiry.fetch(client, view)) : Map.of(),
+                connection.target());
+        return 0;
+    }
+
+    /**
+     * Prints the status of the cluster without certificate information.
+     *
+     * @param versions the release that each node runs, by node id
+     */
+    public void printStatus(ClusterView view, Map<Integer, String> versions, Target target) {
+        printStatus(view, versions, Map.of(), target);
+    }
+
+    /**
+     * Prints the status of the cluster in the selected output format.
+     *
+     * @param certificateExpiries the expiry times of the nodes' certificates, by node name
+     */
+    void printStatus(
+            ClusterView view, Map<Integer, String> versions, Map<String, Tls.Ends> certificateExpiries, Target target) {
+        if (shell.settings().format() == Format.JSON) {
+            shell.console().println(toJson(target.name(), view, versions, certificateExpiries));
+            return;
+        }
+        if (shell.isTableOutput() && view.map().isOfPrograms()) {
+            ProgramStatusTable.print(shell, view);
+        } else {
+            printNodeTable(view, versions);
+        }
+        WipedNode.findWipedNodes(view, target.dir()).forEach(node -> shell.printInfo(WipedNode.messageWithHint(node)));
+        printNotes(view, target.name());
+        if (!certificateExpiries.isEmpty()) {
+            shell.printInfo(CertificateExpiry.formatSummary(certificateExpiries, System.currentTimeMillis()));
+        }
+        if (ProgramHostDir.existsIn(target.dir())) {
+            ProgramHostDir.of(target.dir())
+                    .readDiagnostics(0)
+                    .forEach(remark -> shell.printInfo(remark.formatWithTime()));
+        }
+    }
+
+    private void printNodeTable(ClusterView view, Map<Integer, String> versions) {
+        boolean table = shell.isTableOutput();
+        try (RowWriter rows = shell.openRows("status", nodeColumns(table))) {
+            for (ClusterView.Node node : view.nodes()) {
+                NodeRow row = NodeRow.of(view, node);
+                List<Object> cells = new ArrayList<>(Arrays.asList(
+                        table
+                                ? row.mark() + " " + node.info().name()
+                                : node.info().name(),
+                        row.state(),
+                        row.pid(),
+                        row.address(),
+                        row.groupsLed() + "/" + row.groupsHeld(),
+                        row.term(),
+                        row.commit(),
+                        row.applied(),
+                        row.lag(),
+                        row.dataBytes(),
+                        row.livePercent()));
+                if (!table) {
+                    cells.addAll(groupsByRole(view, node));
+                }
+                String version = versions.get(node.info().nodeId());
+                if (table) {
+                    cells.add(version);
+                } else {
+                    cells.addAll(Arrays.asList(versionNumber(version), version));
+                }
+                rows.writeRow(rowColors(row), cells.toArray());
+            }
+        }
+        if (table) {
+            printGroupTable(view);
+        }
+    }
+
+    /**
+     * Returns the version number without the build suffix, which is what scripts expect in the {@code version} field.
+     */
+    private static String versionNumber(String build) {
+        return build == null ? null : Build.parse(build).version();
+    }
+
+    /**
+     * Returns three lists: the groups that the node leads, those in which it follows the leader, and those in which it
+     * does not follow the current leader.
+     */
+    private static List<List<String>> groupsByRole(ClusterView view, ClusterView.Node node) {
+        List<String> leads = new ArrayList<>();
+        List<String> follows = new ArrayList<>();
+        List<String> notFollowing = new ArrayList<>();
+        for (ShardMap.Group group : view.groups()) {
+            NodeStatus.Replica replica = node.replica(group.groupId());
+            if (replica != null) {
+                int leaderId = view.leaderId(group.groupId());
+                String staleState = node.describeIfNotFollowing(group.groupId(), leaderId);
+                if (staleState != null) {
+                    notFollowing.add(staleState);
+                } else if (leaderId != 0) {
+                    (leaderId == node.info().nodeId() ? leads : follows).add(group.name());
+                }
+            }
+        }
+        return List.of(leads, follows, notFollowing);
+    }
+
+    private void printNotes(ClusterView view, String cluster) {
+        List<NodeStatus.Store> stores = view.nodes().stream()
+                .filter(ClusterView.Node::isUp)
+                .map(node -> node.status().store())
+                .toList();
+        stores.stream()
+                .filter(NodeStatus.Store::isFull)
+                .findFirst()
+                .ifPresent(full -> shell.printInfo(describeFullStore(full)));
+        LostQuorums lost = view.lostQuorums();
+        if (!lost.isEmpty()) {
+            shell.printInfo(lost.describe() + "\n" + lost.recoveryHint(cluster));
+        } else if (stores.stream().anyMatch(store -> !store.lasts())) {
+            shell.printInfo(
+                    "All data is in memory. It lasts while a majority of each group's nodes keeps running; a restarted"
+                            + " node copies it from the others.");
+        }
+        List<String> waiting = nodeNamesMatching(view, node -> node.isUp() && WipedNode.isNew(node.status()));
+        if (!waiting.isEmpty()) {
+            List<String> absent = nodeNamesMatching(view, node -> !node.isUp());
+            shell.printInfo(String.join(", ", waiting)
+                    + (waiting.size() == 1
+                            ? " has an empty disk. It may have lost data, so it waits"
+                            : " have empty disks. They may have lost data, so they wait")
+                    + " until all nodes are running."
+                    + (absent.isEmpty() ? "" : " Not running: " + String.join(", ", absent) + "."));
+        }
+        List<String> faults = view.faultIds();
+        if (!faults.isEmpty()) {
+            shell.printInfo("Active faults: " + String.join(" ", faults) + ". 'kvctl faults' shows them, "
+                    + "'kvctl heal' ends them.");
+        }
+    }
+
+    private static List<String> nodeNamesMatching(ClusterView view, Predicate<ClusterView.Node> filter) {
+        return view.nodes().stream()
+                .filter(filter)
+                .map(node -> node.info().name())
+                .toList();
+    }
+
+    private static String describeFullStore(NodeStatus.Store full) {
+        long unusedBytes = full.bytes() / 100 * (100 - full.livePercent());
+        return "A node is full: it accepts no writes until its " + (full.lasts() ? "disk" : "memory") + " has "
+                + full.littleBytes() / (1 << 20) + " MiB free (now " + full.freeBytes() / (1 << 20)
+                + " MiB). Reads and deletes still work."
+                + (full.lasts() ? " It is freeing " + unusedBytes / (1 << 20) + " MiB of deleted data." : "");
+    }
+
+    /**
+     * Returns the columns of the node table. Machine-readable output has no separate group table, so it gets extra
+     * group columns, which come after the others because scripts address columns by position.
+     */
+    private static Column[] nodeColumns(boolean table) {
+        List<Column> columns = new ArrayList<>(List.of(
+                Column.text("node").withHeading("  NODE"),
+                Column.text("state"),
+                Column.number("pid").asOptional(),
+                Column.text("addr"),
+                Column.text("groups"),
+                Column.number("term"),
+                Column.number("commit"),
+                Column.number("applied"),
+                Column.number("lag"),
+                Column.size("data_bytes", "DATA"),
+                Column.number("live_percent").withHeading("LIVE%").asOptional()));
+        if (!table) {
+            columns.addAll(List.of(Column.text("leads"), Column.text("follows"), Column.text("apart")));
+        }
+        columns.add(Column.text("version").asOptional());
+        if (!table) {
+            columns.add(Column.text("build"));
+        }
+        return columns.toArray(Column[]::new);
+    }
+
+    private static List<Color> rowColors(NodeRow row) {
+        Color name = row.groupsLed() > 0 ? Color.BOLD : Color.PLAIN;
+        return List.of(name, row.state().equals("up") ? Color.GREEN : Color.RED);
+    }
+
+    /** One row of the node table. Values that only the node itself can report are null if it does not respond. */
+    private record NodeRow(
+            String mark,
+            String state,
+            Long pid,
+            String address,
+            int groupsLed,
+            int groupsHeld,
+            Long term,
+            Long commit,
+            Long applied,
+            Long lag,
+            Long dataBytes,
+            Integer livePercent) {
+        static NodeRow of(ClusterView view, ClusterView.Node node) {
+            ShardMap.Node place = node.info();
+            String address = place.host() + ":" + place.port();
+            if (!node.isUp()) {
+                int groupsHeld = (int) view.map().groups().stream()
+                        .filter(group -> group.nodeIds().contains(place.nodeId()))
+                        .count();
+                String state = node.problem().code() == KvException.Code.UNREACHABLE ? "down" : "silent";
+                return new NodeRow("x", state, null, address, 0, groupsHeld, null, null, null, null, null, null);
+            }
+            long term = 0;
+            long commit = 0;
+            long applied = 0;
+            long lag = 0;
+            int groupsLed = 0;
+            for (NodeStatus.Replica replica : node.status().replicas()) {
+                term = Math.max(term, replica.term());
+                commit += replica.commitIndex();
+                applied += replica.lastApplied();
+                ClusterView.Node leader = view.leader(replica.groupId());
+                if (node.equals(leader)) {
+                    groupsLed++;
+                } else if (leader != null) {
+                    lag += Math.max(0, leader.replica(replica.groupId()).commitIndex() - replica.lastApplied());
+                }
+            }
+            NodeStatus.Store store = node.status().store();
+            boolean wiped = WipedNode.isWiped(node.status());
+            boolean isNew = WipedNode.isNew(node.status());
+            return new NodeRow(
+                    groupsLed > 0 ? "*" : " ",
+                    wiped ? "wiped" : isNew ? "new" : store.isFull() ? "full" : "up",
+                    node.status().pid(),
+                    address,
+                    groupsLed,
+                    node.status().replicas().size(),
+                    term,
+                    commit,
+                    applied,
+                    wiped ? null : lag,
+                    store.lasts() ? node.status().dataBytes() : store.bytes(),
+                    store.livePercent());
+        }
+    }
+
+    private void printGroupTable(ClusterView view) {
+        shell.console().println("");
+        try (RowWriter rows = shell.openRows(
+                "groups",
+                Column.text("group").withHeading("  GROUP"),
+                Column.text("leader"),
+                Column.number("term"),
+                Column.number("commit"),
+                Column.number("shards"),
+                Column.number("keys"),
+                Column.text("replicas"))) {
+            for (ShardMap.Group group : view.groups()) {
+                ClusterView.Node leader = view.leader(group.groupId());
+                NodeStatus.Replica leaderReplica = leader == null ? null : leader.replica(group.groupId());
+                rows.writeRow(
+                        List.of(Color.PLAIN, leader == null ? Color.RED : Color.GREEN),
+                        (leader == null ? "! " : "  ") + group.name(),
+                        leader == null ? "none" : "*" + leader.info().name(),
+                        leaderReplica == null ? null : (Object) leaderReplica.term(),
+                        leaderReplica == null ? null : (Object) leaderReplica.commitIndex(),
+                        countShards(view, group),
+                        leaderReplica == null || group.groupId() == ShardMap.CONTROLLER
+                                ? null
+                                : (Object) leaderReplica.keys(),
+                        replicaLabels(view, group));
+            }
+        }
+        List<ShardMap.Group> waiting = view.groups().stream()
+                .filter(group -> !findNodesBlockingReplicaMove(view, group).isEmpty())
+                .toList();
+        FaultTolerance.describe(view.groups().stream()
+                        .filter(group -> !waiting.contains(group))
+                        .map(group -> FaultTolerance.of(view, group))
+                        .toList())
+                .forEach(shell.console()::println);
+        for (ShardMap.Group group : waiting) {
+            List<String> names = findNodesBlockingReplicaMove(view, group);
+            shell.console()
+                    .println(group.name() + " can't move its replicas yet: " + String.join(", ", names)
+                            + (names.size() == 1
+                                    ? ", which should get a replica, does not respond. Start it"
+                                    : ", which should get replicas, do not respond. Start them")
+                            + ", or leave out such nodes: kvctl rebalance --without " + String.join(",", names));
+        }
+        for (ShardMap.Group group : view.groups()) {
+            group.nodeIds().stream()
+                    .map(id -> describeStaleReplica(view, group, view.node(id)))
+                    .filter(Objects::nonNull)
+                    .forEach(shell.console()::println);
+        }
+    }
+
+    /**
+     * Returns the unresponsive nodes that block a move of the group's replicas, or an empty list if there are none.
+     * These nodes are due to receive replicas that other nodes hold in the meantime.
+     *
+     * <p>No node reports which members are new, so this is a heuristic. It assumes one new member for each departing
+     * one, subtracts those that are already copying, and picks the unresponsive members with the lowest match index at
+     * the leader.
+     */
+    private static List<String> findNodesBlockingReplicaMove(ClusterView view, ShardMap.Group group) {
+        ClusterView.Node leader = view.leader(group.groupId());
+        if (leader == null) {
+            return List.of();
+        }
+        Map<Integer, Long> matchIndexes = leader.replica(group.groupId()).peers().stream()
+                .collect(Collectors.toMap(NodeStatus.Peer::nodeId, NodeStatus.Peer::matchIndex));
+        long leaving = view.nodes().stream()
+                .filter(node -> !group.nodeIds().contains(node.info().nodeId()))
+                .filter(node -> node.replica(group.groupId()) != null
+                        || matchIndexes.containsKey(node.info().nodeId()))
+                .count();
+        long copying = view.nodes().stream()
+                .filter(node ->
+                        node.isUp() && group.nodeIds().contains(node.info().nodeId()))
+                .map(node -> node.replica(group.groupId()))
+                .filter(replica -> replica == null || replica.is(Role.LEARNER))
+                .count();
+        List<ClusterView.Node> down = view.nodes().stream()
+                .filter(node ->
+                        !node.isUp() && group.nodeIds().contains(node.info().nodeId()))
+                .sorted(Comparator.comparing(
+                        node -> matchIndexes.getOrDefault(node.info().nodeId(), -1L)))
+                .toList();
+        long unknown = down.stream()
+                .filter(node -> !matchIndexes.containsKey(node.info().nodeId()))
+                .count();
+        return down.stream()
+                .limit(leaving == 0 ? 0 : Math.max(unknown, leaving - copying))
+                .map(node -> node.info().name())
+                .toList();
+    }
+
+    /**
+     * Returns a sentence that describes a replica that does not follow its group's leader, or null if the replica
+     * follows the leader or cannot do so because its disk is empty.
+     */
+    private static String describeStaleReplica(ClusterView view, ShardMap.Group group, ClusterView.Node node) {
+        ClusterView.Node leader = view.leader(group.groupId());
+        if (leader == null
+                || node == null
+                || node.describeIfNotFollowing(group.groupId(), view.leaderId(group.groupId())) == null) {
+            return null;
+        }
+        NodeStatus.Replica replica = node.replica(group.groupId());
+        if (WipedNode.isWiped(node.status()) || WipedNode.isNew(node.status())) {
+            return null;
+        }
+        String name = node.info().name();
+        boolean aheadOfLeader = replica.leaderId() == 0
+                && replica.lastApplied() > leader.replica(group.groupId()).commitIndex();
+        if (aheadOfLeader || replica.is(Role.DIVERGED)) {
+            return "~ " + name + " and its leader " + leader.info().name() + " have committed different entries in "
+                    + group.name() + ": one of them was restored from an older disk. 'kvctl backup FILE --from "
+                    + name + "' saves the data of " + name + "; 'kvctl node replace " + name
+                    + "' then makes it copy the data of the others.";
+        }
+        ClusterView.Node other = view.node(replica.leaderId());
+        String relation = other == null
+                ? " knows no leader of "
+                : other.equals(node)
+                        ? " still leads "
+                        : " still follows " + other.info().name() + " in ";
+        return "~ " + node.info().name() + relation + group.name() + " in term " + replica.term() + ", but "
+                + leader.info().name() + " leads it in term "
+                + leader.replica(group.groupId()).term();
+    }
+
+    /** Returns the number of shards that the group owns, or null for the controller group, which owns none. */
+    private static Long countShards(ClusterView view, ShardMap.Group group) {
+        if (group.groupId() == ShardMap.CONTROLLER) {
+            return null;
+        }
+        long shards = 0;
+        for (int groupId : view.map().shardGroups()) {
+            shards += groupId == group.groupId() ? 1 : 0;
+        }
+        return shards;
+    }
+
+    private static List<String> replicaLabels(ClusterView view, ShardMap.Group group) {
+        List<String> names = new ArrayList<>();
+        ClusterView.Node leader = view.leader(group.groupId());
+        for (int nodeId : group.nodeIds()) {
+            ClusterView.Node node = view.node(nodeId);
+            if (node != null) {
+                boolean notFollowing =
+                        node.describeIfNotFollowing(group.groupId(), view.leaderId(group.groupId())) != null;
+                names.add((node.equals(leader) ? "*" : !node.isUp() ? "x" : notFollowing ? "~" : "")
+                        + node.info().name());
+            }
+        }
+        return names;
+    }
+
+    private static String toJson(
+            String cluster,
+            ClusterView view,
+            Map<Integer, String> versions,
+            Map<String, Tls.Ends> certificateExpiries) {
+        Json json = new Json()
+                .open('{')
+                .name("schema")
+                .text("kvctl/status/1")
+                .name("cluster")
+                .text(cluster);
+        json.name("cluster_id").text(view.map().clusterId());
+        json.name("healthy").bool(view.isHealthy());
+        json.name("nodes").open('[');
+        for (ClusterView.Node node : view.nodes()) {
+            NodeRow row = NodeRow.of(view, node);
+            json.open('{')
+                    .name("node")
+                    .text(node.info().name())
+                    .name("node_id")
+                    .number(node.info().nodeId());
+            json.name("state").text(row.state()).name("addr").text(row.address());
+            String version = versions.get(node.info().nodeId());
+            json.name("version").text(versionNumber(version)).name("build").text(version);
+            json.name("groups_led").number(row.groupsLed()).name("groups_held").number(row.groupsHeld());
+            if (node.isUp()) {
+                json.name("pid").number(row.pid()).name("term").number(row.term());
+                json.name("commit").number(row.commit()).name("applied").number(row.applied());
+                json.name("lag");
+                Json lag = row.lag() == null ? json.text(null) : json.number(row.lag());
+                lag.name("data_bytes").number(row.dataBytes());
+                json.name("rss_bytes").number(node.status().rssBytes());
+                writeStoreStats(json, node.status().store());
+                json.name("uptime_ms").number(node.status().uptimeMs());
+                json.name("incarnation").id(node.status().incarnation());
+                Tls.Ends expiry = certificateExpiries.get(node.info().name());
+                if (expiry != null) {
+                    json.name("certificate_end_ms").number(expiry.certificateMs());
+                    json.name("authority_end_ms").number(expiry.authorityMs());
+                }
+                json.name("faults").open('[');
+                node.status().faults().forEach(json::text);
+                json.close(']');
+                json.name("replicas").open('[');
+                node.status().replicas().forEach(replica -> writeReplica(json, view, replica));
+                json.close(']');
+            } else {
+                json.name("problem").text(node.problem().getMessage());
+            }
+            json.close('}');
+        }
+        json.close(']').name("groups").open('[');
+        view.groups().forEach(group -> writeGroup(json, view, group));
+        return json.close(']').close('}').toString();
+    }
+
+    private static void writeGroup(Json json, ClusterView view, ShardMap.Group group) {
+        ClusterView.Node leader = view.leader(group.groupId());
+        json.open('{').name("group").text(group.name()).name("group_id").number(group.groupId());
+        json.name("leader").text(leader == null ? null : leader.info().name());
+        Long shards = countShards(view, group);
+        if (shards != null) {
+            json.name("shards").number(shards);
+        }
+        json.name("replicas").open('[');
+        group.nodeIds()
+                .forEach(id -> json.text(
+                        view.node(id) == null ? "" + id : view.node(id).info().name()));
+        json.close(']');
+        writeLeaders(json, view, group.groupId());
+        json.name("can_lose")
+                .number(view.quorumHealth(group).tolerableFailures())
+                .close('}');
+    }
+
+    /**
+     * Writes all nodes that claim to lead the group, highest term first. During a partition there may be two, and the
+     * one with the lower term is stale.
+     */
+    private static void writeLeaders(Json json, ClusterView view, int groupId) {
+        json.name("leaders").open('[');
+        view.nodes().stream()
+                .filter(node ->
+                        node.replica(groupId) != null && node.replica(groupId).is(Role.LEADER))
+                .sorted(Comparator.comparingLong(node -> -node.replica(groupId).term()))
+                .forEach(node -> json.open('{')
+                        .name("node")
+                        .text(node.info().name())
+                        .name("term")
+                        .number(node.replica(groupId).term())
+                        .close('}'));
+        json.close(']');
+    }
+
+    private static void writeStoreStats(Json json, NodeStatus.Store store) {
+        json.name("storage").text(store.lasts() ? "xodus" : "memory");
+        json.name("store_bytes").number(store.bytes()).name("live_percent").number(store.livePercent());
+        json.name("cleaned_bytes").number(store.cleanedBytes());
+        json.name("free_bytes").number(store.freeBytes());
+    }
+
+    private static void writeReplica(Json json, ClusterView view, NodeStatus.Replica replica) {
+        ClusterView.Node leader = view.node(replica.leaderId());
+        json.open('{').name("group").text(replica.group()).name("role").text(replica.role());
+        json.name("term").number(replica.term());
+        json.name("leader").text(leader == null ? null : leader.info().name());
+        json.name("commit").number(replica.commitIndex()).name("applied").number(replica.lastApplied());
+        json.name("first_log_index").number(replica.firstLogIndex());
+        json.name("last_log_index").number(replica.lastLogIndex());
+        json.name("log_bytes")
+                .number(replica.logBytes())
+                .name("keys")
+                .number(replica.keys())
+                .close('}');
+    }
+}

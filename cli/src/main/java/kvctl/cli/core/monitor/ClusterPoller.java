@@ -1,0 +1,256 @@
+package kvctl.cli.core.monitor;
+
+import java.io.UncheckedIOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import kvctl.cli.core.shell.Target;
+import kvctl.client.KvClient;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.NodeRun;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.protocol.NodeSight;
+import kvctl.protocol.ShardMap;
+import kvctl.text.UserException;
+
+/**
+ * Polls all nodes of a cluster ten times a second and merges their responses into snapshots for the open web UIs and
+ * for the {@linkplain #setListener listener}. No node is polled while there are no subscribers.
+ *
+ * <p>All work runs on one dedicated thread, except for the callbacks that receive the nodes' responses.
+ */
+public final class ClusterPoller implements AutoCloseable {
+    private static final long POLL_INTERVAL_MS = 100;
+    private static final int MAP_REFRESH_TICKS = 3;
+    private static final int FAULT_REFRESH_TICKS = 10;
+    private static final int REDISCOVERY_TICKS = 20;
+    private static final int MAX_RECENT_EVENTS = 600;
+
+    /** The time after which a node counts as unresponsive. A healthy node responds within a few milliseconds. */
+    private static final long UNRESPONSIVE_AFTER_MS = 400;
+
+    private final Supplier<Target> targetResolver;
+    private final ScheduledExecutorService scheduler =
+            Executors.newSingleThreadScheduledExecutor(ClusterPoller::newPollingThread);
+    private final WebUiBroadcaster viewers = new WebUiBroadcaster();
+    private final Map<Integer, NodePoller> nodes = new ConcurrentHashMap<>();
+    private final Map<Integer, String> states = new ConcurrentHashMap<>();
+    private final ConcurrentLinkedQueue<NodeEvent> pendingEvents = new ConcurrentLinkedQueue<>();
+    private final ArrayDeque<NodeEvent> recentEvents = new ArrayDeque<>();
+    private volatile Target target;
+    private TrafficMonitor trafficMonitor;
+    private KvClient client;
+    private volatile ShardMap map;
+    private volatile Consumer<ClusterSnapshot> listener;
+    private long ticks;
+
+    /** An event together with the id of the node on which it occurred. */
+    public record NodeEvent(int nodeId, NodeSight.Event event) {}
+
+    /**
+     * Creates a poller and starts its thread.
+     *
+     * @param targetResolver locates the cluster. It is called again when no node responds, because the cluster may
+     *     restart at different addresses.
+     */
+    public ClusterPoller(Supplier<Target> targetResolver) {
+        this.targetResolver = targetResolver;
+        this.target = targetResolver.get();
+        this.client = target.connect(POLL_INTERVAL_MS * FAULT_REFRESH_TICKS);
+        scheduler.scheduleAtFixedRate(this::tick, 0, POLL_INTERVAL_MS, TimeUnit.MILLISECONDS);
+    }
+
+    private static Thread newPollingThread(Runnable body) {
+        Thread thread = new Thread(body, "kvctl-live");
+        thread.setDaemon(true);
+        return thread;
+    }
+
+    public WebUiBroadcaster viewers() {
+        return viewers;
+    }
+
+    /** Returns the cluster's local directory, or null if the cluster does not run on this machine. */
+    public ClusterDir dir() {
+        return target.dir();
+    }
+
+    /** Sets the listener that receives every subsequent snapshot. It is called on the polling thread. */
+    public void setListener(Consumer<ClusterSnapshot> newListener) {
+        listener = newListener;
+    }
+
+    private void tick() {
+        if (viewers.isEmpty() && listener == null) {
+            nodes.clear(); // The cached responses would be stale by the time the next subscriber arrives.
+            states.clear();
+            recentEvents.clear();
+            trafficMonitor = null;
+            return;
+        }
+        try {
+            pollNodes();
+        } catch (RuntimeException e) { // Report the failure, or the web UIs would freeze without explanation.
+            viewers.publishError(e.toString());
+        }
+    }
+
+    private void pollNodes() {
+        if (ticks % MAP_REFRESH_TICKS == 0 || map == null) {
+            client.mapAsync().thenAccept(this::updateMap);
+        }
+        ShardMap currentMap = map;
+        if (currentMap == null
+                || ticks % REDISCOVERY_TICKS == REDISCOVERY_TICKS - 1
+                        && nodes.values().stream().allMatch(this::lastPollFailed)) {
+            rediscoverCluster();
+        }
+        if (currentMap != null) {
+            boolean refreshFaults = ticks % FAULT_REFRESH_TICKS == 0;
+            boolean fetchShards = currentMap.moves() > 0 && ticks % MAP_REFRESH_TICKS == 0;
+            for (ShardMap.Node member : currentMap.nodes()) {
+                int id = member.nodeId();
+                nodes.computeIfAbsent(id, each -> new NodePoller(client, each))
+                        .poll(
+                                refreshFaults,
+                                fetchShards,
+                                !viewers.isEmpty(),
+                                events -> events.forEach(event -> pendingEvents.add(new NodeEvent(id, event))));
+            }
+            nodes.keySet().removeIf(id -> currentMap.nodes().stream().noneMatch(member -> member.nodeId() == id));
+            publishSnapshot(currentMap);
+        }
+        ticks++;
+    }
+
+    private void updateMap(ShardMap received) {
+        ShardMap currentMap = map;
+        map = currentMap == null || received.revision() >= currentMap.revision() ? received : currentMap;
+    }
+
+    private boolean lastPollFailed(NodePoller node) {
+        return node.lastResult() != null && node.lastResult().diagnostics() == null;
+    }
+
+    private void rediscoverCluster() {
+        Target resolved;
+        try {
+            resolved = targetResolver.get();
+        } catch (UserException e) {
+            return; // The cluster no longer exists, but a new one may be started later.
+        }
+        if (!resolved.equals(target)) {
+            client.close();
+            target = resolved;
+            client = resolved.connect(POLL_INTERVAL_MS * FAULT_REFRESH_TICKS);
+            nodes.clear();
+            map = null;
+            trafficMonitor = null;
+            viewers.resetPublishedMap();
+        }
+    }
+
+    private void publishSnapshot(ShardMap currentMap) {
+        currentMap.nodes().forEach(this::updateNodeState);
+        List<NodeEvent> newEvents = new ArrayList<>();
+        for (NodeEvent each = pendingEvents.poll(); each != null; each = pendingEvents.poll()) {
+            newEvents.add(each);
+            recentEvents.add(each);
+        }
+        while (recentEvents.size() > MAX_RECENT_EVENTS) {
+            recentEvents.remove();
+        }
+        Map<Integer, ClusterSnapshot.ObservedNode> observed = new HashMap<>();
+        nodes.forEach((id, node) -> observed.put(id, node.toObservedNode(states.getOrDefault(id, "up"))));
+        ClusterSnapshot snapshot = new ClusterSnapshot(
+                target.name(), currentMap, observed, List.copyOf(recentEvents), pollTraffic(currentMap));
+        if (listener != null) {
+            listener.accept(snapshot);
+        }
+        if (!viewers.isEmpty()) {
+            viewers.publishSnapshot(snapshot, newEvents);
+        }
+    }
+
+    private TrafficSummary pollTraffic(ShardMap currentMap) {
+        if (viewers.isEmpty() || !currentMap.isOfPrograms() || target.dir() == null) {
+            return null;
+        }
+        trafficMonitor = trafficMonitor == null ? new TrafficMonitor(ProgramHostDir.of(target.dir())) : trafficMonitor;
+        return trafficMonitor.poll(
+                currentMap.nodes().stream().map(ShardMap.Node::name).toList(), System.currentTimeMillis());
+    }
+
+    /** Records the node's state and emits an event if it changed, because a node cannot report its own failure. */
+    private void updateNodeState(ShardMap.Node member) {
+        NodePoller node = nodes.get(member.nodeId());
+        if (node.lastResult() == null && node.msSinceLastResponse() < UNRESPONSIVE_AFTER_MS) {
+            return; // The first poll of this node is still in flight.
+        }
+        String state = determineNodeState(member, node);
+        String previous = states.put(member.nodeId(), state);
+        if (previous != null && !previous.equals(state)) {
+            // Use the time of the command that caused the change, so that the event sorts before its effects.
+            long atMs = stateChangeTimeMs(member, state).orElseGet(System::currentTimeMillis);
+            NodeSight.Event event = new NodeSight.Event(0, atMs, "state", 0, 0, 0, 0, state);
+            pendingEvents.add(new NodeEvent(member.nodeId(), event));
+        }
+    }
+
+    /** Returns the time at which a local command put the node into the given state, or empty if no command did. */
+    private Optional<Long> stateChangeTimeMs(ShardMap.Node member, String state) {
+        return Optional.ofNullable(target.dir())
+                .flatMap(dir -> dir.run(member.name()))
+                .filter(run -> run.state().text().equals(state))
+                .map(NodeRun::sinceMs);
+    }
+
+    /**
+     * Determines a node's state: {@code up}, {@code older}, the process state that a local command recorded (such as
+     * {@code killed}), {@code starting}, {@code silent} or {@code down}.
+     */
+    private String determineNodeState(ShardMap.Node member, NodePoller node) {
+        NodePollResult result = node.lastResult();
+        if (result != null && result.diagnostics() != null && node.msSinceLastResponse() < UNRESPONSIVE_AFTER_MS) {
+            return result.isOlderRelease() ? "older" : "up";
+        }
+        ClusterDir dir = target.dir();
+        try {
+            NodeRun.State local = dir == null ? NodeRun.State.RUNNING : dir.state(member.name());
+            if (local != NodeRun.State.RUNNING) {
+                return local.text();
+            }
+        } catch (UncheckedIOException e) {
+            return "down"; // The node's process record is being written, or was deleted together with the cluster.
+        }
+        boolean refusesConnections = result != null && result.diagnostics() == null && !result.isTimedOut();
+        String previous = states.get(member.nodeId());
+        boolean wasTerminated = previous != null
+                && !Set.of("up", "older", "silent", "paused", "down").contains(previous);
+        if (dir != null && wasTerminated) {
+            return "starting"; // The node has a new process that has not responded yet.
+        }
+        boolean isResumed = "paused".equals(previous)
+                && System.currentTimeMillis()
+                                - stateChangeTimeMs(member, "running").orElse(0L)
+                        < UNRESPONSIVE_AFTER_MS;
+        return refusesConnections ? "down" : isResumed ? previous : "silent";
+    }
+
+    @Override
+    public void close() {
+        scheduler.shutdownNow();
+        client.close();
+    }
+}

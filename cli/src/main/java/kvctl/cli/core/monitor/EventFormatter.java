@@ -1,0 +1,106 @@
+package kvctl.cli.core.monitor;
+
+import java.util.Comparator;
+import java.util.List;
+import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
+import kvctl.protocol.NodeSight.Event;
+import kvctl.protocol.ShardMap;
+
+/** Formats node events as phrases that follow the node's name, such as "votes for n2". */
+public final class EventFormatter {
+    /** The event kinds in causal order, which is used to sort events that have the same millisecond timestamp. */
+    private static final List<String> KINDS_IN_CAUSAL_ORDER = List.of(
+            "fault",
+            "healed",
+            "steps-down",
+            "silence",
+            "hands-over",
+            "stands",
+            "votes",
+            "refuses",
+            "leads",
+            "follows",
+            "shards");
+
+    public static final Comparator<NodeEvent> CHRONOLOGICAL_ORDER = Comparator.<NodeEvent>comparingLong(
+                    each -> each.event().atMs())
+            .thenComparingInt(each -> KINDS_IN_CAUSAL_ORDER.indexOf(each.event().kind()))
+            .thenComparingInt(NodeEvent::nodeId)
+            .thenComparingLong(each -> each.event().number());
+
+    private EventFormatter() {}
+
+    /**
+     * Returns whether the event reports the start or the removal of a fault. Such events concern a node and its links,
+     * not a group.
+     */
+    public static boolean isFaultEvent(Event event) {
+        return event.kind().equals("fault") || event.kind().equals("healed");
+    }
+
+    /**
+     * Returns whether the event is a warning about an external program's mistake. Its text consists of full sentences
+     * that already name the node.
+     */
+    public static boolean isProgramWarning(Event event) {
+        return event.kind().equals("remark");
+    }
+
+    /** Returns whether the event concerns the node as a whole instead of one Raft group. */
+    public static boolean isNodeLevelEvent(Event event) {
+        return isFaultEvent(event) || event.kind().equals("state");
+    }
+
+    /** Returns the id of the event's fault, which is the event text up to the first space. */
+    static String faultId(Event event) {
+        return event.text().split(" ", 2)[0];
+    }
+
+    public static String format(ShardMap map, Event event) {
+        String peer = map.nodeName(event.peerId());
+        return switch (event.kind()) {
+            case "fault" -> "fault " + formatFault(event);
+            case "healed" -> "healed " + formatFault(event);
+            case "silence" -> "got no heartbeat for " + event.value() + " ms";
+            case "stands" -> "stands for election in term " + event.term();
+            case "votes" -> "votes for " + peer;
+            case "refuses" -> "refuses to vote for " + peer;
+            case "leads" -> event.term() == 0 ? "leads" : "leads in term " + event.term();
+            case "follows" -> "follows " + peer;
+            case "hands-over" -> "hands leadership to " + peer;
+            case "shards" -> "took over " + (event.value() == 1 ? "shard " : "shards ") + event.text();
+            case "steps-down" -> "steps down: " + formatStepDownReason(event.text());
+            case "remark" -> event.text();
+            case "state" -> formatStateChange(event.text());
+            default -> (event.kind() + " " + event.text()).strip(); // An event kind from a newer release.
+        };
+    }
+
+    static String formatStateChange(String newState) {
+        return switch (newState) {
+            case "up", "older" -> "is back";
+            case "silent" -> "does not respond";
+            case "paused" -> "is paused";
+            case "killed", "stopped", "running", "starting" -> "is " + newState;
+            default -> "is down";
+        };
+    }
+
+    private static String formatFault(Event event) {
+        String id = faultId(event);
+        String description = event.text()
+                .substring(id.length())
+                .replaceFirst(" --seed \\d+", "")
+                .strip();
+        return description.isEmpty() ? id : id + ": " + description;
+    }
+
+    private static String formatStepDownReason(String reason) {
+        return switch (reason) {
+            case "newer-term" -> "there is a newer term";
+            case "no-majority" -> "it can't reach a majority";
+            case "removed" -> "it was removed from the group";
+            default -> reason;
+        };
+    }
+}

@@ -1,0 +1,61 @@
+package kvctl.cli.core.monitor;
+
+import java.util.List;
+import kvctl.node.external.LoggedMessage;
+import kvctl.node.external.LoggedMessage.Outcome;
+import kvctl.text.Bytes;
+
+/** Formats logged messages for the terminal and the web UI. All results are escaped, so they are safe to print. */
+public final class MessageFormatter {
+    /**
+     * The smallest delivery delay that is reported. Load on the machine alone can delay a message by a few
+     * milliseconds.
+     */
+    private static final long MIN_REPORTED_DELAY_MS = 20;
+
+    private MessageFormatter() {}
+
+    public static String escape(String text) {
+        for (int i = 0; i < text.length(); i++) {
+            if (text.charAt(i) < ' ' || text.charAt(i) > '~') {
+                return Bytes.toPrintable(Bytes.of(text), false);
+            }
+        }
+        return text; // Fast path: nearly all text is printable ASCII.
+    }
+
+    public static boolean isLost(LoggedMessage message) {
+        return message.outcome() != Outcome.ARRIVED && message.outcome() != Outcome.HELD;
+    }
+
+    /**
+     * Describes whether the message was delayed, held or lost. Returns an empty string if it was delivered promptly.
+     */
+    public static String formatDeliveryStatus(LoggedMessage message) {
+        long ms = (message.loggedUs() - message.sentUs()) / 1000;
+        return switch (message.outcome()) {
+            case ARRIVED -> ms < MIN_REPORTED_DELAY_MS ? "" : "after " + ms + " ms";
+            case HELD -> "held";
+            case CUT -> "lost: link cut";
+            case DROPPED -> "lost: dropped";
+            case UNHEARD -> "lost: " + escape(message.to()) + " is not running";
+        };
+    }
+
+    /**
+     * Returns the message body without its leading {@code type} field, to save space in views that show the type
+     * separately.
+     */
+    public static String bodyWithoutType(LoggedMessage message) {
+        String body = message.body();
+        for (String colon : List.of(":", ": ")) {
+            String typePrefix = "{\"type\"" + colon + "\"" + message.type() + "\"";
+            if (body.startsWith(typePrefix + ",")) {
+                return escape("{" + body.substring(typePrefix.length() + 1).stripLeading());
+            } else if (body.equals(typePrefix + "}")) {
+                return "";
+            }
+        }
+        return escape(body);
+    }
+}

@@ -1,0 +1,127 @@
+package kvctl.cli.core.monitor;
+
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import kvctl.client.KvClient;
+import kvctl.protocol.EntryText;
+import kvctl.protocol.FaultStatus;
+import kvctl.protocol.NodeSight;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardStatus;
+
+/**
+ * Polls one node and caches its latest responses. A new poll starts only after the previous one has completed. Polls
+ * are started on the polling thread, and responses arrive on the client's thread.
+ */
+final class NodePoller {
+    private static final long REQUEST_TIMEOUT_MS = 1_000;
+
+    /** The number of log entries to fetch, which is as many as the web UI can display. */
+    private static final int ENTRY_COUNT = 10;
+
+    /**
+     * How long to wait before requesting diagnostics again from a node of an older release. Such a node closes the
+     * connection when it receives the request.
+     */
+    private static final long OLDER_NODE_RECHECK_MS = 10_000;
+
+    private final KvClient client;
+    private final int nodeId;
+    private final AtomicBoolean pollInFlight = new AtomicBoolean();
+    private volatile NodePollResult lastResult;
+    private volatile NodeSight diagnostics;
+    private volatile List<FaultStatus> faults = List.of();
+    private volatile List<ShardStatus> shards = List.of();
+    private volatile List<EntryText> entries = List.of();
+    private volatile long lastResponseMs = nowMs();
+    private volatile long lastEventNumber;
+    private volatile boolean faultsChanged = true;
+    private long olderSinceMs;
+
+    NodePoller(KvClient client, int nodeId) {
+        this.client = client;
+        this.nodeId = nodeId;
+    }
+
+    private static long nowMs() {
+        return System.nanoTime() / 1_000_000;
+    }
+
+    /**
+     * Requests the node's diagnostics, and also its active faults if they may have changed.
+     *
+     * @param refreshFaults whether to request the active faults even if no change was reported
+     * @param fetchShards whether to request the progress of the node's shard migrations
+     * @param fetchEntries whether to request the contents of the node's last log entries
+     * @param eventConsumer receives the node's new events
+     */
+    void poll(
+            boolean refreshFaults,
+            boolean fetchShards,
+            boolean fetchEntries,
+            Consumer<List<NodeSight.Event>> eventConsumer) {
+        if (!pollInFlight.compareAndSet(false, true)) {
+            return;
+        }
+        boolean isOlderRelease =
+                lastResult != null && lastResult.isOlderRelease() && nowMs() - olderSinceMs < OLDER_NODE_RECHECK_MS;
+        if (fetchEntries && !isOlderRelease) {
+            // Request the entries first, so that they are available when the diagnostics arrive.
+            LogEntryTexts.fetch(client, nodeId, ENTRY_COUNT)
+                    .thenAccept(fetched -> entries = fetched.isEmpty() ? entries : fetched);
+        }
+        (isOlderRelease
+                        ? NodePollResult.pollOlderNode(client, nodeId, REQUEST_TIMEOUT_MS)
+                        : NodePollResult.poll(client, nodeId, lastEventNumber, REQUEST_TIMEOUT_MS))
+                .whenComplete((result, error) -> {
+                    handleResult(result, eventConsumer);
+                    pollInFlight.set(false);
+                });
+        olderSinceMs = isOlderRelease ? olderSinceMs : nowMs();
+        if (faultsChanged || refreshFaults) {
+            faultsChanged = false;
+            client.faultsAsync(nodeId, new Request.ListFaults(), REQUEST_TIMEOUT_MS)
+                    .thenAccept(reply -> {
+                        faults = reply instanceof Response.FaultsReply listed ? listed.faults() : List.of();
+                    });
+        }
+        if (fetchShards) {
+            client.shardsAsync(nodeId, REQUEST_TIMEOUT_MS).thenAccept(listed -> shards = listed);
+        }
+    }
+
+    private void handleResult(NodePollResult result, Consumer<List<NodeSight.Event>> eventConsumer) {
+        if (result == null) {
+            return;
+        }
+        lastResult = result;
+        if (result.diagnostics() == null) {
+            faults = result.isTimedOut() ? faults : List.of(); // Faults do not survive the node's process.
+            return;
+        }
+        diagnostics = result.diagnostics();
+        lastResponseMs = nowMs();
+        List<NodeSight.Event> events = result.diagnostics().events();
+        if (!events.isEmpty()) {
+            lastEventNumber = events.get(events.size() - 1).number();
+            faultsChanged |= events.stream().anyMatch(EventFormatter::isFaultEvent);
+            eventConsumer.accept(events);
+        }
+    }
+
+    /** Returns the result of the last poll, or null if no poll has completed yet. */
+    NodePollResult lastResult() {
+        return lastResult;
+    }
+
+    /** Returns the time in milliseconds since the node last responded. */
+    long msSinceLastResponse() {
+        return nowMs() - lastResponseMs;
+    }
+
+    ClusterSnapshot.ObservedNode toObservedNode(String state) {
+        return new ClusterSnapshot.ObservedNode(state, diagnostics, faults, shards, entries);
+    }
+}

@@ -1,0 +1,80 @@
+package kvctl.cli.core.monitor;
+
+import java.util.ArrayDeque;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.node.external.LoggedMessage;
+import kvctl.node.external.ProgramDiagnostic;
+
+/**
+ * Tails the message log of a cluster of external programs and reduces it to a summary that is small enough for the web
+ * UI to draw.
+ */
+final class TrafficMonitor {
+    private static final int MAX_SENT_MESSAGES = 80;
+    private static final int MAX_MESSAGE_TYPES = 40;
+    private static final long RATE_WINDOW_MS = 1_000;
+
+    private final ProgramHostDir hostDir;
+    private final MessageLogReader messages;
+    private final ArrayDeque<MessageCounts> recentCounts = new ArrayDeque<>();
+    private long position;
+
+    private record MessageCounts(long atMs, Map<String, Integer> byType) {}
+
+    TrafficMonitor(ProgramHostDir hostDir) {
+        this.hostDir = hostDir;
+        this.messages = new MessageLogReader(hostDir.root());
+        this.position = messages.endPosition();
+    }
+
+    /** Summarizes the messages logged since the previous call. */
+    TrafficSummary poll(List<String> nodes, long nowMs) {
+        Set<TrafficSummary.SentMessage> sent = new LinkedHashSet<>();
+        Map<String, Integer> byType = new TreeMap<>();
+        position = Math.min(position, messages.endPosition()); // The log starts over when the cluster is recreated.
+        position = messages.readForward(position, message -> {
+            if (message.outcome() != LoggedMessage.Outcome.HELD) {
+                // Skip held messages, which are logged again when they are delivered.
+                String type = MessageFormatter.escape(message.type());
+                addCount(byType, type, 1);
+                if (sent.size() < MAX_SENT_MESSAGES) {
+                    String from = MessageFilter.laneOf(nodes, message.from());
+                    String to = MessageFilter.laneOf(nodes, message.to());
+                    sent.add(new TrafficSummary.SentMessage(from, to, type, MessageFormatter.isLost(message)));
+                }
+            }
+            return true;
+        });
+        recentCounts.add(new MessageCounts(nowMs, byType));
+        recentCounts.removeIf(each -> each.atMs() <= nowMs - RATE_WINDOW_MS);
+        Map<String, Integer> perSecond = new TreeMap<>();
+        recentCounts.forEach(each -> each.byType().forEach((type, count) -> addCount(perSecond, type, count)));
+        return new TrafficSummary(
+                List.copyOf(sent),
+                perSecond,
+                hostDir.readDiagnostics(0).stream()
+                        .map(TrafficMonitor::toWarning)
+                        .toList());
+    }
+
+    /**
+     * Adds to the count of a message type. The number of distinct types is capped, because a program could use a new
+     * type for every message.
+     */
+    private static void addCount(Map<String, Integer> byType, String type, int count) {
+        byType.merge(
+                byType.size() < MAX_MESSAGE_TYPES || byType.containsKey(type) ? type : "others", count, Integer::sum);
+    }
+
+    private static TrafficSummary.ProgramWarning toWarning(ProgramDiagnostic diagnostic) {
+        String kind = diagnostic.kind().name().toLowerCase(Locale.ROOT);
+        return new TrafficSummary.ProgramWarning(
+                diagnostic.atMs(), ProgramDiagnostic.formatTimeOfDay(diagnostic.atMs()), kind, diagnostic.text());
+    }
+}

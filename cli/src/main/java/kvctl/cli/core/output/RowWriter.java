@@ -1,0 +1,326 @@
+package kvctl.cli.core.output;
+
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.Base64;
+import java.util.List;
+import java.util.Map;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.text.Bytes;
+import kvctl.text.UserException;
+
+/**
+ * Writes a tabular result in the output format that the user selected. Rows are streamed, except that a table buffers
+ * up to {@value #TABLE_PAGE_ROWS} rows to compute its column widths.
+ */
+public final class RowWriter implements AutoCloseable {
+    static final int TABLE_PAGE_ROWS = 500;
+
+    private static final String BASE64_PREFIX = "base64:";
+
+    private final Console console;
+    private final OutputOptions output;
+    private final Format format;
+    private final String kind;
+    private final boolean isSingleRow;
+    private final List<Column> columns;
+    private final Table table;
+    private final Json json;
+    private boolean started;
+    private boolean ended;
+
+    private RowWriter(Console console, OutputOptions output, String kind, boolean isSingleRow, List<Column> columns) {
+        this.console = console;
+        this.json = new Json(console);
+        this.output = output;
+        this.format = resolveFormat(console, output.format(), kind);
+        this.kind = kind;
+        this.isSingleRow = isSingleRow;
+        this.columns = columns;
+        this.table = format == Format.TABLE ? new Table(console, columns, output.vertical()) : null;
+    }
+
+    /**
+     * Creates a writer for a result with any number of rows.
+     *
+     * @param kind the name of the result, which appears in the JSON schema name {@code kvctl/<kind>/1}
+     */
+    public static RowWriter forRows(Console console, OutputOptions output, String kind, Column... columns) {
+        return new RowWriter(console, output, kind, false, List.of(columns));
+    }
+
+    /** Returns a writer that discards all rows. */
+    public static RowWriter discarding() {
+        OutputStream sink = OutputStream.nullOutputStream();
+        OutputOptions output = new OutputOptions(Format.TSV, false, false, "never", false, true, false);
+        return forSingleRow(Console.caught(sink, sink, Map.of()), output, "nothing");
+    }
+
+    /**
+     * Creates a writer for a result with exactly one row. In JSON, its columns are top-level fields of the document.
+     */
+    public static RowWriter forSingleRow(Console console, OutputOptions output, String kind, Column... columns) {
+        return new RowWriter(console, output, kind, true, List.of(columns));
+    }
+
+    private static Format resolveFormat(Console console, Format format, String kind) {
+        if (format == Format.RAW) {
+            throw UserException.usage(
+                    "'" + kind + "' cannot be written as raw.", "it can be table, json, ndjson, csv or tsv");
+        }
+        if (format != Format.AUTO) {
+            return format;
+        }
+        return console.outIsTty() ? Format.TABLE : Format.TSV;
+    }
+
+    /**
+     * Writes one row, with the cells in column order. A cell may also be null (no value), a list, or a map with numeric
+     * values.
+     */
+    public void writeRow(Object... cells) {
+        writeRow(List.of(), cells);
+    }
+
+    /**
+     * Writes one row with a colour for each cell, which only tables use. A null or missing colour leaves the cell
+     * uncoloured.
+     */
+    public void writeRow(List<Color> colors, Object... cells) {
+        writeHeaderOnce();
+        switch (format) {
+            case TABLE -> table.addRow(colors, cells);
+            case JSON -> writeJsonRow(cells);
+            case NDJSON -> writeNdjsonRow(cells);
+            case CSV -> writeDelimitedRow(cells, columns.size(), ',');
+            default -> writeDelimitedRow(cells, columns.size(), '\t');
+        }
+    }
+
+    /** Writes a row of CSV or TSV that has more cells than there are columns. */
+    public void writeRowWithExtraCells(Object... cells) {
+        writeHeaderOnce();
+        writeDelimitedRow(cells, cells.length, format == Format.CSV ? ',' : '\t');
+    }
+
+    private void writeHeaderOnce() {
+        if (started) {
+            return;
+        }
+        started = true;
+        if (format == Format.JSON) {
+            json.open('{').name("schema").text("kvctl/" + kind + "/1");
+            if (!isSingleRow) {
+                json.name("rows").open('[');
+            }
+        } else if ((format == Format.CSV || format == Format.TSV) && output.header()) {
+            StringBuilder line = new StringBuilder();
+            for (Column column : columns) {
+                line.append(line.isEmpty() ? "" : format == Format.CSV ? "," : "\t")
+                        .append(column.name());
+            }
+            console.println(line.toString());
+        }
+    }
+
+    private void writeJsonRow(Object[] cells) {
+        if (!isSingleRow) {
+            json.open('{');
+        }
+        writeJsonFields(cells);
+        if (!isSingleRow) {
+            json.close('}');
+        }
+        console.print(json.drain());
+    }
+
+    private void writeNdjsonRow(Object[] cells) {
+        json.open('{').name("schema").text("kvctl/" + kind + "/1");
+        writeJsonFields(cells);
+        console.println(json.close('}').drain());
+        json.startNewDocument();
+    }
+
+    private void writeJsonFields(Object[] cells) {
+        for (int i = 0; i < columns.size(); i++) {
+            String name = columns.get(i).name();
+            if (cells[i] == null && name.equals(Column.TTL.name())) {
+                continue;
+            }
+            if (cells[i] instanceof byte[] bytes) {
+                json.bytes(name, bytes);
+            } else if (cells[i] instanceof Double ratio) {
+                json.name(name).number(ratio);
+            } else if (cells[i] instanceof Number number) {
+                json.name(name).number(number.longValue());
+            } else if (cells[i] instanceof Boolean flag) {
+                json.name(name).bool(flag);
+            } else if (cells[i] instanceof List<?> list) {
+                json.name(name).open('[');
+                list.forEach(item -> json.text(item.toString()));
+                json.close(']');
+            } else if (cells[i] instanceof Map<?, ?> map) {
+                json.name(name).open('{');
+                map.forEach((key, value) -> json.name(key.toString()).number(((Number) value).longValue()));
+                json.close('}');
+            } else {
+                json.name(name).text(cells[i] == null ? null : cells[i].toString());
+            }
+        }
+    }
+
+    private void writeDelimitedRow(Object[] cells, int count, char separator) {
+        StringBuilder line = new StringBuilder();
+        for (int i = 0; i < count; i++) {
+            if (i > 0) {
+                line.append(separator);
+            }
+            if (separator == ',') {
+                append(line, formatCsvCell(cells[i]));
+            } else if (cells[i] instanceof byte[] bytes) {
+                for (byte[] slice : LargeText.slices(bytes)) {
+                    append(line, formatTsvCell(slice, console.outIsTty()));
+                }
+            } else {
+                append(line, formatTsvCell(cells[i], console.outIsTty()));
+            }
+        }
+        console.println(line.toString());
+    }
+
+    /** Appends text to the line, or prints both if the line would become large. */
+    private void append(StringBuilder line, String text) {
+        if (line.length() + text.length() <= LargeText.SLICE_BYTES) {
+            line.append(text);
+            return;
+        }
+        console.print(line.toString());
+        console.print(text);
+        line.setLength(0);
+    }
+
+    /**
+     * Formats a CSV cell according to RFC 4180. Bytes are written as {@code base64:...} if they are not valid UTF-8 or
+     * if they themselves start with that prefix.
+     */
+    private static String formatCsvCell(Object cell) {
+        String text;
+        if (cell instanceof byte[] bytes) {
+            String utf8 = Bytes.decodeUtf8OrNull(bytes);
+            text = utf8 != null && !utf8.startsWith(BASE64_PREFIX)
+                    ? utf8
+                    : BASE64_PREFIX + Base64.getEncoder().encodeToString(bytes);
+        } else {
+            text = toPlainText(cell);
+        }
+        if (CsvFormulas.needsEscape(text)) {
+            // Always quote an escaped formula: the quotes let import distinguish the escape from an apostrophe in the
+            // data.
+            return "\"'" + text.replace("\"", "\"\"") + '"';
+        }
+        boolean quote = text.chars().anyMatch(c -> c == ',' || c == '"' || c == '\n' || c == '\r')
+                || CsvFormulas.hasEmbeddedFormula(text);
+        return quote ? '"' + text.replace("\"", "\"\"") + '"' : text;
+    }
+
+    /**
+     * Formats a TSV cell with reversible escapes. Backslash, tab, line feed and carriage return are escaped, and bytes
+     * that are not valid UTF-8 become {@code \xHH}.
+     *
+     * @param isTerminal whether to also escape all other control characters, which a terminal would interpret
+     */
+    private static String formatTsvCell(Object cell, boolean isTerminal) {
+        String text = cell instanceof byte[] bytes ? Bytes.toText(bytes) : toPlainText(cell);
+        StringBuilder out = new StringBuilder(text.length());
+        for (int i = 0; i < text.length(); i++) {
+            char c = text.charAt(i);
+            switch (c) {
+                case '\\' -> out.append("\\\\");
+                case '\t' -> out.append("\\t");
+                case '\n' -> out.append("\\n");
+                case '\r' -> out.append("\\r");
+                default -> {
+                    if (CliText.isRawByte(text, i)) {
+                        Bytes.appendHexEscape(out, (byte) (c - 0xdc00));
+                    } else if (isTerminal && Character.isISOControl(c)) {
+                        for (byte each : Character.toString(c).getBytes(StandardCharsets.UTF_8)) {
+                            Bytes.appendHexEscape(out, each);
+                        }
+                    } else {
+                        out.append(c);
+                    }
+                }
+            }
+        }
+        return out.toString();
+    }
+
+    private static String toPlainText(Object cell) {
+        if (cell instanceof List<?> list) {
+            return String.join(" ", list.stream().map(Object::toString).toList());
+        } else if (cell instanceof Map<?, ?> map) {
+            return formatMap(map);
+        }
+        return cell == null ? "" : cell.toString();
+    }
+
+    /** Formats a map as a single cell of space-separated {@code name=number} pairs. */
+    static String formatMap(Map<?, ?> map) {
+        return String.join(
+                " ",
+                map.entrySet().stream()
+                        .map(each -> each.getKey() + "=" + each.getValue())
+                        .toList());
+    }
+
+    /**
+     * Adds a field after the rows of a JSON document. Other formats ignore the field.
+     *
+     * @param value a number, a boolean, a byte array or a string
+     */
+    public void writeTrailingField(String name, Object value) {
+        if (format != Format.JSON) {
+            return;
+        }
+        finishRows();
+        if (value instanceof byte[] bytes) {
+            json.bytes(name, bytes);
+        } else if (value instanceof Number number) {
+            json.name(name).number(number.longValue());
+        } else if (value instanceof Boolean flag) {
+            json.name(name).bool(flag);
+        } else {
+            json.name(name).text(value == null ? null : value.toString());
+        }
+    }
+
+    private void finishRows() {
+        writeHeaderOnce();
+        if (!ended && format == Format.JSON && !isSingleRow) {
+            json.close(']');
+        }
+        ended = true;
+    }
+
+    /**
+     * Aborts an incomplete result. A table prints the rows that it has buffered, and a JSON document is left
+     * unterminated.
+     */
+    public void abort() {
+        if (format == Format.TABLE) {
+            table.finish(false);
+        }
+    }
+
+    /** Writes any buffered rows, terminates the document and flushes the console. */
+    @Override
+    public void close() {
+        finishRows();
+        if (format == Format.TABLE) {
+            table.finish(output.pager());
+        } else if (format == Format.JSON) {
+            console.println(json.close('}').drain());
+        }
+        console.flush();
+    }
+}

@@ -1,0 +1,49 @@
+package kvctl.cli.core.shell;
+
+import java.util.OptionalInt;
+import java.util.function.Consumer;
+import picocli.CommandLine;
+
+/**
+ * Runs command lines. Commands that run other commands use this interface to reach the command tree, which is in a
+ * higher layer.
+ */
+public interface CommandRunner {
+    /** Runs one command, reports its error if it fails, and returns its exit code. */
+    int run(String... args);
+
+    /**
+     * Runs {@code put KEY VALUE}, {@code append KEY VALUE} or {@code delete KEY} without the argument parser, which
+     * would take longer than the write itself.
+     *
+     * @return the exit code, or empty if the arguments are any other command and need {@link #run}
+     */
+    OptionalInt runPlainWrite(String... args);
+
+    /** Runs a command like {@link #run}, but nested in the running command, whose settings serve as the defaults. */
+    int runNested(String... args);
+
+    /**
+     * Parses the arguments without running the command. Returns 0 if they are valid, and otherwise the exit code of the
+     * error.
+     */
+    int validate(String... args);
+
+    /**
+     * Runs the commands in a script file and echoes each one. Returns 0, or the exit code of the command that failed.
+     */
+    int runFile(String file);
+
+    /**
+     * Runs the REPL on the process's terminal until the user exits.
+     *
+     * @param onStart called before the first prompt with an action that stops the REPL; any thread may run that action
+     */
+    void runRepl(Consumer<Runnable> onStart);
+
+    /** Returns the picocli tree of all commands and their options, for inspection. */
+    CommandLine commandTree();
+
+    /** Returns a runner for the same commands that uses another shell's streams and settings. */
+    CommandRunner withShell(Shell other);
+}

@@ -1,0 +1,218 @@
+package kvctl.cli.core.shell;
+
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.time.Instant;
+import kvctl.cli.core.output.Color;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.LargeText;
+import kvctl.client.KvException;
+import kvctl.cluster.local.KvctlHome;
+import kvctl.protocol.Build;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.FileError;
+import kvctl.text.UserException;
+
+/**
+ * Converts exceptions to a one-line message, a hint and an exit code, as specified under "Exit codes" in
+ * {@code cli/scripts.md}.
+ */
+public final class ErrorReporter {
+    private final Shell shell;
+    private UserException lastError;
+    private boolean muted;
+
+    ErrorReporter(Shell shell) {
+        this.shell = shell;
+    }
+
+    /** Returns and clears the last reported error, or returns null if there is none. Used by {@code expect-error}. */
+    public UserException takeLastError() {
+        UserException taken = lastError;
+        lastError = null;
+        return taken;
+    }
+
+    /** Enables or disables muting. While muted, errors are stored for {@link #takeLastError} but not printed. */
+    public void setMuted(boolean on) {
+        muted = on;
+    }
+
+    /** Prints the error and returns its exit code. */
+    public int report(Throwable error) {
+        if (error instanceof Console.BrokenPipeException) {
+            // Record the broken pipe in a flag, because picocli would swallow an exception thrown here.
+            shell.setOutputClosed(true);
+            return ExitCode.OK.code();
+        }
+        UserException userError = toUserException(error);
+        lastError = userError;
+        if (muted) {
+            return userError.code().code();
+        }
+        if (shell.settings().format().isJson()) {
+            shell.console().printErr(formatAsJson(userError));
+        } else {
+            print(userError);
+        }
+        if (shell.settings().debug()) {
+            shell.console().printErr(formatStackTrace(error).stripTrailing());
+        }
+        return userError.code().code();
+    }
+
+    /** Converts any exception to a {@link UserException} with a message and an exit code. */
+    public UserException toUserException(Throwable error) {
+        if (error instanceof UserException userError) {
+            return userError;
+        }
+        if (error instanceof Shell.CancelledException || error instanceof InterruptedException) {
+            // A second Ctrl-C interrupts the command's thread.
+            return new UserException(ExitCode.INTERRUPTED, "Cancelled.", null);
+        }
+        if (error instanceof InvalidPathException path) {
+            return invalidPathError(path);
+        }
+        if (error instanceof KvException kv) {
+            return new UserException(
+                    ExitCode.of(kv.code().exitCode()),
+                    kv.getMessage(),
+                    kv.hint().orElse(null),
+                    kv);
+        }
+        IOException ioError = error instanceof UncheckedIOException unchecked
+                ? unchecked.getCause()
+                : error instanceof IOException io ? io : null;
+        return ioError == null ? internalError(error) : fileError(ioError);
+    }
+
+    /** Creates the error for an argument, environment variable or working directory that is not a valid file name. */
+    private UserException invalidPathError(InvalidPathException error) {
+        if (System.getProperty("sun.jnu.encoding", "UTF-8").equalsIgnoreCase("UTF-8")) {
+            return new UserException(
+                    ExitCode.USAGE,
+                    "'" + error.getInput() + "' can't be the name of a file: " + error.getReason() + ".",
+                    null,
+                    error);
+        }
+        return new UserException(
+                ExitCode.CONFIG,
+                "Java can't name the file '" + error.getInput() + "' in this locale: " + localeAdvice() + ".",
+                null,
+                error);
+    }
+
+    private String localeAdvice() {
+        String variable = "LANG";
+        for (String overriding : new String[] {"LC_CTYPE", "LC_ALL"}) {
+            variable = shell.console().env().getOrDefault(overriding, "").isEmpty() ? variable : overriding;
+        }
+        return "set " + variable + "=C.UTF-8";
+    }
+
+    /**
+     * Returns the error's hint. If it has none and the JVM could not decode the name of the working directory, returns
+     * a hint about the locale, because the JVM then finds no file in that directory.
+     */
+    private String hintFor(UserException error) {
+        boolean isAlreadyExplained = error.getCause() instanceof InvalidPathException;
+        boolean isWorkingDirGarbled =
+                !isAlreadyExplained && System.getProperty("user.dir", "").indexOf('\ufffd') >= 0;
+        return error.hint() == null && isWorkingDirGarbled
+                ? "Java can't name the working folder in this locale: " + localeAdvice()
+                : error.hint();
+    }
+
+    /**
+     * Creates the error for an I/O failure. Network failures arrive as {@code KvException}, so this one concerns a
+     * local file, which the user can fix.
+     */
+    private UserException fileError(IOException error) {
+        String hint = KvctlHome.hintForError(KvctlHome.resolve(shell.console().env()), error);
+        return new UserException(ExitCode.CONFIG, FileError.describe(error), hint, error);
+    }
+
+    private void print(UserException error) {
+        Console console = shell.console();
+        String where = shell.position() == null ? "" : shell.position() + ": ";
+        console.printErr(where + console.colorizeErr(Color.RED, escapeForTerminal(error.getMessage())));
+        String hint = hintFor(error);
+        if (hint != null) {
+            console.printErr(console.colorizeErr(Color.DIM, "hint: ")
+                    + escapeForTerminal(hint).replace("\n", "\n      "));
+        }
+    }
+
+    /**
+     * Escapes control characters in a message. Messages quote user input, and a terminal would interpret such
+     * characters.
+     */
+    private static String escapeForTerminal(String text) {
+        return Bytes.toPrintable(Bytes.of(LargeText.abbreviate(text)), true);
+    }
+
+    /**
+     * Returns whether a write may have been applied despite the exit code. This includes the cases in which only
+     * printing the result failed or the command stopped waiting.
+     */
+    private static boolean mayBeApplied(ExitCode code) {
+        return switch (code) {
+            case UNKNOWN_OUTCOME, OUTPUT, INTERNAL, INTERRUPTED, TERMINATED -> true;
+            default -> false;
+        };
+    }
+
+    private String formatAsJson(UserException error) {
+        Json json = new Json();
+        json.open('{').name("schema").text("kvctl/error/1");
+        json.name("code")
+                .text(error.code().name())
+                .name("exit_code")
+                .number(error.code().code());
+        json.name("message").text(LargeText.abbreviate(error.getMessage()));
+        if (error.hint() != null) {
+            json.name("hint").text(LargeText.abbreviate(error.hint()));
+        }
+        if (shell.position() != null) {
+            json.name("at").text(shell.position().toString());
+        }
+        json.name("retryable").bool(error.code().retryable());
+        json.name("outcome").text(mayBeApplied(error.code()) || error.isPartlyDone() ? "unknown" : "not_applied");
+        return json.close('}').toString();
+    }
+
+    /**
+     * Writes the stack trace of an unexpected exception to a report file and returns an internal error that names the
+     * file. A stack trace on the screen would not help the user.
+     */
+    private UserException internalError(Throwable error) {
+        String summary = error.toString().lines().findFirst().orElse("");
+        String hint = shell.settings().debug() ? null : "run it again with --debug to see where";
+        try {
+            Path dir = KvctlHome.resolve(shell.console().env()).resolve("reports");
+            KvctlHome.createPrivateDirectory(dir);
+            Path file = Files.createTempFile(dir, "kvctl-", ".txt");
+            Files.writeString(
+                    file,
+                    "kvctl " + Build.CURRENT.name() + " on Java " + System.getProperty("java.version") + ", "
+                            + System.getProperty("os.name") + "\n" + Instant.now() + "\n\n" + formatStackTrace(error));
+            return new UserException(
+                    ExitCode.INTERNAL, "Internal error: " + summary + ". Report: " + file, hint, error);
+        } catch (IOException | RuntimeException e) {
+            return new UserException(ExitCode.INTERNAL, "Internal error: " + summary + ".", hint, error);
+        }
+    }
+
+    static String formatStackTrace(Throwable error) {
+        StringWriter text = new StringWriter();
+        error.printStackTrace(new PrintWriter(text));
+        return text.toString();
+    }
+}

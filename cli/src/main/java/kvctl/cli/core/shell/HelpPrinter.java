@@ -1,0 +1,168 @@
+package kvctl.cli.core.shell;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.TextWidth;
+import kvctl.cli.core.syntax.CommandTable;
+import picocli.CommandLine;
+import picocli.CommandLine.Help.Ansi;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
+
+/** Prints the help of a command: its summary, then examples, then its syntax. */
+public final class HelpPrinter {
+    private static final int MIN_WIDTH = 60;
+    private static final int MAX_WIDTH = 100;
+    private static final int COMMAND_WIDTH = 14;
+
+    private HelpPrinter() {}
+
+    /** Prints the help of one command, or the overview for the root command. */
+    public static int show(Shell shell, CommandSpec spec) {
+        try {
+            if (spec == spec.root()) {
+                HelpOverview.print(shell);
+            } else {
+                print(shell, spec);
+            }
+            return 0;
+        } catch (Console.BrokenPipeException e) {
+            // Handle the broken pipe here. It was not thrown by a command, so picocli would print it.
+            return shell.errors().report(e);
+        }
+    }
+
+    /** Prints all commands with their summaries, followed by the global options. */
+    public static int showAll(Shell shell, CommandSpec root) {
+        print(shell, root);
+        return 0;
+    }
+
+    /** Prints the commands of one help group with their summaries. */
+    public static int showGroup(Shell shell, CommandSpec root, CommandTable.HelpGroup group) {
+        fitToTerminal(shell, root);
+        Ansi ansi = shell.console().usesColorOnOut() ? Ansi.ON : Ansi.OFF;
+        CommandLine.Help help = new CommandLine.Help(root, CommandLine.Help.defaultColorScheme(ansi));
+        shell.console().print(renderGroup(help, group));
+        shell.console().flush();
+        return 0;
+    }
+
+    private static void fitToTerminal(Shell shell, CommandSpec spec) {
+        int width = shell.console().outIsTty()
+                ? shell.console().widthOrDefault()
+                : shell.console().width();
+        spec.usageMessage().width(width == 0 ? MAX_WIDTH : Math.max(MIN_WIDTH, Math.min(width, MAX_WIDTH)));
+    }
+
+    private static void print(Shell shell, CommandSpec spec) {
+        arrangeSections(spec);
+        fitToTerminal(shell, spec);
+        Ansi ansi = shell.console().usesColorOnOut() ? Ansi.ON : Ansi.OFF;
+        shell.console().print(spec.commandLine().getUsageMessage(ansi));
+        shell.console().flush();
+    }
+
+    /** Configures the sections of a command's help so that the examples come first. */
+    public static void arrangeSections(CommandSpec spec) {
+        boolean isRoot = spec == spec.root();
+        UsageMessageSpec usage = spec.usageMessage();
+        if (usage.description().length > 1) {
+            // Join the lines so that they wrap at the terminal width.
+            usage.description(String.join(" ", usage.description()));
+        }
+        usage.abbreviateSynopsis(true).synopsisHeading("Usage: ").footerHeading("Examples:%n");
+        usage.commandListHeading("%nCommands:%n");
+        List<String> sections = new ArrayList<>(List.of(
+                UsageMessageSpec.SECTION_KEY_HEADER,
+                "blank1",
+                UsageMessageSpec.SECTION_KEY_FOOTER_HEADING,
+                UsageMessageSpec.SECTION_KEY_FOOTER,
+                "blank2",
+                UsageMessageSpec.SECTION_KEY_SYNOPSIS_HEADING,
+                UsageMessageSpec.SECTION_KEY_SYNOPSIS,
+                UsageMessageSpec.SECTION_KEY_DESCRIPTION,
+                "blank3"));
+        sections.addAll(
+                isRoot
+                        ? List.of("groups", "options", UsageMessageSpec.SECTION_KEY_OPTION_LIST)
+                        : List.of(
+                                UsageMessageSpec.SECTION_KEY_PARAMETER_LIST,
+                                UsageMessageSpec.SECTION_KEY_OPTION_LIST,
+                                UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING,
+                                UsageMessageSpec.SECTION_KEY_COMMAND_LIST));
+        sections.add("more");
+        usage.sectionKeys(sections);
+        for (String blank : List.of("blank1", "blank2", "blank3")) {
+            usage.sectionMap().put(blank, help -> "\n");
+        }
+        usage.sectionMap().put("groups", HelpPrinter::renderGroups);
+        usage.sectionMap().put("options", help -> "Options of all commands, and of scripts:\n");
+        usage.sectionMap().put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, help -> renderOptions(help, isRoot));
+        usage.sectionMap()
+                .put(
+                        "more",
+                        help -> isRoot
+                                ? "\n'kvctl help COMMAND' explains a command, 'kvctl help exit-codes' the exit codes.\n"
+                                : "\nGlobal options (-c, -o, --timeout, ...): kvctl help --all\n");
+    }
+
+    /** Renders all commands by group, with each group's purpose as its heading. */
+    private static String renderGroups(CommandLine.Help help) {
+        StringBuilder out = new StringBuilder();
+        CommandTable.groups()
+                .forEach(group -> out.append(renderGroup(help, group)).append('\n'));
+        return out.toString();
+    }
+
+    private static String renderGroup(CommandLine.Help help, CommandTable.HelpGroup group) {
+        StringBuilder out = new StringBuilder();
+        String name = group.name().substring(0, 1).toUpperCase(Locale.ROOT)
+                + group.name().substring(1);
+        out.append(name).append(": ").append(group.purpose()).append('\n');
+        for (String command : group.commands()) {
+            String left = "  "
+                    + help.colorScheme().commandText(command)
+                    + " ".repeat(Math.max(1, COMMAND_WIDTH - command.length()));
+            String header = String.join(
+                    " ",
+                    help.subcommands().get(command).commandSpec().usageMessage().header());
+            int availableWidth = help.commandSpec().usageMessage().width() - COMMAND_WIDTH - 2;
+            out.append(left)
+                    .append(wrapWithIndent(header, availableWidth, COMMAND_WIDTH + 2))
+                    .append('\n');
+        }
+        return out.toString();
+    }
+
+    /**
+     * Wraps text to the terminal width with a hanging indent of {@code indent} columns. Output that is not a terminal
+     * is not wrapped.
+     */
+    public static String wrapForTerminal(Shell shell, String text, int indent) {
+        return shell.console().outIsTty()
+                ? wrapWithIndent(text, shell.console().widthOrDefault() - indent, indent)
+                : text;
+    }
+
+    /**
+     * Wraps text with a hanging indent. The last column is left empty, because some terminals insert a line break after
+     * a full line.
+     */
+    private static String wrapWithIndent(String text, int availableWidth, int indent) {
+        return String.join("\n" + " ".repeat(indent), TextWidth.wrap(text, availableWidth - 1));
+    }
+
+    private static String renderOptions(CommandLine.Help help, boolean isRoot) {
+        List<OptionSpec> visible = help.commandSpec().options().stream()
+                .filter(option -> isRoot || !option.inherited())
+                .filter(option -> !option.hidden())
+                .toList();
+        CommandLine.Help.Layout layout = help.createDefaultLayout();
+        layout.addOptions(visible, help.parameterLabelRenderer());
+        return layout.toString();
+    }
+}

@@ -1,0 +1,129 @@
+package kvctl.cli.core.shell;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.syntax.PastePrefix;
+import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.text.UserException;
+
+/** Executes a tokenized command line. */
+public final class LineExecutor {
+    private LineExecutor() {}
+
+    /**
+     * Executes the command line and returns its exit code. If the line contains {@code \|}, the output is piped to the
+     * system shell command that follows.
+     */
+    public static int run(Shell shell, CommandRunner commands, Tokenizer.Line line) {
+        String[] rawArgs = line.args();
+        String[] args = stripPastePrefix(rawArgs);
+        for (int i = 2; args != rawArgs && i < rawArgs.length; i++) {
+            if (rawArgs[i].equals("kvctl") && rawArgs[i - 1].endsWith(";") && isUnquoted(line, i - 1)) {
+                int first = run(shell, commands, subLine(line, 0, i, null));
+                int rest = run(shell, commands, subLine(line, i, rawArgs.length, line.pipe()));
+                return first == 0 ? rest : first;
+            }
+        }
+        return line.pipe() == null ? commands.run(args) : runPiped(shell, commands, args, line.pipe());
+    }
+
+    private static boolean isUnquoted(Tokenizer.Line line, int token) {
+        return line.tokens().get(token).quote() == 0;
+    }
+
+    /** Returns a range of the line's tokens as a separate line, without the semicolon that ends the range. */
+    private static Tokenizer.Line subLine(Tokenizer.Line line, int from, int to, String pipe) {
+        List<Tokenizer.Token> tokens = new ArrayList<>(line.tokens().subList(from, to));
+        Tokenizer.Token last = tokens.get(tokens.size() - 1);
+        if (to < line.tokens().size()) {
+            tokens.remove(last);
+            String text = last.text().substring(0, last.text().length() - 1);
+            if (!text.isEmpty()) {
+                tokens.add(new Tokenizer.Token(text, last.start(), last.end() - 1, last.quote()));
+            }
+        }
+        return new Tokenizer.Line(line.state(), tokens, null, -1, -1, pipe);
+    }
+
+    /** Removes the prompt and the leading {@code kvctl} from the arguments of a pasted command. */
+    public static String[] stripPastePrefix(String[] args) {
+        int prefixLength = PastePrefix.countPrefixTokens(args);
+        return prefixLength > 0 ? Arrays.copyOfRange(args, prefixLength, args.length) : args;
+    }
+
+    private static int runPiped(Shell shell, CommandRunner commands, String[] args, String pipe) {
+        Console console = shell.console();
+        console.flush();
+        Process process;
+        try {
+            ProcessBuilder builder = new ProcessBuilder("sh", "-c", pipe);
+            if (console.hasInheritableStreams()) {
+                builder.redirectOutput(ProcessBuilder.Redirect.INHERIT).redirectError(ProcessBuilder.Redirect.INHERIT);
+            } else {
+                builder.redirectErrorStream(true);
+            }
+            process = builder.start();
+        } catch (IOException e) {
+            return shell.errors().report(UserException.usage("Cannot run sh: " + e.getMessage() + ".", null));
+        }
+        Thread pump = console.hasInheritableStreams() ? null : startOutputPump(process.getInputStream(), console);
+        Console.Destination previous = console.redirect(
+                new Console.Destination(new Console.PipeOutputStream(process.getOutputStream()), false));
+        int code;
+        try {
+            code = commands.run(args);
+            console.flush();
+        } catch (Console.BrokenPipeException e) {
+            // A broken pipe is not an error: the shell command has stopped reading because it has enough input.
+            code = 0;
+        } finally {
+            shell.setOutputClosed(false);
+            closeQuietly(process.getOutputStream());
+            console.restore(previous);
+        }
+        try {
+            process.waitFor();
+            if (pump != null) {
+                pump.join();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        // Only scripts use the pipe's exit code. In the REPL, a grep without matches is not a failure.
+        boolean inScript = shell.position() != null;
+        int pipeExitCode = code == 0 && inScript && !process.isAlive() ? process.exitValue() : 0;
+        if (pipeExitCode != 0) {
+            shell.printInfo(shell.position() + ": '" + pipe.strip() + "' ended with exit code " + pipeExitCode + ".");
+        }
+        return code == 0 ? pipeExitCode : code;
+    }
+
+    private static Thread startOutputPump(InputStream from, Console to) {
+        OutputStream target = to.destination().stream();
+        Thread pump = new Thread(
+                () -> {
+                    try {
+                        from.transferTo(target);
+                    } catch (IOException e) {
+                        // One end of the pipe was closed.
+                    }
+                },
+                "kvctl-pipe");
+        pump.setDaemon(true);
+        pump.start();
+        return pump;
+    }
+
+    private static void closeQuietly(OutputStream stream) {
+        try {
+            stream.close();
+        } catch (IOException e) {
+            // The process has already closed the pipe.
+        }
+    }
+}

@@ -1,0 +1,141 @@
+package kvctl.cli.core.syntax;
+
+import java.util.Collection;
+import kvctl.text.Bytes;
+
+/**
+ * Text utilities for the CLI: quotes arguments so that the tokenizer reads them back unchanged, and suggests
+ * corrections for typos.
+ */
+public final class CliText {
+    private static final int MAX_LISTED_NODES = 10;
+
+    private static final int MAX_LENGTH_DIFFERENCE = 1000;
+
+    private CliText() {}
+
+    /** Quotes and escapes an argument, if necessary, so that it can be typed on a kvctl command line. */
+    public static String quote(String text) {
+        if (text.chars().allMatch(CliText::isSafeUnquoted) && Tokenizer.isValidUnquoted(text) && !hasRawBytes(text)) {
+            return text;
+        }
+        if (text.indexOf('\'') < 0 && text.chars().noneMatch(Character::isISOControl) && !hasRawBytes(text)) {
+            return "'" + text + "'";
+        }
+        StringBuilder out = new StringBuilder("\"");
+        for (int i = 0; i < text.length(); i++) {
+            char c = text.charAt(i);
+            switch (c) {
+                case '"', '\\' -> out.append('\\').append(c);
+                case '\n' -> out.append("\\n");
+                case '\t' -> out.append("\\t");
+                case '\r' -> out.append("\\r");
+                default -> {
+                    if (isRawByte(text, i)) {
+                        Bytes.appendHexEscape(out, (byte) (c - 0xdc00));
+                    } else if (Character.isISOControl(c)) {
+                        out.append("\\u00")
+                                .append(Bytes.HEX_DIGITS.charAt(c >> 4))
+                                .append(Bytes.HEX_DIGITS.charAt(c & 15));
+                    } else {
+                        out.append(c);
+                    }
+                }
+            }
+        }
+        return out.append('"').toString();
+    }
+
+    /**
+     * Returns whether the character at the index is an unpaired surrogate with which the tokenizer represents a byte
+     * that is not valid UTF-8.
+     */
+    public static boolean isRawByte(String text, int index) {
+        char c = text.charAt(index);
+        return c >= 0xdc80 && c <= 0xdcff && (index == 0 || !Character.isHighSurrogate(text.charAt(index - 1)));
+    }
+
+    private static boolean hasRawBytes(String text) {
+        for (int i = 0; i < text.length(); i++) {
+            if (isRawByte(text, i)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static boolean isSafeUnquoted(int c) {
+        return !Character.isWhitespace(c) && !Character.isISOControl(c) && c != '\'' && c != '"' && c != '\\';
+    }
+
+    /** Formats a count with a singular or plural noun, such as {@code 1 group} or {@code 2 groups}. */
+    public static String formatCount(int number, String noun) {
+        return number + " " + noun + (number == 1 ? "" : "s");
+    }
+
+    /** Returns the error message for an unknown node name, with a suggestion if a similar name exists. */
+    public static String unknownNodeMessage(String input, Collection<String> nodes) {
+        return "There is no node '" + input + "'." + didYouMean(input, nodes);
+    }
+
+    /** Formats a list of at most ten node names, such as {@code nodes: n1, n2, n3}. */
+    public static String formatNodeList(Collection<String> names) {
+        return "nodes: "
+                + String.join(", ", names.stream().limit(MAX_LISTED_NODES).toList())
+                + (names.size() > MAX_LISTED_NODES ? " and " + (names.size() - MAX_LISTED_NODES) + " more" : "");
+    }
+
+    /**
+     * Returns {@code " Did you mean 'x'?"}, or an empty string if no known name is similar. Names that differ only in
+     * their digits are never suggested: n4 is not a typo for n2, and the user might kill the wrong node.
+     */
+    public static String didYouMean(String input, Collection<String> known) {
+        String closest = findClosest(input, known);
+        return closest == null || closest.replaceAll("[0-9]", "").equals(input.replaceAll("[0-9]", ""))
+                ? ""
+                : " Did you mean '" + closest + "'?";
+    }
+
+    /**
+     * Returns the known name with the smallest edit distance to the input, or null if none is close enough to be a
+     * likely typo.
+     */
+    public static String findClosest(String input, Collection<String> known) {
+        String best = null;
+        int bestDistance = Math.max(1, input.length() / 3) + 1;
+        for (String candidate : known) {
+            int distance = editDistance(input, candidate);
+            if (distance < bestDistance) {
+                best = candidate;
+                bestDistance = distance;
+            }
+        }
+        return best;
+    }
+
+    /**
+     * Returns the edit distance between two strings, counting insertions, deletions, substitutions and transpositions
+     * of adjacent characters (optimal string alignment). If their lengths are very different, returns an upper bound
+     * without building the table.
+     */
+    public static int editDistance(String a, String b) {
+        if (Math.abs(a.length() - b.length()) > MAX_LENGTH_DIFFERENCE) {
+            return Math.max(a.length(), b.length());
+        }
+        int[][] d = new int[a.length() + 1][b.length() + 1];
+        for (int i = 0; i <= a.length(); i++) {
+            for (int j = 0; j <= b.length(); j++) {
+                if (i == 0 || j == 0) {
+                    d[i][j] = i + j;
+                    continue;
+                }
+                int replace = d[i - 1][j - 1] + (a.charAt(i - 1) == b.charAt(j - 1) ? 0 : 1);
+                d[i][j] = Math.min(replace, Math.min(d[i - 1][j], d[i][j - 1]) + 1);
+                if (i > 1 && j > 1 && a.charAt(i - 1) == b.charAt(j - 2) && a.charAt(i - 2) == b.charAt(j - 1)) {
+                    d[i][j] = Math.min(d[i][j], d[i - 2][j - 2] + 1);
+                }
+            }
+        }
+        return d[a.length()][b.length()];
+    }
+}

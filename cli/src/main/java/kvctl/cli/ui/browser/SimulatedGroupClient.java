@@ -1,0 +1,175 @@
+package kvctl.cli.ui.browser;
+
+import static kvctl.cli.ui.browser.SimulatedRaftGroup.GROUP_ID;
+
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.function.Function;
+import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
+import kvctl.node.kv.command.CommandText;
+import kvctl.node.kv.command.WriteCommand;
+import kvctl.protocol.Op;
+import kvctl.protocol.Request;
+import kvctl.raft.CompletionCallback;
+import kvctl.raft.Entry;
+import kvctl.sim.SimNode;
+import kvctl.text.Bytes;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/**
+ * A key-value client for a {@link SimulatedRaftGroup}. Each log entry that it writes holds a unique number, by which the
+ * simulator's invariant checks identify the entry, followed by the same {@link WriteCommand} that real nodes use. There
+ * are no client sessions, so a write with an unknown outcome is not retried.
+ */
+final class SimulatedGroupClient {
+    static final CommandResult SUCCESS = new CommandResult(0, "", null);
+
+    private static final Request.Tag FIXED_REQUEST_ID = new Request.Tag(1, 1, 1, 1);
+
+    private final SimulatedRaftGroup group;
+    private long writeCount;
+
+    /** A command that may take several ticks to complete. */
+    interface PendingCommand {
+        /**
+         * Advances the command. Called once per tick.
+         *
+         * @return the result, or null if the command has not completed yet
+         */
+        CommandResult poll();
+    }
+
+    SimulatedGroupClient(SimulatedRaftGroup group) {
+        this.group = group;
+    }
+
+    static CommandResult errorResult(ExitCode code, String message) {
+        return new CommandResult(code.code(), "", new UserException(code, message, null));
+    }
+
+    static String describeEntry(Entry entry) {
+        return entry.kind() == Entry.Kind.COMMAND ? CommandText.summarize(decodeWrite(entry)) : "no-op";
+    }
+
+    private static Request.Write decodeWrite(Entry entry) {
+        return WriteCommand.decode(Arrays.copyOfRange(entry.command(), Long.BYTES, entry.command().length))
+                .write();
+    }
+
+    /**
+     * Starts a put, append or delete.
+     *
+     * @param leaderAckOnly whether the write is acknowledged as soon as the leader has it, without waiting for a
+     *     majority
+     */
+    PendingCommand startWrite(Op op, String key, String value, boolean leaderAckOnly, long timeoutMs) {
+        byte[] write =
+                WriteCommand.encode(Request.Write.of(op, FIXED_REQUEST_ID, Bytes.of(key), 0, Bytes.of(value)), 0);
+        byte[] command = ByteBuffer.allocate(Long.BYTES + write.length)
+                .putLong(++writeCount)
+                .put(write)
+                .array();
+        return new RetryingRequest(op.word() + " '" + key + "'", 0, timeoutMs, node -> SUCCESS) {
+            @Override
+            void send(SimNode node, CompletionCallback callback) {
+                mayHaveTakenEffect = true;
+                node.execute(raft -> {
+                    if (leaderAckOnly) {
+                        raft.proposeWithLeaderAck(GROUP_ID, command, callback);
+                    } else {
+                        raft.propose(GROUP_ID, command, callback);
+                    }
+                });
+            }
+        };
+    }
+
+    /**
+     * Starts a linearizable read.
+     *
+     * @param targetNodeId the node that serves the read, or 0 for the leader
+     */
+    PendingCommand startLinearizableRead(String key, int targetNodeId, long timeoutMs) {
+        return new RetryingRequest("get '" + key + "'", targetNodeId, timeoutMs, node -> readLocalValue(node, key)) {
+            @Override
+            void send(SimNode node, CompletionCallback callback) {
+                node.execute(raft -> raft.readOnAnyReplica(GROUP_ID, callback));
+            }
+        };
+    }
+
+    /** Reads the value of a key from the log entries that a node has applied, without contacting other nodes. */
+    CommandResult readLocalValue(SimNode node, String key) {
+        if (!node.isRunning()) {
+            return errorResult(ExitCode.UNREACHABLE, "n" + node.nodeId() + " does not respond.");
+        }
+        String value = null;
+        long applied = node.status(GROUP_ID).lastApplied();
+        for (Entry entry : node.replicas().lastEntries(GROUP_ID, Integer.MAX_VALUE)) {
+            Request.Write write =
+                    entry.kind() == Entry.Kind.COMMAND && entry.index() <= applied ? decodeWrite(entry) : null;
+            if (write != null && Arrays.equals(write.key(), Bytes.of(key))) {
+                String before = write.op() == Op.APPEND && value != null ? value : "";
+                value = write.op() == Op.DELETE ? null : before + Bytes.toText(write.value());
+            }
+        }
+        return value == null
+                ? errorResult(ExitCode.NOT_FOUND, "Key '" + key + "' not found.")
+                : new CommandResult(0, value, null);
+    }
+
+    /** A single request. It is retried on each new leader until it succeeds, times out or may have taken effect. */
+    private abstract class RetryingRequest implements PendingCommand {
+        private final String description;
+        private final int targetNodeId;
+        private final long deadlineMs;
+        private final Function<SimNode, CommandResult> onSuccess;
+        private int contactedNodeId;
+        private CommandResult result;
+
+        /** True if the write may have reached a log, in which case it must not be retried. */
+        boolean mayHaveTakenEffect;
+
+        RetryingRequest(
+                String description, int targetNodeId, long timeoutMs, Function<SimNode, CommandResult> onSuccess) {
+            this.description = description;
+            this.targetNodeId = targetNodeId;
+            this.deadlineMs = group.nowMs() + timeoutMs;
+            this.onSuccess = onSuccess;
+        }
+
+        abstract void send(SimNode node, CompletionCallback callback);
+
+        @Override
+        public CommandResult poll() {
+            if (result == null && group.nowMs() >= deadlineMs) {
+                result = mayHaveTakenEffect
+                        ? errorResult(
+                                ExitCode.UNKNOWN_OUTCOME, description + " got no answer; it may still be applied.")
+                        : errorResult(ExitCode.NO_QUORUM, description + " found no leader with a majority.");
+            }
+            int nodeId = targetNodeId == 0 ? group.cluster().leader() : targetNodeId;
+            if (result == null && !mayHaveTakenEffect && nodeId != 0 && nodeId != contactedNodeId) {
+                attemptOn(group.cluster().node(nodeId));
+            }
+            return result;
+        }
+
+        private void attemptOn(SimNode node) {
+            contactedNodeId = node.nodeId();
+            send(node, new CompletionCallback() {
+                @Override
+                public void onSuccess(long index, Object reply) {
+                    result = result == null ? onSuccess.apply(node) : result;
+                }
+
+                @Override
+                public void onFailure(Failure failure) {
+                    mayHaveTakenEffect &= !failure.isDefinite();
+                    contactedNodeId = 0;
+                }
+            });
+        }
+    }
+}

@@ -1,0 +1,248 @@
+package kvctl.cli.ui.browser;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
+import kvctl.cli.core.monitor.ClusterSnapshot;
+import kvctl.cluster.SlowMotion;
+import kvctl.node.core.ReplicaDiagnostics;
+import kvctl.node.loop.NodeEventLog;
+import kvctl.protocol.EntryText;
+import kvctl.protocol.Fault;
+import kvctl.protocol.FaultStatus;
+import kvctl.protocol.NodeSight;
+import kvctl.protocol.ShardMap;
+import kvctl.raft.RaftConfig;
+import kvctl.raft.RaftStatus;
+import kvctl.sim.LinkFaults;
+import kvctl.sim.SimCluster;
+import kvctl.sim.SimNode;
+import kvctl.sim.Simulation;
+
+/**
+ * A Raft group of five simulated nodes, which reports its state to the web UI in the same form as a real cluster.
+ *
+ * <p>Time advances in ticks of UI time, the time that the user perceives. In slow motion, less virtual time passes per
+ * tick. Injected delays take as long in UI time as they do on a real cluster.
+ */
+final class SimulatedRaftGroup {
+    static final int TICK_MS = 100;
+    static final int GROUP_ID = SimCluster.GROUP;
+
+    private static final int NODE_COUNT = 5;
+    private static final int REPORTED_ENTRY_COUNT = 20;
+
+    /**
+     * The UI time at which the simulation starts. It is not 0, because the web UI treats a timestamp of 0 as absent.
+     */
+    private static final long START_TIME_MS = 1_000_000;
+
+    private final SimCluster cluster;
+    private final ShardMap map;
+    private final Map<Integer, NodeTracker> nodes = new LinkedHashMap<>();
+    private final Map<String, FaultStatus> faults = new LinkedHashMap<>();
+    private final List<NodeEvent> pendingEvents = new ArrayList<>();
+    private int slowFactor = 1;
+    private int ticks;
+    private long tickStartUs;
+
+    /** Tracks one simulated node and its last observed state. */
+    private final class NodeTracker {
+        final SimNode node;
+        final NodeEventLog eventLog = new NodeEventLog(SimulatedRaftGroup.this::nowMs);
+        long lastEventNumber;
+        RaftStatus status;
+        NodeSight diagnostics;
+        List<EntryText> entries = List.of();
+        String state = "up";
+
+        NodeTracker(SimNode node) {
+            this.node = node;
+            node.setMessageObserver(eventLog);
+        }
+
+        void recordStatusChange() {
+            RaftStatus before = status;
+            status = node.isUp() ? node.status(GROUP_ID) : null;
+            if (before != null && status != null) {
+                eventLog.recordStateChange(before, status, node.nowMs());
+            }
+        }
+
+        ClusterSnapshot.ObservedNode captureState() {
+            if (node.isRunning()) {
+                RaftStatus current = node.status(GROUP_ID);
+                long writes = node.stateMachine(GROUP_ID).state().commands();
+                NodeSight.Replica replica =
+                        ReplicaDiagnostics.of(node.replicas(), current, node.nowMs(), 0, writes, peer -> true);
+                diagnostics = new NodeSight(node.nodeId(), nowMs(), List.of(replica), List.of());
+                entries = node.replicas().lastEntries(GROUP_ID, REPORTED_ENTRY_COUNT).stream()
+                        .map(entry -> new EntryText(
+                                GROUP_ID, entry.index(), entry.term(), SimulatedGroupClient.describeEntry(entry)))
+                        .toList();
+            }
+            return new ClusterSnapshot.ObservedNode(state, diagnostics, faults(), List.of(), entries);
+        }
+    }
+
+    SimulatedRaftGroup(long seed) {
+        List<Integer> ids = new ArrayList<>();
+        List<ShardMap.Node> mapNodes = new ArrayList<>();
+        for (int id = 1; id <= NODE_COUNT; id++) {
+            ids.add(id);
+            mapNodes.add(new ShardMap.Node(id, "n" + id, "", 0));
+        }
+        ShardMap.Group group = new ShardMap.Group(GROUP_ID, "g1", ids, 0);
+        map = new ShardMap(
+                1, 1, "", new int[] {GROUP_ID}, new int[1], List.of(group), mapNodes, ShardMap.Steering.FREE);
+        RaftConfig defaults = new RaftConfig(1, ids);
+        // Disable log compaction, because the client reads values directly from the log.
+        RaftConfig.Limits noCompaction = defaults.limits().withSnapshotThresholds(Integer.MAX_VALUE, 1L << 40, 0);
+        cluster = new SimCluster(
+                new Simulation(seed),
+                new SimCluster.Options(
+                        NODE_COUNT,
+                        1,
+                        defaults.heartbeatMs(),
+                        defaults.electionTimeoutMinMs(),
+                        defaults.electionTimeoutMaxMs(),
+                        noCompaction,
+                        0));
+        cluster.nodes().forEach(node -> nodes.put(node.nodeId(), new NodeTracker(node)));
+        cluster.simulation().afterEachEvent(() -> nodes.values().forEach(NodeTracker::recordStatusChange));
+        cluster.startAll();
+    }
+
+    SimCluster cluster() {
+        return cluster;
+    }
+
+    ShardMap shardMap() {
+        return map;
+    }
+
+    // --- Time ---
+
+    int ticks() {
+        return ticks;
+    }
+
+    /** Returns the current UI time, which slow motion does not slow down. */
+    long nowMs() {
+        return START_TIME_MS
+                + (long) ticks * TICK_MS
+                + (cluster.simulation().nowUs() - tickStartUs) * slowFactor / 1000;
+    }
+
+    void tick() {
+        cluster.simulation().runFor(TICK_MS * 1000L / slowFactor);
+        ticks++;
+        tickStartUs = cluster.simulation().nowUs();
+    }
+
+    // --- State and events ---
+
+    ClusterSnapshot captureState() {
+        Map<Integer, ClusterSnapshot.ObservedNode> nodeStates = new HashMap<>();
+        nodes.forEach((id, node) -> nodeStates.put(id, node.captureState()));
+        return new ClusterSnapshot("simulated", map, nodeStates, List.of());
+    }
+
+    /** Returns the events that have occurred since the previous call. */
+    List<NodeEvent> drainEvents() {
+        List<NodeEvent> events = new ArrayList<>(pendingEvents);
+        pendingEvents.clear();
+        nodes.forEach((id, node) -> node.eventLog
+                .eventsAfter(node.lastEventNumber)
+                .forEach(event -> {
+                    node.lastEventNumber = event.number();
+                    events.add(new NodeEvent(id, event));
+                }));
+        return events;
+    }
+
+    private void recordEvent(int nodeId, String kind, String text) {
+        pendingEvents.add(new NodeEvent(nodeId, new NodeSight.Event(0, nowMs(), kind, 0, 0, 0, 0, text)));
+    }
+
+    // --- Process control ---
+
+    String processState(int nodeId) {
+        return nodes.get(nodeId).state;
+    }
+
+    /**
+     * Starts, resumes, pauses or kills a node so that it is in the given state.
+     *
+     * @param state {@code up}, {@code paused} or {@code killed}
+     */
+    void setProcessState(int nodeId, String state) {
+        NodeTracker tracker = nodes.get(nodeId);
+        if (state.equals(tracker.state)) {
+            return;
+        } else if (state.equals("killed")) {
+            cluster.crash(nodeId);
+            tracker.status = null;
+        } else if (state.equals("paused")) {
+            cluster.pause(nodeId);
+        } else if (tracker.node.isUp()) {
+            cluster.resume(nodeId);
+        } else {
+            cluster.start(nodeId);
+        }
+        tracker.state = state;
+        recordEvent(nodeId, "state", state);
+    }
+
+    // --- Fault injection ---
+
+    List<FaultStatus> faults() {
+        return List.copyOf(faults.values());
+    }
+
+    /**
+     * Activates a fault, replacing any active fault with the same id.
+     *
+     * @param rules the link cuts, link delays or slow-motion clock rules that make up the fault
+     */
+    void injectFault(String id, String text, List<Fault> rules) {
+        List<FaultStatus.Rule> statusRules =
+                rules.stream().map(rule -> new FaultStatus.Rule(rule, 0, 0)).toList();
+        faults.put(id, new FaultStatus(id, text, 0, 0, 0, statusRules));
+        recordEvent(1, "fault", id + " " + text);
+        applyFaultsToNetwork();
+    }
+
+    void healFault(String id) {
+        FaultStatus healed = faults.remove(id);
+        if (healed != null) {
+            recordEvent(1, "healed", id + " " + healed.description());
+            applyFaultsToNetwork();
+        }
+    }
+
+    private void applyFaultsToNetwork() {
+        slowFactor = SlowMotion.factor(faults.values());
+        long[][] delaysUs = new long[NODE_COUNT + 1][NODE_COUNT + 1];
+        cluster.heal();
+        for (FaultStatus fault : faults.values()) {
+            for (FaultStatus.Rule rule : fault.rules()) {
+                if (rule.fault() instanceof Fault.Cut cut) {
+                    cluster.network().cut(cut.from(), cut.to());
+                } else if (rule.fault() instanceof Fault.Delay delay) {
+                    delaysUs[delay.from()][delay.to()] += delay.delayMs() * 1000L / slowFactor;
+                }
+            }
+        }
+        LinkFaults baseline = LinkFaults.NONE;
+        for (int from : nodes.keySet()) {
+            for (int to : nodes.keySet()) {
+                long delayUs = baseline.delayMinUs() + delaysUs[from][to];
+                cluster.network().setFaults(from, to, new LinkFaults(delayUs, baseline.delayMeanUs(), 0, 0, 0, 0, 0));
+            }
+        }
+    }
+}

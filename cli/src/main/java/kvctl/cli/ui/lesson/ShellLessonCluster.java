@@ -1,0 +1,197 @@
+package kvctl.cli.ui.lesson;
+
+import java.io.ByteArrayOutputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+import kvctl.cli.core.monitor.ClusterSnapshot;
+import kvctl.cli.core.monitor.LogEntryTexts;
+import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.ScriptPosition;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.client.KvException;
+import kvctl.client.Replicas;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.FaultStatus;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.jline.utils.Signals;
+
+/** A {@link LessonCluster} of real nodes, which it controls by running CLI commands in a shell. */
+public final class ShellLessonCluster implements LessonCluster {
+    private static final long POLL_INTERVAL_MS = 100;
+
+    private final Shell shell;
+    private final CommandRunner commands;
+    private boolean isCleaningUp;
+
+    /**
+     * Wraps a shell, which is closed when this object is closed.
+     *
+     * @param commands runs commands in that shell
+     */
+    public ShellLessonCluster(Shell shell, CommandRunner commands) {
+        this.shell = shell;
+        this.commands = commands;
+        shell.applySettings(shell.settings()
+                .withTimeout(Math.max(TIMEOUT_MS, shell.settings().requestTimeoutMs())));
+    }
+
+    @Override
+    public CommandResult run(String command, RunMode mode) {
+        if (mode == RunMode.QUIET) {
+            shell.errors().setMuted(true);
+            try {
+                return runCapturingOutput(shell, commands, command);
+            } finally {
+                shell.errors().setMuted(false);
+            }
+        }
+        boolean handlesSigint = !shell.isRepl() && shell.console().ownsProcess(); // The REPL handles Ctrl-C itself.
+        Object previousHandler = handlesSigint ? Signals.register("INT", shell::cancel) : null;
+        try (Shell other = mode == RunMode.OTHER_CLIENT ? new Shell(shell.console(), shell.settings()) : null) {
+            CommandResult result = other == null
+                    ? runCapturingOutput(shell, commands, command)
+                    : runCapturingOutput(other, commands.withShell(other), command);
+            if (result.exitCode() == ExitCode.INTERRUPTED.code()) {
+                shell.cancel(); // Some commands handle SIGINT themselves, so propagate the cancellation to the shell.
+            }
+            return result;
+        } finally {
+            if (previousHandler != null) {
+                Signals.unregister("INT", previousHandler);
+            }
+        }
+    }
+
+    private static CommandResult runCapturingOutput(Shell shell, CommandRunner runner, String command) {
+        Console console = shell.console();
+        ByteArrayOutputStream output = new ByteArrayOutputStream();
+        Console.Destination previousTarget = console.redirect(new Console.Destination(output, console.outIsTty()));
+        ScriptPosition line = shell.position();
+        shell.setPosition(null); // Do not attribute the errors of a lesson's commands to a line of the calling script.
+        try {
+            List<String> args = new ArrayList<>(List.of("-q"));
+            args.addAll(List.of(Tokenizer.tokenize(command).args()));
+            shell.errors().takeLastError();
+            int code = runner.runNested(args.toArray(String[]::new));
+            console.flush();
+            return new CommandResult(
+                    code,
+                    output.toString(StandardCharsets.UTF_8).stripTrailing(),
+                    shell.errors().takeLastError());
+        } finally {
+            shell.setPosition(line);
+            console.restore(previousTarget);
+        }
+    }
+
+    @Override
+    public ShardMap shardMap() {
+        try {
+            return shell.connection().fetchMapOrCached();
+        } catch (KvException e) {
+            return null;
+        }
+    }
+
+    @Override
+    public ClusterSnapshot captureState() {
+        Connection connection = shell.connection();
+        ShardMap map = connection.fetchMapOrCached();
+        Map<Integer, ClusterSnapshot.ObservedNode> nodeStates = new HashMap<>();
+        NodePollResult.pollAll(
+                        connection, map, id -> map.isOfPrograms() ? 0 : Long.MAX_VALUE, ClusterView.NODE_TIMEOUT_MS)
+                .forEach((node, pollResult) -> {
+                    int id = node.nodeId();
+                    nodeStates.put(
+                            id,
+                            pollResult.diagnostics() == null
+                                    ? new ClusterSnapshot.ObservedNode("down", null, List.of())
+                                    : new ClusterSnapshot.ObservedNode(
+                                            "up",
+                                            pollResult.diagnostics(),
+                                            List.of(),
+                                            List.of(),
+                                            connection.call(client -> LogEntryTexts.fetch(
+                                                    client, id, LessonAssertion.INSPECTED_ENTRY_COUNT))));
+                });
+        return new ClusterSnapshot(connection.target().name(), map, nodeStates, List.of());
+    }
+
+    @Override
+    public List<FaultStatus> faults() {
+        return shardMap() == null ? List.of() : new NodeResolver(shell).faults().inForce();
+    }
+
+    @Override
+    public String findHealthProblem() {
+        try {
+            return shell.connection().fetchView(null).unhealthyReason();
+        } catch (KvException e) {
+            return e.getMessage().replaceFirst("\\.$", "");
+        }
+    }
+
+    @Override
+    public boolean await(BooleanSupplier condition) {
+        return shell.poll(shell.settings().requestTimeoutMs(), POLL_INTERVAL_MS, condition::getAsBoolean);
+    }
+
+    @Override
+    public synchronized void cancel() {
+        if (!isCleaningUp) {
+            shell.cancel();
+        }
+    }
+
+    private synchronized void setCleaningUp(boolean cleaningUp) {
+        isCleaningUp = cleaningUp;
+    }
+
+    @Override
+    public void requireCompatibleRelease(List<Integer> nodeIds) {
+        try {
+            NodePollResult.queryNodes(
+                    shell.connection(), nodeIds, (client, id) -> Replicas.entryTexts(client, id, 1, TIMEOUT_MS));
+        } catch (KvException e) {
+            throw e.code() == KvException.Code.CONFLICT
+                    ? new UserException(ExitCode.CONFLICT, e.getMessage(), "kvctl cluster restart", e)
+                    : e;
+        }
+    }
+
+    @Override
+    public void runCleanup(Runnable steps) {
+        setCleaningUp(true);
+        boolean isCancelled = shell.isCancelled();
+        shell.clearCancellation();
+        try {
+            if (!shell.connection().target().isDown()) {
+                steps.run();
+            }
+        } catch (KvException | UserException | Shell.CancelledException e) {
+            // Ignored: the next lesson repairs whatever is left, and this error must not hide the reason why the lesson
+            // ended.
+        } finally {
+            setCleaningUp(false);
+            if (isCancelled) {
+                shell.cancel();
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        shell.close();
+    }
+}

@@ -1,0 +1,104 @@
+package kvctl.cli.ui.lesson;
+
+import java.util.List;
+import java.util.function.BiConsumer;
+import java.util.function.Supplier;
+import kvctl.cli.core.output.Json;
+import kvctl.text.UserException;
+
+/** Starts and stops lessons for the web UI. At most one lesson runs at a time, on a dedicated thread. */
+public final class WebLessonController {
+    private final List<Lesson> lessons;
+    private final Supplier<LessonCluster> clusterFactory;
+    private final BiConsumer<String, String> eventSink;
+    private volatile ActiveLesson activeLesson;
+
+    private record ActiveLesson(WebLessonView view, LessonCluster cluster, Thread thread) {}
+
+    /**
+     * Creates the controller and publishes the list of lessons to the web UI.
+     *
+     * @param clusterFactory opens the cluster for one run of a lesson
+     * @param eventSink receives the name and the JSON payload of each event for the web UI
+     */
+    public WebLessonController(
+            List<Lesson> lessons, Supplier<LessonCluster> clusterFactory, BiConsumer<String, String> eventSink) {
+        this.lessons = lessons;
+        this.clusterFactory = clusterFactory;
+        this.eventSink = eventSink;
+        Json lessonList = new Json().open('[');
+        for (Lesson lesson : lessons) {
+            lessonList.open('{').name("name").text(lesson.name());
+            lessonList.name("title").text(lesson.title()).close('}');
+        }
+        eventSink.accept("lessons", lessonList.close(']').toString());
+    }
+
+    /**
+     * Handles a lesson request from the web UI and returns a JSON status. The request is {@code begin NAME},
+     * {@code end}, or a prompt number followed by the input for {@link WebLessonView#submitReply}. May be called from any
+     * thread.
+     */
+    public String handleRequest(String line) {
+        String[] tokens = line.split(" ", 2);
+        ActiveLesson active = activeLesson;
+        try {
+            if (tokens[0].equals("end")) {
+                endLesson();
+            } else if (tokens[0].equals("begin") && tokens.length == 2) {
+                startLesson(Lesson.findByName(lessons, tokens[1]));
+            } else if (tokens[0].matches("[0-9]{1,6}") && tokens.length == 2 && active != null) {
+                active.view().submitReply(Integer.parseInt(tokens[0]), tokens[1]);
+            }
+            return "{\"code\":0}";
+        } catch (UserException e) {
+            Json json = new Json().open('{').name("code").number(e.code().code());
+            return json.name("err").text(e.getMessage()).close('}').toString();
+        }
+    }
+
+    private synchronized void startLesson(Lesson lesson) {
+        stopAndJoin();
+        WebLessonView view = new WebLessonView(lesson, slide -> eventSink.accept("lesson", slide));
+        LessonCluster cluster = clusterFactory.get();
+        Thread thread = new Thread(() -> runLesson(lesson, view, cluster), "kvctl-lesson");
+        thread.setDaemon(true);
+        activeLesson = new ActiveLesson(view, cluster, thread);
+        thread.start();
+    }
+
+    private static void runLesson(Lesson lesson, WebLessonView view, LessonCluster cluster) {
+        try (cluster) {
+            String score = new LessonRunner(cluster, lesson, view, view::isStopped).run();
+            if (!view.isStopped()) {
+                view.showFinalSlide("done", "The lesson is over" + (score == null ? "." : ": " + score));
+            }
+        } catch (RuntimeException e) {
+            if (!view.isStopped()) {
+                view.showFinalSlide("failed", e.getMessage() == null ? e.toString() : e.getMessage());
+            }
+        }
+    }
+
+    /** Ends the running lesson, if any, and blocks until the cluster has been repaired. */
+    public synchronized void endLesson() {
+        stopAndJoin();
+        eventSink.accept("lesson", "null");
+    }
+
+    private void stopAndJoin() {
+        if (activeLesson == null) {
+            return;
+        }
+        activeLesson.view().stop();
+        activeLesson.cluster().cancel();
+        try {
+            if (activeLesson.thread().isAlive()) {
+                activeLesson.thread().join(); // The wait is bounded, because every command of a lesson has a timeout.
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        activeLesson = null;
+    }
+}

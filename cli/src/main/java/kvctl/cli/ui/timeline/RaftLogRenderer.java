@@ -1,0 +1,207 @@
+package kvctl.cli.ui.timeline;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import kvctl.cli.core.monitor.GroupLogs;
+import kvctl.cli.core.monitor.LogEntryTexts;
+import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.output.Color;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.TextWidth;
+import kvctl.protocol.NodeSight.Replica;
+import kvctl.protocol.QuorumHealth;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+
+/** Renders the Raft logs of one group for a terminal, with a row for each node and a cell for each entry. */
+final class RaftLogRenderer {
+    private static final int ROLE_WIDTH = 26;
+    private static final int MAX_CONTENT_LINES = 5;
+
+    private final Console console;
+    private final ShardMap map;
+    private final ShardMap.Group group;
+    private final Integer count;
+    private final LogEntryTexts texts;
+
+    /** Maps each symbol used in the rendered logs to its explanation. */
+    private final Map<String, String> legend = new LinkedHashMap<>();
+
+    /**
+     * Creates a renderer for the logs of one group.
+     *
+     * @param count the number of entries to show, or null for as many as fit the terminal width
+     */
+    RaftLogRenderer(Console console, ShardMap map, ShardMap.Group group, Integer count, LogEntryTexts texts) {
+        this.console = console;
+        this.map = map;
+        this.group = group;
+        this.count = count;
+        this.texts = texts;
+    }
+
+    /**
+     * Renders the logs as lines of text.
+     *
+     * @param selectedNodes the names of the nodes to show
+     */
+    List<String> render(Map<ShardMap.Node, NodePollResult> pollResults, List<String> selectedNodes) {
+        List<String> lines = new ArrayList<>();
+        GroupLogs logs = LogCommand.collectGroupLogs(group, pollResults);
+        long last = 0;
+        int nameWidth = 0;
+        for (Map.Entry<ShardMap.Node, NodePollResult> each : pollResults.entrySet()) {
+            Replica replica = each.getValue().replica(group.groupId());
+            if (replica != null && isNodeShown(each.getKey(), selectedNodes) && !reportsNoEntries(replica)) {
+                last = Math.max(last, replica.lastIndex());
+            }
+            nameWidth = Math.max(nameWidth, each.getKey().name().length());
+        }
+        int width = Math.max(3, Long.toString(last).length()) + 2;
+        int columns = console.widthOrDefault();
+        int maxCells = Math.max(1, (columns - nameWidth - ROLE_WIDTH) / width);
+        long first = Math.max(1, last - (count == null ? maxCells : count) + 1);
+
+        if (isRaftStateUnreported(pollResults)) {
+            return List.of(
+                    console.colorize(Color.BOLD, group.name()) + ": the program tells no roles and no logs",
+                    console.colorize(Color.DIM, "kvctl timeline --messages shows what its nodes send"));
+        }
+        lines.add(console.colorize(Color.BOLD, group.name()) + ": " + formatHeadline(logs));
+        StringBuilder header = new StringBuilder(" ".repeat(nameWidth));
+        for (long index = first; index <= last; index++) {
+            header.append(alignRight(Long.toString(index), width));
+        }
+        if (last > 0) {
+            lines.add(console.colorize(Color.DIM, header.toString()));
+        }
+        for (Map.Entry<ShardMap.Node, NodePollResult> each : pollResults.entrySet()) {
+            if (isNodeShown(each.getKey(), selectedNodes)) {
+                String name = each.getKey().name();
+                String row = renderNodeRow(each.getValue(), logs, first, last, width);
+                lines.add(name + " ".repeat(nameWidth - name.length()) + row);
+            }
+        }
+        lines.addAll(renderEntryContents(pollResults, selectedNodes, first, last));
+        List<String> meanings = new ArrayList<>(List.of("each entry is shown by its term"));
+        meanings.addAll(legend.values());
+        lines.add(console.colorize(Color.DIM, String.join("; ", meanings)));
+        return lines;
+    }
+
+    /**
+     * Lists the contents of the last few displayed entries, one line per index, because a cell is too narrow to show
+     * them.
+     */
+    private List<String> renderEntryContents(
+            Map<ShardMap.Node, NodePollResult> pollResults, List<String> selectedNodes, long first, long last) {
+        List<String> lines = new ArrayList<>();
+        for (long index = Math.max(first, last - MAX_CONTENT_LINES + 1); index <= last; index++) {
+            Map<Long, String> byTerm = new TreeMap<>();
+            for (Map.Entry<ShardMap.Node, NodePollResult> each : pollResults.entrySet()) {
+                Replica replica = each.getValue().replica(group.groupId());
+                String text = replica == null || !isNodeShown(each.getKey(), selectedNodes)
+                        ? null
+                        : texts.textAt(replica, index);
+                if (text != null) {
+                    byTerm.put(replica.termAt(index), text + " (term " + replica.termAt(index) + ")");
+                }
+            }
+            if (!byTerm.isEmpty()) {
+                String line = "entry " + index + ": " + String.join(", or ", byTerm.values());
+                lines.add(TextWidth.truncate(line, console.widthOrDefault() - 1));
+            }
+        }
+        return lines;
+    }
+
+    private boolean isRaftStateUnreported(Map<ShardMap.Node, NodePollResult> pollResults) {
+        return QuorumHealth.allRolesUnknown(pollResults.values().stream()
+                .map(pollResult -> pollResult.replica(group.groupId()))
+                .filter(Objects::nonNull)
+                .toList());
+    }
+
+    /**
+     * Returns whether the replica is an external program that reports no entries, either because its log is empty or
+     * because it does not expose its log.
+     */
+    private boolean reportsNoEntries(Replica replica) {
+        return map.isOfPrograms() && replica.stretches().isEmpty();
+    }
+
+    private boolean isNodeShown(ShardMap.Node node, List<String> selectedNodes) {
+        return group.nodeIds().contains(node.nodeId()) && selectedNodes.contains(node.name());
+    }
+
+    private String formatHeadline(GroupLogs logs) {
+        String committed = "committed up to " + logs.commitIndex();
+        if (logs.mostCommitted() == null) {
+            return "no replica responds";
+        }
+        if (logs.leader() == null) {
+            return "no leader, " + committed;
+        }
+        String leader = map.nodeName(logs.leader().leaderId());
+        return leader + " leads in term " + logs.leader().term() + ", " + committed;
+    }
+
+    private String renderNodeRow(NodePollResult pollResult, GroupLogs logs, long first, long last, int width) {
+        Replica replica = pollResult.replica(group.groupId());
+        if (replica == null) {
+            String reason = pollResult.diagnostics() != null
+                    ? "has no replica yet"
+                    : pollResult.isTimedOut() ? "does not respond" : "is down";
+            return "  " + console.colorize(Color.RED, reason);
+        }
+        if (pollResult.isOlderRelease()) {
+            return "  " + replica.role() + ", ends at entry " + replica.lastIndex() + " (an older release: no details)";
+        }
+        String state = replica.role()
+                + (logs.leader() != null && replica.term() < logs.leader().term() ? ", term " + replica.term() : "");
+        if (reportsNoEntries(replica)) {
+            return replica.is(Role.UNTOLD) ? "  tells no role and no log" : "  " + state + ", tells no entries";
+        }
+        if (replica.lastIndex() < first) {
+            return "  " + state + ", ends at entry " + replica.lastIndex();
+        }
+        long committed = logs.lastCommittedIndex(replica);
+        long lostFrom = logs.firstOverwrittenIndex(replica);
+        // Shift by one column, so that terms align with the indexes and symbols follow them.
+        StringBuilder row = new StringBuilder(" ");
+        for (long index = first; index <= last; index++) {
+            String cell = "";
+            Color color = Color.PLAIN;
+            if (index < replica.firstIndex()) {
+                cell = formatMarkedCell("", "=", "= in the snapshot");
+                color = Color.DIM;
+            } else if (index <= replica.lastIndex()) {
+                String term = Long.toString(replica.termAt(index));
+                if (lostFrom != 0 && index >= lostFrom) {
+                    cell = formatMarkedCell(term, "x", "x will be overwritten");
+                    color = Color.RED;
+                } else if (index > committed) {
+                    cell = formatMarkedCell(term, "?", "? not committed");
+                    color = Color.YELLOW;
+                } else {
+                    cell = term + " ";
+                }
+            }
+            row.append(" ".repeat(Math.max(0, width - cell.length()))).append(console.colorize(color, cell));
+        }
+        return row + "  " + state;
+    }
+
+    private String formatMarkedCell(String term, String symbol, String meaning) {
+        legend.putIfAbsent(symbol, meaning);
+        return term + symbol;
+    }
+
+    private static String alignRight(String text, int width) {
+        return " ".repeat(Math.max(1, width - text.length())) + text;
+    }
+}

@@ -1,0 +1,125 @@
+package kvctl.cli.ui.timeline;
+
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneId;
+import java.time.ZonedDateTime;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.List;
+import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
+import kvctl.cli.core.monitor.EventFormatter;
+import kvctl.cli.core.monitor.FaultEventDeduplicator;
+import kvctl.cli.core.output.Color;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.TextWidth;
+import kvctl.protocol.NodeSight.Event;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Bytes;
+
+/**
+ * Renders cluster events for a terminal, with one column per node. If the terminal is too narrow for columns, each line
+ * names its node instead.
+ */
+final class TimelineRenderer {
+    private static final DateTimeFormatter TIME_FORMAT = DateTimeFormatter.ofPattern("HH:mm:ss.SSS");
+    private static final int TIME_WIDTH = 12;
+    private static final int GAP = 2;
+
+    /** The minimum width of a node's column, in characters. */
+    private static final int MIN_COLUMN_WIDTH = 18;
+
+    private static final int MAX_COLUMN_WIDTH = 38;
+
+    private final Console console;
+    private final ShardMap map;
+    private final List<ShardMap.Group> groups;
+    private final List<String> nodeNames;
+    private final int width;
+    private final boolean hasColumns;
+
+    private final FaultEventDeduplicator faults = new FaultEventDeduplicator();
+
+    private LocalDate day = LocalDate.now();
+    private boolean hasStarted;
+
+    /**
+     * Creates a renderer whose layout fits the terminal width.
+     *
+     * @param groups the groups whose events are shown; each of their nodes gets a column
+     */
+    TimelineRenderer(Console console, ShardMap map, List<ShardMap.Group> groups) {
+        this.console = console;
+        this.map = map;
+        this.groups = groups;
+        this.nodeNames = map.nodes().stream()
+                .filter(node ->
+                        groups.stream().anyMatch(group -> group.nodeIds().contains(node.nodeId())))
+                .map(ShardMap.Node::name)
+                .toList();
+        int columns = console.widthOrDefault();
+        int availableWidth = (columns - TIME_WIDTH) / Math.max(1, nodeNames.size()) - GAP;
+        this.hasColumns = availableWidth >= MIN_COLUMN_WIDTH;
+        this.width = hasColumns
+                ? Math.min(availableWidth, MAX_COLUMN_WIDTH)
+                : nodeNames.stream().mapToInt(String::length).max().orElse(0);
+    }
+
+    /** Renders the next batch of events as lines of text. The column header precedes the very first event. */
+    List<String> render(List<NodeEvent> events) {
+        List<String> lines = new ArrayList<>();
+        for (NodeEvent each : events) {
+            Event event = each.event();
+            if (EventFormatter.isFaultEvent(event) && !faults.isFirstReport(each)) {
+                continue;
+            }
+            if (!hasStarted && hasColumns) {
+                StringBuilder header = new StringBuilder(" ".repeat(TIME_WIDTH));
+                nodeNames.forEach(name -> header.append(" ".repeat(GAP)).append(padToColumnWidth(name)));
+                lines.add(console.colorize(Color.BOLD, header.toString().stripTrailing()));
+            }
+            hasStarted = true;
+            ZonedDateTime at = Instant.ofEpochMilli(event.atMs()).atZone(ZoneId.systemDefault());
+            if (!at.toLocalDate().equals(day)) {
+                day = at.toLocalDate();
+                lines.add(console.colorize(Color.DIM, day.toString()));
+            }
+            lines.addAll(renderEvent(each, console.colorize(Color.DIM, TIME_FORMAT.format(at))));
+        }
+        return lines;
+    }
+
+    private List<String> renderEvent(NodeEvent each, String time) {
+        Event event = each.event();
+        String text = Bytes.toPrintable(Bytes.of(EventFormatter.format(map, event)), false);
+        if (EventFormatter.isFaultEvent(event) || EventFormatter.isProgramWarning(event)) {
+            // The text of a fault or a program warning already names its nodes.
+            Color color = EventFormatter.isProgramWarning(event) ? Color.RED : Color.YELLOW;
+            return List.of(time + " ".repeat(GAP) + console.colorize(color, text));
+        }
+        if (groups.size() > 1 && !EventFormatter.isNodeLevelEvent(event)) {
+            text = map.group(event.groupId()).name() + ": " + text;
+        }
+        Color color = event.kind().equals("leads")
+                ? Color.GREEN
+                : event.kind().equals("steps-down")
+                        ? Color.RED
+                        : EventFormatter.isNodeLevelEvent(event) ? Color.YELLOW : Color.PLAIN;
+        String name = map.nodeName(each.nodeId());
+        int column = nodeNames.indexOf(name);
+        if (!hasColumns || column < 0) {
+            return List.of(
+                    time + " ".repeat(GAP) + padToColumnWidth(name) + " ".repeat(GAP) + console.colorize(color, text));
+        }
+        String indent = " ".repeat(column * (width + GAP) + GAP);
+        List<String> lines = new ArrayList<>();
+        for (String part : TextWidth.wrap(text, width)) {
+            lines.add((lines.isEmpty() ? time : " ".repeat(TIME_WIDTH)) + indent + console.colorize(color, part));
+        }
+        return lines;
+    }
+
+    private String padToColumnWidth(String name) {
+        return name + " ".repeat(Math.max(0, width - name.length()));
+    }
+}

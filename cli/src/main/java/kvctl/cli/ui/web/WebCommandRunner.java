@@ -1,0 +1,104 @@
+package kvctl.cli.ui.web;
+
+import java.io.ByteArrayOutputStream;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.Map;
+import kvctl.cli.core.output.CapturedOutput;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.output.Json;
+import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.LineExecutor;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CommandTable;
+import kvctl.cli.core.syntax.Tokenizer;
+import kvctl.cli.ui.lesson.LessonCluster;
+import kvctl.cli.ui.lesson.ShellLessonCluster;
+import kvctl.text.UserException;
+
+/** Runs the commands that are clicked or typed in the web UI, using the same code path as the CLI. */
+final class WebCommandRunner {
+    private static final int MAX_OUTPUT_BYTES = 64 << 10;
+    private static final String TRUNCATION_NOTICE = "... (truncated; run the command in a terminal to see all of it)";
+
+    private final CommandRunner commands;
+    private final Settings settings;
+    private final Map<String, String> env;
+
+    /**
+     * Creates a runner for the commands of one cluster.
+     *
+     * @param settings the settings that select the cluster
+     */
+    WebCommandRunner(CommandRunner commands, Settings settings, Map<String, String> env) {
+        this.commands = commands;
+        this.settings = settings;
+        this.env = env;
+    }
+
+    /** Opens the cluster for a lesson, in a separate shell whose output is discarded. */
+    LessonCluster openLessonCluster() {
+        Shell shell = openShell(OutputStream.nullOutputStream(), OutputStream.nullOutputStream());
+        return new ShellLessonCluster(shell, commands.withShell(shell));
+    }
+
+    private Shell openShell(OutputStream out, OutputStream err) {
+        Shell shell = new Shell(Console.caught(out, err, env), settings);
+        shell.reserveStdin();
+        return shell;
+    }
+
+    /**
+     * Runs a command line and returns JSON with its exit code, its error output and, for a read command, its standard
+     * output. May be called from any thread.
+     */
+    String run(String text) {
+        CapturedOutput out = new CapturedOutput(MAX_OUTPUT_BYTES);
+        ByteArrayOutputStream err = new ByteArrayOutputStream();
+        boolean isReadCommand = false;
+        int code;
+        try (Shell shell = openShell(out, err)) {
+            try {
+                String[] args = parseCommandLine(text);
+                isReadCommand = CommandTable.lookup(args).effect() == CommandTable.Effect.READS;
+                code = commands.withShell(shell).run(args);
+            } catch (UserException e) {
+                code = shell.errors().report(e);
+            }
+        }
+        Json json = new Json().open('{').name("code").number(code);
+        if (isReadCommand) {
+            json.name("out").text(out.toString(StandardCharsets.UTF_8) + (out.isTruncated() ? TRUNCATION_NOTICE : ""));
+        }
+        return json.name("err")
+                .text(err.toString(StandardCharsets.UTF_8))
+                .close('}')
+                .toString();
+    }
+
+    private String[] parseCommandLine(String text) {
+        Tokenizer.Line line = Tokenizer.tokenize(text);
+        String[] args = LineExecutor.stripPastePrefix(line.args());
+        if (line.state() != Tokenizer.State.COMPLETE || line.pipe() != null) {
+            String problem =
+                    line.error() == null ? "The command is not complete: is a quote still open?" : line.error();
+            throw UserException.usage(line.pipe() == null ? problem : "Pipes work only in a terminal.", null);
+        }
+        if (args.length == 0) {
+            throw UserException.usage("Type a command, such as: put city Delhi", null);
+        }
+        if (args.length > 2 && args[0].equals("-c") && args[1].equals(settings.cluster())) {
+            // The web UI displays commands with this prefix, so accept it.
+            args = Arrays.copyOfRange(args, 2, args.length);
+        }
+        CommandTable.CommandInfo command = CommandTable.lookup(args);
+        if (command == null || !command.isAllowedInWebUi()) {
+            throw UserException.usage(
+                    "Here you can run put, get, kill, pause, cut, heal and the like; the rest in a terminal.",
+                    "in a terminal: kvctl " + text.strip());
+        }
+        return args;
+    }
+}

@@ -1,0 +1,122 @@
+package kvctl.cli.ui.web;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Map;
+import java.util.function.UnaryOperator;
+import kvctl.cli.core.monitor.ClusterPoller;
+import kvctl.cli.core.output.Json;
+import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Target;
+import kvctl.cli.ui.lesson.Lesson;
+import kvctl.cli.ui.lesson.WebLessonController;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.node.topology.TopologyException;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/**
+ * The web UI of one cluster. Combines the cluster monitor, the lessons and up to two HTTP servers: one with full
+ * control for the owner, on the loopback interface, and an optional read-only one for spectators, on an address that
+ * the owner chooses.
+ */
+final class WebUi implements AutoCloseable {
+    private final ClusterPoller cluster;
+    private final WebLessonController lessons;
+
+    /** Ends a running lesson when the JVM exits, so that Ctrl-C during a lesson also leaves the cluster healthy. */
+    private final Thread shutdownHook;
+
+    private WebUiServer ownerServer;
+    private WebUiServer spectatorServer;
+
+    /**
+     * Starts monitoring the cluster and serving the owner's web UI.
+     *
+     * @param settings the settings that select the cluster
+     * @param commandPrefix the start of a command line that targets this cluster, such as {@code kvctl -c demo}
+     * @param port the port to listen on, or 0 for any free port
+     * @throws UserException if the port cannot be bound
+     */
+    WebUi(CommandRunner commands, Settings settings, Map<String, String> env, String commandPrefix, int port) {
+        cluster = new ClusterPoller(() -> Target.resolve(env, settings));
+        cluster.viewers()
+                .publishRetained("prefix", new Json().text(commandPrefix).toString());
+        WebCommandRunner shell = new WebCommandRunner(commands, settings, env);
+        lessons = new WebLessonController(
+                ProgramHostDir.existsIn(cluster.dir()) ? Lesson.loadProgramLessons() : Lesson.loadStandardLessons(),
+                shell::openLessonCluster,
+                cluster.viewers()::publishRetained);
+        SequenceDiagramPager messages = new SequenceDiagramPager(cluster::dir);
+        shutdownHook = new Thread(lessons::endLesson, "kvctl-lesson-exit");
+        Runtime.getRuntime().addShutdownHook(shutdownHook);
+        try {
+            ownerServer = startServer(
+                    new InetSocketAddress("127.0.0.1", port),
+                    Map.of("run", shell::run, "lesson", lessons::handleRequest, "messages", messages::handleQuery));
+        } catch (IOException e) {
+            close();
+            String hint = "without --port, kvctl finds a free one";
+            throw new UserException(
+                    ExitCode.CONFIG, "Can't serve on port " + port + ": " + e.getMessage() + ".", hint, e);
+        }
+    }
+
+    private WebUiServer startServer(InetSocketAddress address, Map<String, UnaryOperator<String>> postHandlers)
+            throws IOException {
+        return new WebUiServer(address, cluster.viewers(), postHandlers, this::proxyHostNames);
+    }
+
+    private List<String> proxyHostNames() {
+        ClusterDir dir = cluster.dir();
+        try {
+            return dir == null ? List.of() : StoredTopology.read(dir).service().names();
+        } catch (TopologyException e) {
+            return List.of(); // An invalid topology is reported when the nodes are started.
+        }
+    }
+
+    WebUiServer ownerServer() {
+        return ownerServer;
+    }
+
+    /**
+     * Starts a read-only server for spectators on the given address, replacing any previous one.
+     *
+     * @return the URL for spectators
+     */
+    String shareReadOnly(InetSocketAddress address) {
+        if (spectatorServer != null) {
+            spectatorServer.close();
+            spectatorServer = null;
+        }
+        try {
+            spectatorServer = startServer(address, Map.of());
+            return spectatorServer.url();
+        } catch (IOException e) {
+            String hostAndPort = address.getHostString() + (address.getPort() == 0 ? "" : ":" + address.getPort());
+            throw new UserException(
+                    ExitCode.CONFIG,
+                    "Can't share the page at " + hostAndPort + ": " + e.getMessage() + ".",
+                    "name an address that this machine has in the room's network; hostname -I lists them",
+                    e);
+        }
+    }
+
+    @Override
+    public void close() {
+        lessons.endLesson();
+        Runtime.getRuntime().removeShutdownHook(shutdownHook);
+        if (ownerServer != null) {
+            ownerServer.close();
+        }
+        if (spectatorServer != null) {
+            spectatorServer.close();
+        }
+        cluster.close();
+    }
+}

@@ -1,0 +1,248 @@
+package kvctl.cli.ui.web;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.sun.net.httpserver.Headers;
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import kvctl.cli.core.monitor.WebUiBroadcaster;
+import kvctl.node.http.StaticAsset;
+
+/**
+ * The HTTP server of the web UI. Serves the static files, streams cluster updates as server-sent events and, unless it
+ * is read-only, executes the commands that the owner posts.
+ */
+final class WebUiServer implements AutoCloseable {
+    private static final int MAX_REQUEST_BODY_BYTES = 64 << 10;
+    private static final int MAX_OWNER_STREAMS = 32;
+    private static final int MAX_SPECTATOR_STREAMS = 300;
+    private static final long KEEPALIVE_INTERVAL_MS = 5_000;
+
+    private static final String CONTENT_SECURITY_POLICY =
+            "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:;"
+                    + " form-action 'none'; frame-ancestors 'none'; base-uri 'none'";
+
+    /**
+     * The static files specific to this UI; all others are shared visualization files, see {@link StaticAsset}. Files
+     * in a subdirectory are not bundled into the in-browser simulation.
+     */
+    private static final Set<String> UI_FILES = Set.of(
+            "picture.html",
+            "ui.js",
+            "feed.js",
+            "server.js",
+            "lesson.js",
+            "past.js",
+            "save.js",
+            "replay.js",
+            "programs/programs.js",
+            "programs/sequence.js",
+            "programs/programs.css");
+
+    private static final Predicate<String> ALL_ENTRIES = text -> true;
+
+    /**
+     * Selects the log entries whose contents spectators may see. Spectators are not allowed to read keys, so they see
+     * only entries that contain no key and entries written by lessons.
+     */
+    private static final Predicate<String> SPECTATOR_VISIBLE_ENTRIES = text ->
+            text.matches("no-op|members|map|time passes|(delete KEY|KEY\\+?=((?!, | if ).)*)( if KEY …| if v\\d+)?"
+                    .replace("KEY", "(lesson|\\{lesson}:lock)"));
+
+    private final HttpServer server;
+
+    /**
+     * Provides a thread for each open event stream, plus some for files and commands. Requests beyond the pool's limit
+     * are dropped (HAZARDS A1).
+     */
+    private final ExecutorService executor = new ThreadPoolExecutor(
+            0, 2 * MAX_SPECTATOR_STREAMS, 1, TimeUnit.MINUTES, new SynchronousQueue<>(), WebUiServer::newDaemonThread);
+
+    private final String host;
+    private final WebUiAccessGuard guard;
+    private final Semaphore streamPermits;
+    private final WebUiBroadcaster viewers;
+    private final Map<String, UnaryOperator<String>> postHandlers;
+
+    /**
+     * Binds the address and starts serving.
+     *
+     * @param address the address to listen on; port 0 selects any free port
+     * @param viewers the source of cluster updates, or null to serve the in-browser simulation, which needs no cluster
+     * @param postHandlers handlers by path, each mapping the body of a POST request to a JSON response; if empty, the
+     *     server is read-only
+     * @param proxyHostNames the host names of reverse proxies, see {@link WebUiAccessGuard}
+     * @throws IOException if the port cannot be bound
+     */
+    WebUiServer(
+            InetSocketAddress address,
+            WebUiBroadcaster viewers,
+            Map<String, UnaryOperator<String>> postHandlers,
+            Supplier<List<String>> proxyHostNames)
+            throws IOException {
+        this.viewers = viewers;
+        this.postHandlers = postHandlers;
+        host = address.getHostString();
+        guard = new WebUiAccessGuard(isReadOnly(), proxyHostNames);
+        streamPermits = new Semaphore(isReadOnly() ? MAX_SPECTATOR_STREAMS : MAX_OWNER_STREAMS);
+        // Set TCP_NODELAY: the ten small events per second must not be delayed.
+        System.setProperty("sun.net.httpserver.nodelay", "true");
+        System.setProperty("sun.net.httpserver.maxReqTime", "30"); // Time limit for receiving a request, in seconds.
+        server = HttpServer.create(address, 0);
+        server.setExecutor(executor);
+        server.createContext("/", this::handleRequest);
+        server.start();
+    }
+
+    /**
+     * Starts a server for the in-browser simulation, a single HTML file that contains both the UI and a simulated
+     * cluster.
+     */
+    static WebUiServer startForSimulation(InetSocketAddress address) throws IOException {
+        return new WebUiServer(address, null, Map.of(), List::of);
+    }
+
+    private static Thread newDaemonThread(Runnable body) {
+        Thread thread = new Thread(body, "kvctl-page");
+        thread.setDaemon(true);
+        return thread;
+    }
+
+    private boolean isReadOnly() {
+        return postHandlers.isEmpty();
+    }
+
+    /** Returns the URL to open in a browser, including the secret that grants access. */
+    String url() {
+        return "http://" + (host.contains(":") ? "[" + host + "]" : host) + ":" + port() + guard.secretPathPrefix();
+    }
+
+    int port() {
+        return server.getAddress().getPort();
+    }
+
+    private void handleRequest(HttpExchange exchange) throws IOException {
+        try (exchange) {
+            Headers headers = exchange.getResponseHeaders();
+            headers.set("Content-Security-Policy", CONTENT_SECURITY_POLICY);
+            headers.set("X-Content-Type-Options", "nosniff");
+            headers.set("Referrer-Policy", "no-referrer");
+            headers.set("Cache-Control", "no-store");
+            String rejectionReason = guard.rejectionReason(exchange);
+            String fullPath = exchange.getRequestURI().getPath();
+            if (rejectionReason != null) {
+                sendResponse(exchange, 403, "text/plain", rejectionReason.getBytes(UTF_8));
+            } else if (fullPath.length() < guard.secretPathPrefix().length()) {
+                headers.set("Location", guard.secretPathPrefix());
+                sendResponse(exchange, 302, "text/plain", new byte[0]);
+            } else {
+                routeRequest(
+                        exchange, fullPath.substring(guard.secretPathPrefix().length()));
+            }
+        }
+    }
+
+    private void routeRequest(HttpExchange exchange, String path) throws IOException {
+        String method = exchange.getRequestMethod();
+        StaticAsset file = method.equals("GET") ? findStaticFile(path) : null;
+        if (viewers == null) {
+            // The HTML file declares the rest of the policy.
+            exchange.getResponseHeaders().set("Content-Security-Policy", "frame-ancestors 'none'");
+            sendResponse(exchange, 200, "text/html", readResource("raft.html"));
+        } else if (path.equals("events") && method.equals("GET")) {
+            streamEvents(exchange);
+        } else if (postHandlers.containsKey(path) && method.equals("POST")) {
+            handlePost(exchange, postHandlers.get(path));
+        } else if (file != null) {
+            sendResponse(exchange, 200, file.contentType(), file.bytes());
+        } else {
+            sendResponse(exchange, 404, "text/plain", "There is no such page.".getBytes(UTF_8));
+        }
+    }
+
+    /**
+     * Returns the static file for a path, or null if there is none. A read-only server substitutes the display-only
+     * script {@code feed.js} for {@code ui.js}.
+     */
+    private StaticAsset findStaticFile(String path) throws IOException {
+        String name = path.isEmpty() ? "picture.html" : path.equals("ui.js") && isReadOnly() ? "feed.js" : path;
+        if (!UI_FILES.contains(name)) {
+            return StaticAsset.find(name);
+        }
+        String type = name.endsWith(".js") ? "text/javascript" : name.endsWith(".css") ? "text/css" : "text/html";
+        return new StaticAsset(type, readResource(name));
+    }
+
+    private static byte[] readResource(String name) throws IOException {
+        try (InputStream in = WebUiServer.class.getResourceAsStream(name)) {
+            return in.readAllBytes();
+        }
+    }
+
+    private static void sendResponse(HttpExchange exchange, int code, String type, byte[] body) throws IOException {
+        exchange.getResponseHeaders().set("Content-Type", type + "; charset=utf-8");
+        exchange.sendResponseHeaders(code, body.length == 0 ? -1 : body.length);
+        exchange.getResponseBody().write(body);
+    }
+
+    private static void handlePost(HttpExchange exchange, UnaryOperator<String> handler) throws IOException {
+        byte[] line = exchange.getRequestBody().readNBytes(MAX_REQUEST_BODY_BYTES + 1);
+        if (line.length > MAX_REQUEST_BODY_BYTES) {
+            sendResponse(exchange, 413, "text/plain", "A command line has at most 64 KiB here.".getBytes(UTF_8));
+            return;
+        }
+        sendResponse(
+                exchange,
+                200,
+                "application/json",
+                handler.apply(new String(line, UTF_8)).getBytes(UTF_8));
+    }
+
+    /**
+     * Streams server-sent events until the browser disconnects or falls behind. A browser that fell behind reconnects
+     * automatically.
+     */
+    private void streamEvents(HttpExchange exchange) throws IOException {
+        if (!streamPermits.tryAcquire()) {
+            sendResponse(exchange, 503, "text/plain", "Too many pages are open.".getBytes(UTF_8));
+            return;
+        }
+        WebUiBroadcaster.Viewer viewer = viewers.subscribe(isReadOnly() ? SPECTATOR_VISIBLE_ENTRIES : ALL_ENTRIES);
+        try {
+            exchange.getResponseHeaders().set("Content-Type", "text/event-stream; charset=utf-8");
+            exchange.sendResponseHeaders(200, 0);
+            OutputStream out = exchange.getResponseBody();
+            while (!viewer.hasOverflowed()) {
+                String next = viewer.pollEvent(KEEPALIVE_INTERVAL_MS);
+                out.write((next == null ? ":\n\n" : next).getBytes(UTF_8));
+                out.flush();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } finally {
+            viewers.unsubscribe(viewer);
+            streamPermits.release();
+        }
+    }
+
+    @Override
+    public void close() {
+        server.stop(0);
+        executor.shutdownNow();
+    }
+}

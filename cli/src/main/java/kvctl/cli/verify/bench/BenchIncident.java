@@ -1,0 +1,76 @@
+package kvctl.cli.verify.bench;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.function.IntPredicate;
+import kvctl.cli.verify.workload.Timeline;
+
+/**
+ * A fault, leader election or shard migration that happened during a benchmark.
+ *
+ * @param fromNs when the incident started; for an election or a migration, when the new leader or owner was first
+ *     observed
+ * @param toNs when the incident ended
+ * @param slowestWrite the slowest write to the affected shards that was in flight during the incident, or null if there
+ *     was none
+ */
+record BenchIncident(Kind kind, String text, long fromNs, long toNs, TimeSeries.RequestSample slowestWrite) {
+    /** The type of a cluster event during a benchmark. */
+    enum Kind {
+        /** A fault that was injected deliberately. */
+        FAULT,
+        ELECTION,
+        MOVE
+    }
+
+    /**
+     * The maximum delay between a change and its detection. Polling always lags slightly, and lags more while it waits
+     * for an unresponsive node.
+     */
+    private static final long MAX_DETECTION_DELAY_NS = 3_000_000_000L;
+
+    /** Returns the timeline's faults, elections and migrations up to the last response, in chronological order. */
+    static List<BenchIncident> fromTimeline(Timeline timeline, TimeSeries timeSeries) {
+        List<BenchIncident> incidents = new ArrayList<>();
+        for (Timeline.FaultInterval fault : timeline.faults()) {
+            TimeSeries.RequestSample slowestWrite =
+                    timeSeries.findSlowestWrite(shard -> true, fault.fromNs(), fault.toNs());
+            incidents.add(new BenchIncident(Kind.FAULT, fault.text(), fault.fromNs(), fault.toNs(), slowestWrite));
+        }
+        for (Timeline.Change election : timeline.elections()) {
+            Set<Integer> owned = new HashSet<>();
+            timeline.owners().stream()
+                    .filter(owner -> election.group().equals(owner.group()))
+                    .filter(owner -> owner.fromNs() <= election.fromNs() && owner.toNs() >= election.atNs())
+                    .forEach(owner -> owned.add(owner.shard()));
+            incidents.add(fromChange(Kind.ELECTION, election, owned::contains, timeSeries));
+        }
+        for (Timeline.Change move : timeline.migrations()) {
+            incidents.add(fromChange(Kind.MOVE, move, shard -> shard == move.shard(), timeSeries));
+        }
+        incidents.removeIf(incident -> incident.fromNs() - timeSeries.endNs() > 0);
+        incidents.sort(Comparator.comparingLong(BenchIncident::fromNs));
+        return incidents;
+    }
+
+    /**
+     * Creates the incident for an election or a migration. It is dated by the first write that the new leader or owner
+     * served, if there is one, because that proves the change even before polling detects it.
+     */
+    private static BenchIncident fromChange(
+            Kind kind, Timeline.Change change, IntPredicate shards, TimeSeries timeSeries) {
+        OptionalLong handoverNs = timeSeries.findLastHandover(
+                shards,
+                kind == Kind.ELECTION ? TimeSeries.RequestSample::node : TimeSeries.RequestSample::groupId,
+                change.fromNs() - MAX_DETECTION_DELAY_NS,
+                change.atNs());
+        long atNs = handoverNs.orElse(change.atNs());
+        TimeSeries.RequestSample slowestWrite =
+                timeSeries.findSlowestWrite(shards, handoverNs.orElse(change.fromNs()), atNs);
+        return new BenchIncident(kind, change.text(), atNs, atNs, slowestWrite);
+    }
+}

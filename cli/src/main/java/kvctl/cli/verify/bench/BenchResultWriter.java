@@ -1,0 +1,228 @@
+package kvctl.cli.verify.bench;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+import kvctl.cli.core.output.Column;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.output.HtmlText;
+import kvctl.cli.core.output.RowWriter;
+import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.verify.bench.Workload.OperationType;
+import kvctl.client.Reads;
+import kvctl.protocol.Ack;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.ShardMap;
+import kvctl.text.UserException;
+
+/**
+ * Prints benchmark results, either as human-readable tables or, in all other output formats, as one flat row with every
+ * metric and setting.
+ */
+final class BenchResultWriter {
+    private static final String OUTPUT_KIND = "bench";
+
+    private final Shell shell;
+    private final String read;
+    private final String ack;
+    private final List<Column> columns = new ArrayList<>();
+    private final List<Object> cells = new ArrayList<>();
+
+    /**
+     * Creates the writer. It validates the output format now, so that an error is reported before the benchmark runs.
+     *
+     * @param reads the read consistency level, or null for the topology's default
+     * @param ack when writes are acknowledged, or null for the topology's default
+     * @throws UserException a usage error, if the results cannot be written in the selected output format
+     */
+    BenchResultWriter(Shell shell, Reads reads, Ack ack) {
+        this.shell = shell;
+        this.read = Consistency.format(reads);
+        this.ack = Consistency.format(ack);
+        if (shell.settings().format() == Format.RAW) {
+            throw UserException.usage(
+                    "'" + OUTPUT_KIND + "' cannot be written as raw.", "choose table, json, ndjson, csv or tsv");
+        }
+    }
+
+    /**
+     * Prints the results of a benchmark run in the selected output format.
+     *
+     * @param map the cluster's shard map
+     * @param node the status of any one node, or null if no node responded
+     */
+    void write(BenchPlan plan, BenchResult result, ShardMap map, NodeStatus node) {
+        if (shell.isTableOutput()) {
+            printLatencyTable(result);
+            shell.console().println("");
+            addSummaryColumns(plan, result);
+        } else {
+            addMetricColumns(result);
+            addSettingColumns(plan);
+            addNewerColumns(plan, result);
+            addNumberColumn("nodes", map.nodes().size());
+            addNumberColumn("groups", map.dataGroups().size());
+            addColumn(Column.text("storage"), node == null ? null : node.store().lasts() ? "disk" : "memory");
+            addColumn(
+                    Column.text("version"), BenchResultWriter.class.getPackage().getImplementationVersion());
+        }
+        try (RowWriter rows = shell.openSingleRow(OUTPUT_KIND, columns.toArray(Column[]::new))) {
+            rows.writeRow(cells.toArray());
+        }
+    }
+
+    /** Returns short descriptions of the workload and the cluster for the HTML report. */
+    List<String> describeSettings(BenchPlan plan, ShardMap map, NodeStatus node) {
+        BenchPlan.Dataset dataset = plan.dataset();
+        Workload workload = plan.workload();
+        List<String> descriptions = new ArrayList<>();
+        if (plan.fill()) {
+            descriptions.add("every key stored once");
+        } else if (workload.ycsb() != null) {
+            descriptions.add("YCSB " + workload.ycsb());
+        } else {
+            descriptions.add(workload.readPercent() + " % reads, " + (100 - workload.readPercent()) + " % writes");
+        }
+        descriptions.add(
+                plan.isOpenLoop()
+                        ? HtmlText.formatCount(plan.rate(), "request") + " per second, measured from the planned moment"
+                        : HtmlText.formatCount(plan.clients(), "client"));
+        descriptions.add(keyCountCell(plan) + " keys that begin with " + dataset.prefix() + ", values of "
+                + HtmlText.formatCount(dataset.valueBytes(), "byte"));
+        if (read != null) {
+            descriptions.add("reads: " + read);
+        }
+        if (ack != null) {
+            descriptions.add("writes acknowledged by the " + ack);
+        }
+        descriptions.add(HtmlText.formatCount(map.nodes().size(), "node") + ", "
+                + HtmlText.formatCount(map.dataGroups().size(), "group"));
+        if (node != null) {
+            descriptions.add(node.store().lasts() ? "data on disk" : "data in memory");
+        }
+        return descriptions;
+    }
+
+    private void printLatencyTable(BenchResult result) {
+        try (RowWriter rows = shell.openRows(
+                OUTPUT_KIND,
+                Column.text("op"),
+                Column.number("ops"),
+                Column.number("ops_per_s").withHeading("OPS/S"),
+                Column.number("p50_us"),
+                Column.number("p90_us"),
+                Column.number("p99_us"),
+                Column.number("p999_us").withHeading("P99.9 US"),
+                Column.number("max_us"))) {
+            result.ops().forEach((op, latency) -> printLatencyRow(rows, op.label() + "s", result, latency));
+            printLatencyRow(rows, "all", result, result.all());
+        }
+    }
+
+    private static void printLatencyRow(
+            RowWriter rows, String op, BenchResult result, BenchResult.LatencySummary latency) {
+        if (latency.count() > 0) {
+            rows.writeRow(
+                    op,
+                    latency.count(),
+                    result.ratePerSecond(latency.count()),
+                    latency.p50Us(),
+                    latency.p90Us(),
+                    latency.p99Us(),
+                    latency.p999Us(),
+                    latency.maxUs());
+        }
+    }
+
+    /** Adds the columns of the summary table that is printed below the latency table. */
+    private void addSummaryColumns(BenchPlan plan, BenchResult result) {
+        addNumberColumn("errors", result.errors());
+        addNumberColumn("unknown", result.unknown());
+        addNumberColumn("not_found", result.notFound());
+        if (plan.isOpenLoop()) {
+            addNumberColumn("unsent", result.unsent());
+        }
+        addColumn(Column.durationMs("longest_gap_ms", "LONGEST GAP"), result.longestGapMs());
+        addColumn(Column.durationMs("duration_ms", "DURATION"), result.durationNs() / 1_000_000);
+        if (plan.isOpenLoop()) {
+            addNumberColumn("rate", plan.rate());
+        }
+        addNumberColumn("clients", plan.clients());
+        addNumberColumn("connections", plan.connections());
+        addColumn(Column.number("keys"), keyCountCell(plan));
+    }
+
+    private static Object keyCountCell(BenchPlan plan) {
+        return plan.dataset().keys() == BenchPlan.Dataset.RANDOM_KEYS
+                ? "random"
+                : (Object) plan.dataset().keys();
+    }
+
+    private void addMetricColumns(BenchResult result) {
+        addNumberColumn("ops", result.all().count());
+        addNumberColumn("ops_per_s", result.ratePerSecond(result.all().count()));
+        addNumberColumn("reads", result.ops().get(OperationType.READ).count());
+        addNumberColumn("writes", result.ops().get(OperationType.WRITE).count());
+        addNumberColumn("not_found", result.notFound());
+        addNumberColumn("errors", result.errors());
+        addNumberColumn("unknown", result.unknown());
+        addLatencyColumns("", result.all());
+        addLatencyColumns("read_", result.ops().get(OperationType.READ));
+        addLatencyColumns("write_", result.ops().get(OperationType.WRITE));
+        addNumberColumn("longest_gap_ms", result.longestGapMs());
+        addNumberColumn("duration_ms", result.durationNs() / 1_000_000);
+    }
+
+    private void addSettingColumns(BenchPlan plan) {
+        BenchPlan.Dataset dataset = plan.dataset();
+        addNumberColumn("warmup_ms", plan.warmupMs());
+        addNumberColumn("clients", plan.clients());
+        addNumberColumn("connections", plan.connections());
+        addNumberColumn("read_percent", plan.workload().readPercent());
+        addColumn(Column.number("keys"), keyCountCell(plan));
+        addNumberColumn("key_bytes", dataset.keyBytes());
+        addNumberColumn("value_bytes", dataset.valueBytes());
+        addNumberColumn("seed", dataset.seed());
+        addColumn(Column.text("prefix"), dataset.prefix());
+        String shards = dataset.shards().stream().map(String::valueOf).collect(Collectors.joining(","));
+        addColumn(Column.text("shards"), shards.isEmpty() ? null : shards);
+        addColumn(Column.flag("fill"), plan.fill());
+        addColumn(Column.text("read"), read);
+        addColumn(Column.text("ack"), ack);
+    }
+
+    /**
+     * Adds the columns that were introduced in later releases. They follow the original columns, so that scripts can
+     * rely on the positions of those.
+     */
+    private void addNewerColumns(BenchPlan plan, BenchResult result) {
+        for (OperationType op : List.of(OperationType.SCAN, OperationType.RMW)) {
+            addNumberColumn(op.label() + "s", result.ops().get(op).count());
+            addLatencyColumns(op.label() + "_", result.ops().get(op));
+        }
+        addNumberColumn("unsent", result.unsent());
+        addNumberColumn("rate", plan.isOpenLoop() ? plan.rate() : null);
+        addColumn(Column.text("ycsb"), plan.workload().ycsb());
+        addColumn(
+                Column.text("dist"),
+                plan.fill() ? null : plan.workload().distribution().label());
+    }
+
+    private void addLatencyColumns(String prefix, BenchResult.LatencySummary latency) {
+        addNumberColumn(prefix + "p50_us", latency.p50Us());
+        addNumberColumn(prefix + "p90_us", latency.p90Us());
+        addNumberColumn(prefix + "p99_us", latency.p99Us());
+        addNumberColumn(prefix + "p999_us", latency.p999Us());
+        addNumberColumn(prefix + "max_us", latency.maxUs());
+    }
+
+    private void addNumberColumn(String name, Number value) {
+        addColumn(Column.number(name), value);
+    }
+
+    private void addColumn(Column column, Object cell) {
+        columns.add(column);
+        cells.add(cell);
+    }
+}

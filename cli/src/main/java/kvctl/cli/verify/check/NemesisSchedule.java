@@ -1,0 +1,286 @@
+package kvctl.cli.verify.check;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import kvctl.text.UserException;
+
+/**
+ * A fault injection schedule, generated in advance from a random seed. Faults are injected one at a time, and each is
+ * followed by a quiet period in which the cluster must recover. Instances are immutable.
+ *
+ * @param faults the scheduled faults in chronological order
+ */
+record NemesisSchedule(List<ScheduledFault> faults) {
+    /**
+     * The maximum fraction of the interval between faults for which a fault is active. The remainder is recovery time.
+     */
+    private static final double MAX_ACTIVE_FRACTION = 0.6;
+
+    private static final double MIN_ACTIVE_FRACTION = 0.25;
+
+    /** The types of fault that a nemesis can inject. */
+    enum FaultType {
+        KILL,
+        PAUSE,
+        PARTITION,
+        ISOLATE,
+        ONE_WAY,
+        DELAY,
+        DROP,
+        DUPLICATE,
+        REORDER,
+        CLOG,
+        DISK,
+        CLOCK,
+        MOVE;
+
+        String optionName() {
+            return name().toLowerCase(Locale.ROOT).replace('_', '-');
+        }
+
+        private boolean matchesName(String name) {
+            return switch (name) {
+                case "all" -> true;
+                case "cut" -> this == PARTITION || this == ISOLATE || this == ONE_WAY;
+                default -> optionName().equals(name);
+            };
+        }
+    }
+
+    /**
+     * One fault in the schedule, with the commands that inject and remove it.
+     *
+     * @param atMs when the fault is injected, relative to the start of the schedule
+     * @param command the kvctl command that injects the fault
+     * @param healAtMs when the fault is removed
+     * @param healCommand the kvctl command that removes the fault, or null if the fault ends on its own
+     */
+    record ScheduledFault(FaultType kind, long atMs, String command, long healAtMs, String healCommand) {}
+
+    /**
+     * The nodes, groups and shards that faults can target.
+     *
+     * @param nodes the node names
+     * @param groups the names of the groups that own shards
+     */
+    record ClusterLayout(List<String> nodes, List<String> groups, int shards) {}
+
+    /** Supplies the names of the fault types for tab completion. */
+    static final class FaultTypeCandidates implements Iterable<String> {
+        @Override
+        public Iterator<String> iterator() {
+            return Stream.concat(Stream.of(FaultType.values()).map(FaultType::optionName), Stream.of("cut", "all"))
+                    .iterator();
+        }
+    }
+
+    /**
+     * Parses a comma-separated list of fault types, such as {@code kill,pause,one-way}. {@code all} stands for every
+     * type, and {@code cut} for the types that cut network links.
+     *
+     * @throws UserException if a name is not a fault type
+     */
+    static List<FaultType> parseFaultTypes(String names) {
+        List<FaultType> kinds = new ArrayList<>();
+        for (String name : names.split(",")) {
+            List<FaultType> found = List.of(FaultType.values()).stream()
+                    .filter(kind -> kind.matchesName(name.trim()))
+                    .toList();
+            if (found.isEmpty()) {
+                String known = List.of(FaultType.values()).stream()
+                        .map(FaultType::optionName)
+                        .collect(Collectors.joining(", "));
+                throw UserException.usage(
+                        "There is no fault '" + name.trim() + "'.",
+                        "faults: " + known + "; cut means partition, isolate and one-way; or all");
+            }
+            kinds.addAll(found);
+        }
+        return kinds.stream().distinct().toList();
+    }
+
+    /**
+     * Parses a list of fault types for a cluster that runs an external program. Such a cluster has no shards, and kvctl
+     * cannot manipulate its disks or clocks, so those faults are excluded.
+     *
+     * @param hasStreams whether the program's links carry raw byte streams, which rules out faults that act on
+     *     individual messages
+     */
+    static List<FaultType> parseFaultTypesForProgram(String names, boolean hasStreams) {
+        List<FaultType> messageFaults =
+                hasStreams ? List.of(FaultType.DROP, FaultType.DUPLICATE, FaultType.REORDER) : List.of();
+        List<FaultType> unsupported = new ArrayList<>(List.of(FaultType.DISK, FaultType.CLOCK, FaultType.MOVE));
+        unsupported.addAll(messageFaults);
+        for (FaultType kind : unsupported) {
+            if (Stream.of(names.split(",")).anyMatch(name -> name.trim().equals(kind.optionName()))) {
+                String needs = messageFaults.contains(kind)
+                        ? "messages, and the links of this cluster carry streams of bytes."
+                        : "kvctl's own nodes, and this cluster runs a program.";
+                throw UserException.usage(
+                        "The fault '" + kind.optionName() + "' needs " + needs,
+                        "--nemesis all makes every fault that is possible here");
+            }
+        }
+        return parseFaultTypes(names).stream()
+                .filter(kind -> !unsupported.contains(kind))
+                .toList();
+    }
+
+    /**
+     * Generates a random fault schedule.
+     *
+     * @param durationMs the maximum length of the schedule
+     * @param intervalMs the time from the start of one fault to the start of the next
+     * @param keepQuorum whether every group must keep a majority of nodes that can reach each other
+     */
+    static NemesisSchedule generate(
+            long seed,
+            List<FaultType> kinds,
+            ClusterLayout layout,
+            long durationMs,
+            long intervalMs,
+            boolean keepQuorum) {
+        RandomGenerator random = new SplittableRandom(seed);
+        List<ScheduledFault> faults = new ArrayList<>();
+        List<FaultType> deck = new ArrayList<>();
+        for (long startMs = 0; startMs + intervalMs <= durationMs; startMs += intervalMs) {
+            if (deck.isEmpty()) { // Dealing from a shuffled deck makes all fault types equally frequent.
+                deck.addAll(kinds);
+                Collections.shuffle(deck, new Random(random.nextLong()));
+            }
+            FaultType kind = deck.remove(deck.size() - 1);
+            long at = startMs + (long) (intervalMs * 0.1 * random.nextDouble());
+            long activeMs = (long) (intervalMs
+                    * (MIN_ACTIVE_FRACTION + (MAX_ACTIVE_FRACTION - MIN_ACTIVE_FRACTION) * random.nextDouble()));
+            String command = randomFaultCommand(kind, layout, keepQuorum, random);
+            faults.add(new ScheduledFault(kind, at, command, at + activeMs, healCommandFor(command)));
+        }
+        return new NemesisSchedule(faults);
+    }
+
+    /**
+     * Returns a variant of this schedule that stresses leader election, where first Raft implementations tend to have
+     * bugs. Two out of three partitions isolate the leader, and then isolate its successor just as the first leader
+     * rejoins, so that a longer but older log competes for votes. Every third partition splits the cluster into two
+     * sides of several nodes, if there are enough nodes.
+     */
+    NemesisSchedule withElectionStress(ClusterLayout layout, long intervalMs, long seed) {
+        RandomGenerator random = new SplittableRandom(~seed);
+        List<ScheduledFault> stressed = new ArrayList<>();
+        int cuts = 0;
+        for (ScheduledFault each : faults) {
+            boolean isCut = each.kind == FaultType.PARTITION || each.kind == FaultType.ISOLATE;
+            if (isCut && cuts++ % 3 < 2) {
+                long endMs = Math.min(
+                        each.healAtMs + (long) (intervalMs * MIN_ACTIVE_FRACTION),
+                        (each.atMs / intervalMs + 1) * intervalMs);
+                int first = random.nextInt(layout.nodes().size());
+                stressed.add(cutOffLeader(each.kind, layout, first, each.atMs, each.healAtMs));
+                stressed.add(cutOffLeader(each.kind, layout, first + 1, each.healAtMs, endMs));
+            } else if (each.kind == FaultType.PARTITION
+                    && layout.nodes().size() > 4
+                    && layout.nodes().size() % 2 == 1) {
+                String halves = "partition halves --seed " + random.nextInt(1000);
+                stressed.add(new ScheduledFault(each.kind, each.atMs, halves, each.healAtMs, each.healCommand));
+            } else {
+                stressed.add(each);
+            }
+        }
+        return new NemesisSchedule(stressed);
+    }
+
+    /**
+     * Creates a fault that cuts off the leader, or the node at {@code nodeIndex} if the program does not report its
+     * leader.
+     */
+    private static ScheduledFault cutOffLeader(
+            FaultType kind, ClusterLayout layout, int nodeIndex, long atMs, long healAtMs) {
+        String node = layout.groups().isEmpty()
+                ? layout.nodes().get(nodeIndex % layout.nodes().size())
+                : "leader(" + layout.groups().get(0) + ")";
+        return new ScheduledFault(
+                kind, atMs, kind.optionName() + " " + node, healAtMs, healCommandFor(kind.optionName()));
+    }
+
+    /** Returns the command that undoes the given fault command, or null if the fault ends on its own. */
+    static String healCommandFor(String command) {
+        return switch (command.split(" ", 2)[0]) {
+            case "kill" -> "start all --wait 0";
+            case "pause" -> "resume all";
+            case "move" -> null;
+            default -> "heal";
+        };
+    }
+
+    private static String randomFaultCommand(
+            FaultType kind, ClusterLayout layout, boolean keepQuorum, RandomGenerator random) {
+        String node = randomTarget(layout, random);
+        return switch (kind) {
+            case KILL -> "kill " + (!keepQuorum && random.nextInt(4) == 0 ? "all" : node);
+            case PAUSE -> "pause " + (!keepQuorum && random.nextInt(4) == 0 ? "all" : node);
+            case PARTITION ->
+                "partition " + (keepQuorum ? pickRandom(layout, random) : "halves --seed " + random.nextInt(1000));
+            case ISOLATE -> "isolate " + node;
+            case ONE_WAY -> random.nextBoolean() ? "cut " + node + ">all" : "cut all>" + node;
+            case DELAY -> "delay all " + (5 + random.nextInt(60)) + "ms --jitter 5ms --seed " + random.nextInt(1000);
+            case DROP -> "drop all " + (2 + random.nextInt(19)) + "% --seed " + random.nextInt(1000);
+            case DUPLICATE -> "duplicate all " + (5 + random.nextInt(46)) + "% --seed " + random.nextInt(1000);
+            case REORDER -> "reorder all " + (5 + random.nextInt(26)) + "% --seed " + random.nextInt(1000);
+            case CLOG -> "clog " + node + ">all";
+            case DISK -> "disk " + node + " slow " + (5 + random.nextInt(96)) + "ms";
+            case CLOCK -> "clock " + node + " " + randomClockFault(random);
+            case MOVE -> "move " + random.nextInt(layout.shards()) + " " + pickRandom(layout.groups(), random);
+        };
+    }
+
+    private static String randomClockFault(RandomGenerator random) {
+        return switch (random.nextInt(3)) {
+            case 0 -> "+" + (1 + random.nextInt(3600)) + "s";
+            case 1 -> "back " + (1 + random.nextInt(3600)) + "s";
+            default -> "rate " + (random.nextBoolean() ? "0.5" : "2");
+        };
+    }
+
+    /**
+     * Picks the target of a fault: either a node name or a {@code leader(group)} expression, which is resolved when the
+     * command runs.
+     */
+    private static String randomTarget(ClusterLayout layout, RandomGenerator random) {
+        return random.nextBoolean() && !layout.groups().isEmpty()
+                ? "leader(" + pickRandom(layout.groups(), random) + ")"
+                : pickRandom(layout, random);
+    }
+
+    private static String pickRandom(ClusterLayout layout, RandomGenerator random) {
+        return pickRandom(layout.nodes(), random);
+    }
+
+    private static String pickRandom(List<String> names, RandomGenerator random) {
+        return names.get(random.nextInt(names.size()));
+    }
+
+    /** Returns the schedule as a kvctl script of fault commands with {@code sleep} commands between them. */
+    List<String> toScript() {
+        List<String> lines = new ArrayList<>();
+        long nowMs = 0;
+        for (ScheduledFault fault : faults) {
+            lines.add("sleep " + (fault.atMs() - nowMs) + "ms");
+            lines.add(fault.command());
+            nowMs = fault.atMs();
+            if (fault.healCommand() != null) {
+                lines.add("sleep " + (fault.healAtMs() - nowMs) + "ms");
+                lines.add(fault.healCommand());
+                nowMs = fault.healAtMs();
+            }
+        }
+        return lines;
+    }
+}

@@ -1,0 +1,103 @@
+package kvctl.cli.verify.harness;
+
+import java.util.List;
+import kvctl.check.History;
+import kvctl.check.MinimumLoad;
+import kvctl.check.Recorder;
+import kvctl.check.Verdict;
+import kvctl.cli.verify.workload.CheckWorkload;
+import kvctl.cli.verify.workload.HistoryChecker;
+import kvctl.client.KvClient;
+
+/**
+ * A workload in which all clients perform random operations of all kinds on a shared set of keys. It uses the same load
+ * generator as {@code kvctl check}.
+ */
+public final class RandomKeyWorkload implements CaseWorkload {
+    private static final long DRAIN_TIMEOUT_MS = 30_000;
+
+    /**
+     * The minimum average number of responses per client for the check to be meaningful. On a slow machine, the
+     * workload keeps running until it reaches this number.
+     */
+    private static final int MIN_RESPONSES_PER_CLIENT = 5;
+
+    private static final long MIN_RESPONSES_TIMEOUT_MS = 60_000;
+
+    private final TestContext context;
+    private final List<KvClient> connections;
+    private final CheckWorkload.Options options;
+    private final Recorder recorder;
+    private CheckWorkload currentLoad;
+    private long previousResponses;
+    private int rounds;
+
+    /**
+     * Creates a workload on random keys without starting it.
+     *
+     * @param options the base options, from which each start derives its own seed and key prefix
+     */
+    public RandomKeyWorkload(TestContext context, List<KvClient> connections, CheckWorkload.Options options) {
+        this.context = context;
+        this.connections = connections;
+        this.options = options;
+        this.recorder = new Recorder(context::nowNs);
+    }
+
+    @Override
+    public void start() {
+        CheckWorkload.Options roundOptions = new CheckWorkload.Options(
+                options.clients(),
+                options.keys(),
+                options.seed() + rounds,
+                options.thinkMs(),
+                options.prefix() + rounds++ + "-");
+        currentLoad = CheckWorkload.start(recorder, connections, roundOptions, context.cluster());
+        context.onCaseEnd(currentLoad::stop);
+    }
+
+    @Override
+    public void stop() {
+        context.awaitCondition(
+                () -> responseCount() >= minResponses(), context.lenientTimeoutMs(MIN_RESPONSES_TIMEOUT_MS));
+        currentLoad.stop();
+        context.expect(
+                context.awaitCondition(this::isIdle, context.lenientTimeoutMs(DRAIN_TIMEOUT_MS)),
+                "all requests of the load to end",
+                "some are still waiting");
+        previousResponses += currentLoad.successCount();
+        currentLoad = null;
+    }
+
+    private long minResponses() {
+        return (long) MIN_RESPONSES_PER_CLIENT * options.clients();
+    }
+
+    private boolean isIdle() {
+        try {
+            return currentLoad.await(0);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
+    }
+
+    @Override
+    public long responseCount() {
+        return previousResponses + (currentLoad == null ? 0 : currentLoad.successCount());
+    }
+
+    @Override
+    public void checkHistory() {
+        context.expect(
+                previousResponses >= minResponses(),
+                "at least " + minResponses() + " answered requests",
+                previousResponses + " of them");
+        History history = recorder.history();
+        Verdict verdict = HistoryChecker.check(history, new MinimumLoad(1, 1, 0, List.of(), 0));
+        context.recordMetric("operations", history.operations().size());
+        context.expect(verdict.kind() != Verdict.Kind.UNKNOWN, "a history that can be judged", verdict.reason());
+        context.assertSafety(verdict.kind() == Verdict.Kind.OK, "a linearizable history", verdict.toString());
+        context.logStep("%d operations, linearizable", history.operations().size());
+    }
+}

@@ -1,0 +1,141 @@
+package kvctl.cli.verify.harness;
+
+import java.util.List;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.protocol.Change;
+import kvctl.protocol.Configuration;
+import kvctl.protocol.Response;
+import kvctl.text.Durations;
+
+/**
+ * Gives test cases access to the shard controller, to query and change the shard configuration. Requests are retried
+ * until the controller accepts them.
+ */
+public final class ShardControllerFixture {
+    private static final long CHANGE_TIMEOUT_MS = 180_000;
+    private static final long RETRY_BACKOFF_MS = 15;
+
+    private final TestContext context;
+
+    ShardControllerFixture(TestContext context) {
+        this.context = context;
+    }
+
+    private KvClient client() {
+        return context.client();
+    }
+
+    /**
+     * Fetches the shard configuration with the given number from the controller, or the latest one if {@code number} is
+     * 0.
+     */
+    public Configuration configuration(long number) {
+        return query(number).configuration();
+    }
+
+    /**
+     * Queries the controller for a configuration and retries after retryable errors. The timeout is generous, because
+     * no test case limits how long the controller may be without a leader.
+     */
+    private Response.ConfigurationReply query(long number) {
+        long deadlineNs = context.nowNs() + context.lenientTimeoutMs(CHANGE_TIMEOUT_MS) * 1_000_000;
+        while (true) {
+            context.throwIfStopRequested();
+            try {
+                return context.awaitResponse(client().configurationAsync(number), "query");
+            } catch (KvException e) {
+                context.expect(
+                        e.code().retryable() && context.nowNs() < deadlineNs,
+                        "an answer from the controller",
+                        e.getMessage());
+                context.sleep(RETRY_BACKOFF_MS);
+            }
+        }
+    }
+
+    /** Returns the number of shards that are still migrating. */
+    public int pendingMigrationCount() {
+        return query(0).movesLeft();
+    }
+
+    Configuration joinGroup(String group, List<String> nodes) {
+        List<Integer> ids = nodes.stream().map(context::nodeId).toList();
+        return applyAndLog(
+                "join " + group + " " + GroupFixture.joinNames(nodes),
+                new Change.Join(List.of(new Change.NewGroup(group, ids, 1))));
+    }
+
+    Configuration leaveGroups(String... groups) {
+        return applyAndLog("leave " + String.join(" ", groups), new Change.Leave(List.of(groups)));
+    }
+
+    public Configuration moveShard(int shardId, String group) {
+        return applyAndLog("move " + shardId + " " + group, new Change.Move(shardId, group));
+    }
+
+    /**
+     * Applies a configuration change with retries and logs it as a step. Shards may still be migrating when this method
+     * returns.
+     */
+    Configuration applyAndLog(String description, Change change) {
+        Configuration updated = applyChange(description, change);
+        context.logStep("%s: configuration %d", description, updated.number());
+        return updated;
+    }
+
+    /**
+     * Applies a configuration change, retrying until the controller accepts it. Unlike {@link #applyAndLog}, this
+     * method does not log a step.
+     */
+    public Configuration applyChange(String description, Change change) {
+        long deadlineNs = context.nowNs() + context.lenientTimeoutMs(CHANGE_TIMEOUT_MS) * 1_000_000;
+        while (true) {
+            context.throwIfStopRequested();
+            try {
+                return context.awaitResponse(client().reconfigureAsync(change, 0, false), description)
+                        .after();
+            } catch (KvException e) {
+                Configuration current = configuration(0);
+                if (isChangeApplied(current, change)) {
+                    // The change may have been applied even though the leader crashed before it responded.
+                    return current;
+                }
+                context.expect(
+                        e.code().retryable() && context.nowNs() < deadlineNs,
+                        "'" + description + "' to succeed",
+                        e.getMessage());
+                context.sleep(RETRY_BACKOFF_MS);
+            }
+        }
+    }
+
+    private static boolean isChangeApplied(Configuration current, Change change) {
+        if (change instanceof Change.Join join) {
+            return join.groups().stream().allMatch(group -> current.group(group.name()) != null);
+        } else if (change instanceof Change.Leave leave) {
+            return leave.groups().stream().allMatch(group -> current.group(group) == null);
+        }
+        Change.Move move = (Change.Move) change;
+        Configuration.Group target = current.group(move.group());
+        return target != null && current.shardGroups()[move.shardId()] == target.groupId();
+    }
+
+    /** Waits until all shard migrations have finished, and records the waiting time as a metric. */
+    public void awaitAndTimeMigrations() {
+        long startNs = context.nowNs();
+        awaitMigrations();
+        context.recordDuration("moves", context.msSince(startNs));
+    }
+
+    /** Waits until all shard migrations have finished. */
+    void awaitMigrations() {
+        long startNs = context.nowNs();
+        boolean finished =
+                context.awaitCondition(() -> pendingMigrationCount() == 0, context.lenientTimeoutMs(CHANGE_TIMEOUT_MS));
+        context.expect(
+                finished,
+                "all shards to arrive",
+                "some are still moving after " + Durations.format(context.msSince(startNs)));
+    }
+}

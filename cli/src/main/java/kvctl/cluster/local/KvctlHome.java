@@ -1,0 +1,96 @@
+package kvctl.cluster.local;
+
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Map;
+
+/** Locates and creates the directory in which kvctl stores its state on this machine. */
+public final class KvctlHome {
+    private static final String ROOT_USER = "root";
+
+    private KvctlHome() {}
+
+    /**
+     * Returns kvctl's state directory: {@code $KVCTL_HOME} if set, otherwise {@code $XDG_STATE_HOME/kvctl}, otherwise
+     * {@code ~/.local/state/kvctl}. The directory may not exist.
+     */
+    public static Path resolve(Map<String, String> env) {
+        String home = env.getOrDefault("KVCTL_HOME", "");
+        if (!home.isEmpty()) {
+            return Path.of(home).toAbsolutePath();
+        }
+        String state = env.getOrDefault("XDG_STATE_HOME", "");
+        return state.isEmpty()
+                ? userHome(env).resolve(Path.of(".local", "state", "kvctl"))
+                : Path.of(state).toAbsolutePath().resolve("kvctl");
+    }
+
+    /**
+     * Returns the user's home directory. {@code $HOME}, which the shell uses, takes precedence over Java's
+     * {@code user.home}, which comes from the system's user database. A user without an entry there gets the root
+     * directory, as is conventional in containers, so that the result does not depend on the working directory.
+     */
+    public static Path userHome(Map<String, String> env) {
+        String home = env.getOrDefault("HOME", "");
+        String javaUserHome = System.getProperty("user.home");
+        return Path.of(!home.isEmpty() ? home : javaUserHome.equals("?") ? "/" : javaUserHome)
+                .toAbsolutePath();
+    }
+
+    /**
+     * Returns a hint on how to fix a file system error in the state directory {@code home}, or null if the error is
+     * unrelated to that directory or there is no useful hint.
+     */
+    public static String hintForError(Path home, IOException error) {
+        if (!(error instanceof FileSystemException fileError) || fileError.getFile() == null) {
+            return null;
+        }
+        Path file = Path.of(fileError.getFile());
+        if (!file.startsWith(home) && !home.startsWith(file)) {
+            return null;
+        }
+        String ownershipHint = error instanceof AccessDeniedException ? chownHint(home, file) : null;
+        return ownershipHint == null ? "KVCTL_HOME=FOLDER keeps clusters and history elsewhere" : ownershipHint;
+    }
+
+    /**
+     * Returns a hint with a {@code chown} command if the denied path passes through a root-owned entry inside another
+     * user's directory, as left by running kvctl with {@code sudo}. Returns null otherwise.
+     */
+    private static String chownHint(Path home, Path denied) {
+        String user = ROOT_USER;
+        Path current = denied.getRoot();
+        try {
+            for (Path name : denied) {
+                current = current.resolve(name);
+                String owner = Files.getOwner(current).getName();
+                if (owner.equals(ROOT_USER) && !user.equals(ROOT_USER)) {
+                    Path chownTarget = current.startsWith(home) ? home : current;
+                    return current + " belongs to root; to give it back: sudo chown -R " + user + " "
+                            + chownTarget.toString().replaceAll("[^\\w/.,:@%+=-]", "\\\\$0");
+                }
+                user = owner;
+            }
+        } catch (IOException | UnsupportedOperationException e) {
+            return null;
+        }
+        return null;
+    }
+
+    /** Creates the directory and any missing parents with access for the current user only (mode 0700). */
+    public static void createPrivateDirectory(Path dir) throws IOException {
+        if (Files.isDirectory(dir)) {
+            return;
+        }
+        if (dir.getFileSystem().supportedFileAttributeViews().contains("posix")) {
+            Files.createDirectories(
+                    dir, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        } else {
+            Files.createDirectories(dir);
+        }
+    }
+}

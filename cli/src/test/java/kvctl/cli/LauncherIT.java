@@ -1,0 +1,421 @@
+package kvctl.cli;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static kvctl.cli.BuildArtifacts.COMMAND;
+import static kvctl.cli.BuildArtifacts.JAR;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.jar.Attributes;
+import java.util.jar.JarFile;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Tests the build artifacts as real processes: the {@code kvctl} launcher, the same file run with {@code java -jar},
+ * and the contents of the jar.
+ */
+final class LauncherIT {
+    private static final String JAVA =
+            Path.of(System.getProperty("java.home"), "bin", "java").toString();
+
+    /**
+     * Packages that a one-shot command must not load, because loading any of them exceeds the command's startup time
+     * budget.
+     */
+    private static final List<String> SLOW_LOADING_PACKAGES = List.of(
+            "io.netty.",
+            "com.fasterxml.",
+            "org.yaml.",
+            "org.jline.",
+            "org.slf4j.",
+            "ch.qos.logback.",
+            "jetbrains.",
+            "kotlin.",
+            "kvctl.raft.",
+            "kvctl.storage.");
+
+    @TempDir
+    Path home;
+
+    @Test
+    void launcherIsDirectlyExecutable() throws Exception {
+        ProcessResult result = run(Map.of("KVCTL_JAVA", JAVA), COMMAND.toString(), "--version");
+        assertThat(result.err).isEmpty();
+        assertThat(result.out).startsWith("kvctl 0.");
+        assertThat(result.code).isZero();
+    }
+
+    @Test
+    void launcherAlsoRunsWithJavaJar() throws Exception {
+        ProcessResult result = run(Map.of(), JAVA, "-jar", COMMAND.toString(), "--version");
+        assertThat(result.err).isEmpty();
+        assertThat(result.out).startsWith("kvctl 0.");
+    }
+
+    @Test
+    void dataCommandsLoadClassesFromCdsArchive() throws Exception {
+        Map<String, String> verbose = Map.of("KVCTL_JAVA", JAVA, "KVCTL_JAVA_OPTS", "-Xlog:class+load");
+        ProcessResult result = run(verbose, COMMAND.toString(), "get", "a");
+        assertThat(result.out).contains("kvctl.cli.Main source: shared objects file");
+        assertThat(result.out.lines().filter(line -> line.contains("source: file:")))
+                .as("classes that had to be read from the jar")
+                .isEmpty();
+    }
+
+    @Test
+    void mismatchedCdsArchiveIsSilentlyIgnored() throws Exception {
+        Path jar = Path.of("/").relativize(COMMAND.toAbsolutePath());
+        Path archives = Files.createDirectories(home.resolve("kvctl").resolve(jar));
+        String version = System.getProperty("java.version");
+        for (String name : List.of("data-", "command-")) {
+            Files.writeString(archives.resolve(name + version + ".jsa"), "of another jar");
+        }
+        Map<String, String> env = Map.of("KVCTL_JAVA", JAVA, "XDG_CACHE_HOME", home.toString());
+        ProcessResult get = run(env, COMMAND.toString(), "get", "a");
+        assertThat(get.out).isEmpty();
+        assertThat(get.err).startsWith("No cluster is running here.");
+        assertThat(run(env, COMMAND.toString(), "--version").out).startsWith("kvctl 0.");
+    }
+
+    @Test
+    void oversizedValueOnStandardInputIsRejected() throws Exception {
+        for (String put : List.of("head -c 5000000 /dev/zero | %s put a -", "%s put a - </dev/zero")) {
+            ProcessResult result = run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", put.formatted(COMMAND));
+            assertThat(result.err).isEqualTo("Standard input is larger than the limit for a value, 4 MiB.\n");
+            assertThat(result.code).isEqualTo(2);
+        }
+        // A value within the size limit is read in full, and only then does the command fail because no cluster is
+        // running.
+        ProcessResult fits = run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", "echo hi | " + COMMAND + " put a -");
+        assertThat(fits.err).startsWith("No cluster is running here.");
+        assertThat(fits.code).isEqualTo(4);
+    }
+
+    /**
+     * Starts kvctl without a locale, as cron does, with non-ASCII characters in the directory name, the file name and
+     * the file's contents.
+     */
+    @Test
+    void nonAsciiFileNamesWorkWithoutLocale() throws Exception {
+        Path directory = Files.createDirectories(home.resolve("M\u00fcller"));
+        Files.writeString(directory.resolve("gr\u00fc\u00df.kv"), "echo gr\u00fcn\n");
+        for (String locale : List.of("A=", "LANG=C", "LC_CTYPE=POSIX", "LC_ALL=C")) {
+            String command =
+                    "cd M*; exec env -i HOME=\"$PWD\" KVCTL_HOME=\"$PWD\"/h PATH=/usr/bin:/bin SHELL=/bin/sh KVCTL_JAVA="
+                            + JAVA + " XDG_CACHE_HOME=\"$XDG_CACHE_HOME\" " + locale + " " + COMMAND.toAbsolutePath();
+            ProcessResult script = run(Map.of(), "sh", "-c", "cd '" + home + "'; " + command + " -f *.kv");
+            assertThat(script.err).as(locale).isEmpty();
+            assertThat(script.out).isEqualTo("gr\u00fcn\n");
+            ProcessResult option =
+                    run(Map.of(), "sh", "-c", "cd '" + home + "'; " + command + " put a --from-file *.kv");
+            assertThat(option.err).as(locale).startsWith("No cluster is running here.");
+        }
+    }
+
+    /**
+     * Covers non-ASCII characters in the path of a file argument, of the home directory and of the working directory.
+     */
+    @Test
+    void javaJarWithoutLocaleSuggestsSettingLang() throws Exception {
+        Path directory = Files.createDirectories(home.resolve("M\u00fcller"));
+        Files.writeString(directory.resolve("x"), "echo a\n");
+        String inHome = "cd '" + home + "'; ";
+        String java = "env -i PATH=/usr/bin:/bin HOME=";
+        String jar = " " + JAVA + " -jar " + JAR.toAbsolutePath();
+        for (String line : List.of(
+                java + "/tmp" + jar + " put a --from-file M*/x",
+                java + "/tmp" + jar + " -f M*/x",
+                java + "$(echo M*)" + jar + " get a",
+                "cd M*; " + java + "/tmp" + jar + " -f x")) {
+            ProcessResult result = run(Map.of(), "sh", "-c", inHome + line);
+            assertThat(result.err).as(line).contains("set LANG=C.UTF-8").doesNotContain("Internal", "interface");
+            assertThat(result.err.lines()).hasSize(line.startsWith("cd") ? 2 : 1);
+        }
+    }
+
+    /**
+     * The launcher must guard closed standard streams. Otherwise the first files that the JVM opens would reuse their
+     * file descriptors.
+     */
+    @Test
+    void closedStandardStreamsCauseIoErrors() throws Exception {
+        Map<String, String> env = Map.of("KVCTL_JAVA", JAVA);
+        for (String args : List.of("put now -", "", "-f -", "import - --dry-run")) {
+            ProcessResult result = run(env, "sh", "-c", "exec " + COMMAND + " " + args + " <&-");
+            assertThat(result.err).as(args).startsWith("Cannot read ").contains("Bad file descriptor");
+            assertThat(result.code).isEqualTo(2);
+        }
+        ProcessResult noStdout = run(env, "sh", "-c", "exec " + COMMAND + " version >&-");
+        assertThat(noStdout.err).startsWith("Cannot write the output: Bad file descriptor");
+        assertThat(noStdout.code).isEqualTo(13);
+        ProcessResult noStderr = run(env, "sh", "-c", "exec " + COMMAND + " -e 'echo a' -e nonsense 2>&-");
+        assertThat(noStderr.out).isEqualTo("a\n");
+        assertThat(noStderr.code).isEqualTo(2);
+        ProcessResult noStreams = run(env, "sh", "-c", "exec " + COMMAND + " -e 'echo a' <&- >&- 2>&-");
+        assertThat(noStreams.code).isEqualTo(13);
+    }
+
+    /** The launcher must detect a deleted working directory, because the JVM would crash with a stack trace. */
+    @Test
+    void deletedWorkingDirectoryIsReportedOrReenteredIfRecreated() throws Exception {
+        String directory = "'" + home.toRealPath().resolve("checkout") + "'";
+        String enterAndDelete = "mkdir " + directory + "; cd " + directory + "; rmdir " + directory + "; ";
+        ProcessResult deleted = run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", enterAndDelete + COMMAND + " version");
+        assertThat(deleted.err)
+                .endsWith("kvctl: the folder " + directory.replace("'", "") + " is gone; cd to another one\n");
+        String recreate = "mkdir " + directory + "; echo echo found >" + directory + "/x.kv; ";
+        assertThat(run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", enterAndDelete + recreate + COMMAND + " -f x.kv").out)
+                .isEqualTo("found\n");
+    }
+
+    /**
+     * Simulates a working directory inside another user's inaccessible home directory. When the test runs as root, the
+     * path remains accessible.
+     */
+    @Test
+    void runsInWorkingDirectoryWithInaccessibleParent() throws Exception {
+        Path parent = home.toRealPath().resolve("above");
+        Files.createDirectories(parent.resolve("project"));
+        String commandLine = "cd '" + parent + "/project'; chmod 0 '" + parent + "'; " + COMMAND
+                + " -e 'echo a'; chmod 700 '" + parent + "'";
+        assertThat(run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", commandLine).out).isEqualTo("a\n");
+    }
+
+    @Test
+    void launcherWorksThroughSymlinkOnPath() throws Exception {
+        Files.createSymbolicLink(home.resolve("kv-link"), COMMAND);
+        String path = home + ":" + System.getenv("PATH");
+        ProcessResult result = run(Map.of("KVCTL_JAVA", JAVA, "PATH", path), "sh", "-c", "kv-link --version");
+        assertThat(result.out).startsWith("kvctl 0.");
+    }
+
+    @Test
+    void missingOrOutdatedJavaPrintsOneLineError() throws Exception {
+        ProcessResult missing = run(Map.of("KVCTL_JAVA", "/nowhere/java"), COMMAND.toString(), "--version");
+        assertThat(missing.code).isEqualTo(127);
+        assertThat(missing.err.lines()).singleElement().asString().contains("/nowhere/java", "unset it");
+
+        Path old = createFakeJdk("11.0.2");
+        ProcessResult tooOld = run(Map.of("KVCTL_JAVA", old.toString()), COMMAND.toString(), "--version");
+        assertThat(tooOld.code).isEqualTo(127);
+        assertThat(tooOld.err.lines()).singleElement().asString().contains("Java 11", "17 or newer");
+    }
+
+    @Test
+    void outdatedJavaHomeIsSkipped() throws Exception {
+        Path old = createFakeJdk("1.8.0_402").getParent().getParent();
+        String path = Path.of(JAVA).getParent() + ":" + System.getenv("PATH");
+        ProcessResult result = run(Map.of("JAVA_HOME", old.toString(), "PATH", path), COMMAND.toString(), "--version");
+        assertThat(result.out).startsWith("kvctl 0.");
+    }
+
+    @Test
+    void writeFailureIsDistinguishedFromBrokenPipe() throws Exception {
+        Map<String, String> env = Map.of("KVCTL_JAVA", JAVA);
+        ProcessResult full = run(env, "sh", "-c", COMMAND + " help >/dev/full; echo $?");
+        assertThat(full.out).isEqualTo("13\n");
+        assertThat(full.err).startsWith("Cannot write the output: ");
+        ProcessResult brokenPipe = run(env, "sh", "-c", pipeToClosedReader("help"));
+        assertThat(brokenPipe.err).isEqualTo("0\n");
+        ProcessResult more = run(env, "sh", "-c", pipeToClosedReader("-e help -e version"));
+        assertThat(more.err)
+                .startsWith("-e#2:1:1: The program that reads the output has ended")
+                .endsWith("\n13\n");
+    }
+
+    /**
+     * Returns a shell command line that pipes kvctl into a reader which closes the pipe before kvctl starts. The exit
+     * code of kvctl is written to standard error.
+     */
+    private String pipeToClosedReader(String args) {
+        String marker = "'" + home.resolve("left") + "'";
+        return "rm -f " + marker + "; { until [ -e " + marker + " ]; do sleep 0.02; done; " + COMMAND + " " + args
+                + "; echo $? >&2; } | { exec <&-; : >" + marker + "; }";
+    }
+
+    @Test
+    void launcherPassesArgumentsUnchanged() throws Exception {
+        String specialChars = "a b  *\"'$HOME\\n";
+        ProcessResult result =
+                run(Map.of("KVCTL_JAVA", createFakeJavaThatPrintsArgs()), COMMAND.toString(), "put", specialChars, "");
+        assertThat(result.out)
+                .contains("<kvctl.cli.Main>")
+                .endsWith("<put>\n<" + specialChars + ">\n<>\n")
+                .contains("<-Dkvctl.tty=>");
+    }
+
+    /**
+     * The JVM fails to start if its options select two garbage collectors, or an initial heap size larger than the
+     * maximum.
+     */
+    @Test
+    void globalJvmOptionsDoNotPreventStartup() throws Exception {
+        String options = "-Xms512m -Xmx2g -XX:+Use%sGC -XX:SoftMaxHeapSize=1g -Dcompany=*";
+        for (String name : List.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")) {
+            Map<String, String> env = Map.of("KVCTL_JAVA", JAVA, name, options.formatted("Parallel"));
+            ProcessResult result = run(env, COMMAND.toString(), "version");
+            assertThat(result.out).as(result.err).startsWith("kvctl 0.");
+            assertThat(result.err).endsWith("Picked up " + name + ": -Dcompany=*\n");
+        }
+        Map<String, String> kvctlOptions = Map.of("KVCTL_JAVA", JAVA, "KVCTL_JAVA_OPTS", options.formatted("Z"));
+        assertThat(run(kvctlOptions, COMMAND.toString(), "version").out)
+                .as("those for kvctl alone win")
+                .startsWith("kvctl 0.");
+    }
+
+    @Test
+    void nodesRunWithFullJitAndNoHeapLimit() throws Exception {
+        Map<String, String> fake = Map.of("KVCTL_JAVA", createFakeJavaThatPrintsArgs());
+        assertThat(run(fake, COMMAND.toString(), "get", "k").out).contains("TieredStopAtLevel=1");
+        assertThat(run(fake, COMMAND.toString(), "node", "run", "n1").out).doesNotContain("TieredStopAtLevel", "-Xmx");
+    }
+
+    @Test
+    void oneShotCommandsLoadNoSlowLibraries() throws Exception {
+        for (List<String> command : List.of(List.of("--version"), List.of("get", "k"), List.of("put", "k", "v"))) {
+            Path loaded = home.resolve("loaded");
+            List<String> line = Stream.concat(
+                            Stream.of(JAVA, "-Xlog:class+load:file=" + loaded, "-jar", JAR.toString()),
+                            command.stream())
+                    .toList();
+            run(Map.of(), line.toArray(String[]::new));
+            try (Stream<String> lines = Files.lines(loaded)) {
+                assertThat(lines.map(LauncherIT::parseLoadedClassName).filter(LauncherIT::isInSlowLoadingPackage))
+                        .as("heavy classes loaded by %s", command)
+                        .isEmpty();
+            }
+        }
+    }
+
+    @Test
+    void jarHasRequiredEntriesAndNoConflictingOnes() throws IOException {
+        try (JarFile jar = new JarFile(JAR.toFile())) {
+            List<String> names = jar.stream().map(each -> each.getName()).toList();
+            assertThat(names).doesNotHaveDuplicates();
+            assertThat(names)
+                    .contains(
+                            "META-INF/jline/providers/jni",
+                            "META-INF/services/jetbrains.exodus.io.DataReaderWriterProvider",
+                            "META-INF/services/org.slf4j.spi.SLF4JServiceProvider",
+                            "org/jline/jansi/Ansi.class",
+                            "META-INF/LICENSE");
+            assertThat(names)
+                    .noneMatch(each -> each.endsWith("module-info.class")
+                            || each.matches("META-INF/[^/]*\\.(SF|RSA|DSA)")
+                            || each.startsWith("org/jline/terminal/impl/ffm/"));
+            Attributes manifest = jar.getManifest().getMainAttributes();
+            assertThat(manifest.getValue("Multi-Release")).isEqualTo("true");
+            assertThat(manifest.getValue("Add-Opens")).isEqualTo("java.base/sun.nio.ch");
+            assertThat(manifest.getValue("Enable-Native-Access")).isEqualTo("ALL-UNNAMED");
+        }
+    }
+
+    private static String parseLoadedClassName(String logLine) {
+        int name = logLine.lastIndexOf("] ") + 2;
+        int end = logLine.indexOf(' ', name);
+        return end < 0 ? logLine.substring(name) : logLine.substring(name, end);
+    }
+
+    private static boolean isInSlowLoadingPackage(String className) {
+        return SLOW_LOADING_PACKAGES.stream().anyMatch(className::startsWith);
+    }
+
+    private Path createFakeJdk(String version) throws IOException {
+        Path jdk = Files.createDirectories(home.resolve("jdk-" + version));
+        Files.writeString(jdk.resolve("release"), "IMPLEMENTOR=\"x\"\nJAVA_VERSION=\"" + version + "\"\n");
+        return writeExecutableScript(Files.createDirectories(jdk.resolve("bin")).resolve("java"), "exit 99");
+    }
+
+    private String createFakeJavaThatPrintsArgs() throws IOException {
+        Path java = createFakeJdk("21.0.1");
+        return writeExecutableScript(java, "for each in \"$@\"; do printf '<%s>\\n' \"$each\"; done")
+                .toString();
+    }
+
+    private static Path writeExecutableScript(Path file, String text) throws IOException {
+        Files.writeString(file, "#!/bin/sh\n" + text + "\n");
+        assertThat(file.toFile().setExecutable(true)).isTrue();
+        return file;
+    }
+
+    private ProcessResult run(Map<String, String> env, String... command) throws IOException, InterruptedException {
+        Path out = home.resolve("out");
+        Path err = home.resolve("err");
+        ProcessBuilder builder = new ProcessBuilder(command)
+                .redirectInput(Path.of("/dev/null").toFile())
+                .redirectOutput(out.toFile())
+                .redirectError(err.toFile());
+        builder.environment().keySet().removeIf(each -> each.startsWith("KVCTL_") || each.equals("JAVA_HOME"));
+        builder.environment().put("KVCTL_HOME", home.resolve("state").toString());
+        builder.environment().put("XDG_CACHE_HOME", BuildArtifacts.cdsCacheDir().toString());
+        builder.environment().putAll(env);
+        Process process = builder.start();
+        try {
+            assertThat(process.waitFor(120, SECONDS)).as("ends in time").isTrue();
+        } finally {
+            process.destroyForcibly();
+        }
+        return new ProcessResult(process.exitValue(), Files.readString(out, UTF_8), Files.readString(err, UTF_8));
+    }
+
+    private record ProcessResult(int code, String out, String err) {}
+
+    /**
+     * On macOS, {@code /usr/bin/java} is a stub that starts whichever JVM it finds or prompts the user to install one.
+     * Querying its version would take as long as the command itself.
+     */
+    @Test
+    void launcherDoesNotInvokeMacOsJavaStub() throws Exception {
+        Path invokedMarker = home.resolve("asked");
+        Path bin = Files.createDirectories(home.resolve("usr/bin"));
+        writeExecutableScript(bin.resolve("java"), "echo >>'" + invokedMarker + "'\nexec '" + JAVA + "' \"$@\"");
+        Path library = Files.createDirectories(home.resolve("Library/Java/JavaVirtualMachines/x/Contents"));
+        Files.createSymbolicLink(
+                library.resolve("Home"), Path.of(JAVA).getParent().getParent());
+        Map<String, String> env = Map.of("PATH", bin + ":" + System.getenv("PATH"), "HOME", home.toString());
+        assertThat(run(env, COMMAND.toString(), "--version").out).startsWith("kvctl 0.");
+        assertThat(invokedMarker).doesNotExist();
+    }
+
+    @Test
+    void runningOnWindowsSuggestsWsl() throws Exception {
+        ProcessResult result = run(Map.of(), JAVA, "-Dos.name=Windows 11", "-jar", JAR.toString(), "--version");
+        assertThat(result.err).isEqualTo("kvctl runs on Linux and macOS; on Windows run it in WSL 2.\n");
+        assertThat(result.code).isEqualTo(8);
+    }
+
+    /**
+     * On macOS, {@code /usr/bin/javac} is a stub that delegates to the compiler in {@code JAVA_HOME}, which is the stub
+     * itself if {@code JAVA_HOME} is {@code /usr}.
+     */
+    @Test
+    void installScriptIgnoresMacOsJavacStub() throws Exception {
+        Path bin = Files.createDirectories(home.resolve("bin"));
+        String printJavaHome = "printf '%s' \"$JAVA_HOME\"; exit 7";
+        writeExecutableScript(bin.resolve("uname"), "echo Darwin");
+        writeExecutableScript(bin.resolve("mvn"), printJavaHome);
+        writeExecutableScript(bin.resolve("tmux"), "");
+        writeExecutableScript(bin.resolve("zsh"), "");
+        writeExecutableScript(bin.resolve("chromium"), "");
+        Path newest = createFakeJdkWithCompiler("26.0.1");
+        Path expected = createFakeJdkWithCompiler("21.0.2");
+        String path = bin + ":" + expected.resolve("bin") + ":/usr/bin:/bin";
+        for (String javaHome : List.of("/usr", newest.toString())) {
+            ProcessResult result = run(Map.of("PATH", path, "JAVA_HOME", javaHome), "../install.sh", "--test");
+            assertThat(result.out).as(result.err).isEqualTo(expected.toString());
+        }
+    }
+
+    private Path createFakeJdkWithCompiler(String version) throws IOException {
+        Path jdk = createFakeJdk(version).getParent().getParent();
+        writeExecutableScript(jdk.resolve("bin/javac"), "echo javac " + version);
+        return jdk;
+    }
+}

@@ -1,0 +1,89 @@
+package kvctl.cli.command.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.IntStream;
+import kvctl.cli.FakeNode;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.ShardMap;
+import org.junit.jupiter.api.Test;
+
+/** Tests how {@code backup --from} chooses the source node for each Raft group. */
+final class BackupCommandTest {
+    /**
+     * Creates a cluster view with one node per array. Each array holds the node's applied index, followed by its roles
+     * in groups 1, 2 and so on. A node without roles is down.
+     */
+    private static ClusterView createClusterView(Object[]... nodeStates) {
+        List<ShardMap.Node> mapNodes = new ArrayList<>();
+        List<ClusterView.Node> nodes = new ArrayList<>();
+        for (int id = 1; id <= nodeStates.length; id++) {
+            mapNodes.add(new ShardMap.Node(id, "n" + id, "127.0.0.1", 7100 + id));
+            List<NodeStatus.Replica> replicas = new ArrayList<>();
+            for (int group = 1; group < nodeStates[id - 1].length; group++) {
+                int applied = (int) nodeStates[id - 1][0];
+                replicas.add(new NodeStatus.Replica(
+                        group,
+                        "g" + group,
+                        (String) nodeStates[id - 1][group],
+                        3,
+                        0,
+                        9,
+                        applied,
+                        9,
+                        1,
+                        5,
+                        2,
+                        List.of()));
+            }
+            var status = new NodeStatus(id, "n" + id, 40, 1, 1, 1, 1, FakeNode.STORE_STATUS, replicas, List.of());
+            nodes.add(
+                    replicas.isEmpty()
+                            ? new ClusterView.Node(
+                                    mapNodes.get(id - 1), null, KvClient.failure(new IOException("refused")))
+                            : new ClusterView.Node(mapNodes.get(id - 1), status, null));
+        }
+        List<ShardMap.Group> groups = IntStream.rangeClosed(1, 3)
+                .mapToObj(id -> new ShardMap.Group(id, "g" + id, List.of(1, 2, 3), 0))
+                .toList();
+        return new ClusterView(
+                new ShardMap(1, 1, "id", new int[] {1}, new int[1], groups, mapNodes, ShardMap.Steering.FREE), nodes);
+    }
+
+    private static Object[] nodeState(Object... appliedAndRoles) {
+        return appliedAndRoles;
+    }
+
+    @Test
+    void fromNodeIsUsedOnlyForLeaderlessOrDivergedGroups() {
+        ClusterView view = createClusterView(
+                nodeState(9, "leader", "leader", "wiped"),
+                nodeState(7, "follower", "diverged", "candidate"),
+                nodeState(8, "follower", "follower", "candidate"));
+        assertThat(BackupCommand.selectSourceNodes(view, List.of(2)))
+                .containsOnlyKeys(2, 3)
+                .containsValue(2);
+        assertThat(BackupCommand.selectSourceNodes(view, List.of(2, 3)))
+                .as("the one that has more")
+                .containsEntry(3, 3)
+                .containsEntry(2, 2)
+                .hasSize(2);
+        assertThat(BackupCommand.selectSourceNodes(view, List.of(1)))
+                .as("has nothing that is lost")
+                .isEmpty();
+    }
+
+    @Test
+    void backupFailsIfFromNodeIsUnreachable() {
+        ClusterView view = createClusterView(nodeState(9, "leader", "leader", "leader"), nodeState(0));
+        assertThatThrownBy(() -> BackupCommand.selectSourceNodes(view, List.of(2)))
+                .isInstanceOf(KvException.class);
+    }
+}

@@ -1,0 +1,147 @@
+package kvctl.cli.command.data;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import kvctl.cli.FakeNodeTestBase;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Tests {@code get}, {@code delete} and {@code keys} with one key, several keys and a prefix, on a terminal and in
+ * pipes.
+ */
+final class KeyCommandsTest extends FakeNodeTestBase {
+
+    @Test
+    void keysCommandPrintsOneKeyPerLine() {
+        for (String key : List.of("user:2", "user:1", "C:\\new", "other", "two words")) {
+            kv.run("put", key, "x");
+        }
+        assertOutput(0, "C:\\new\nother\ntwo words\nuser:1\nuser:2\n", "keys");
+        assertOutput(0, "user:1\nuser:2\n", "keys", "user:");
+        assertOutput(0, "user:1\0user:2\0", "keys", "user:", "-0");
+        assertOutput(0, "", "keys", "nothing");
+        assertOutput(0, "{\"schema\":\"kvctl/keys/1\",\"rows\":[{\"key\":\"other\"}]}\n", "keys", "o", "-o", "json");
+        kv.run("put", "user:\n1", "x");
+        assertThat(kv.run("keys", "user:")).isEqualTo(13);
+        assertThat(kv.out()).isEqualTo("user:1\nuser:2\n");
+        assertThat(kv.err()).startsWith("1 key with a line feed left out.\nhint: -0 ");
+        kv.simulateTerminal();
+        assertOutput(0, "user:\\x0a1\nuser:1\nuser:2\n", "keys", "user:");
+    }
+
+    @Test
+    void getOfSeveralKeysPrintsAllValuesAndReportsMissingKeys() {
+        kv.run("put", "a", "1");
+        kv.run("put", "b", "2\n");
+        kv.run("put", "e", "");
+        assertOutput(0, "1\n2\n\n1\n", "get", "a", "b", "e", "a");
+        assertOutput(0, "12\n", "get", "a", "b", "-o", "raw");
+        assertThat(kv.run("get", "a", "missing", "b")).isEqualTo(3);
+        assertThat(kv.out()).isEqualTo("1\n\n2\n");
+        assertThat(kv.err()).startsWith("Key 'missing' not found");
+        assertThat(kv.run("get", "a", "missing", "-o", "ndjson")).isEqualTo(3);
+        assertThat(kv.out()).contains("{\"schema\":\"kvctl/get/1\",\"key\":\"missing\",\"value\":null,\"version\":0,");
+        assertError(2, "A key cannot be empty.", "get", "a", "");
+        kv.simulateTerminal();
+        assertThat(kv.run("get", "a", "missing", "b")).isEqualTo(3);
+        assertThat(kv.out()).isEqualTo("1\n2\n");
+    }
+
+    @Test
+    void deleteAcceptsSeveralKeys() {
+        for (String key : List.of("a", "b", "c")) {
+            kv.run("put", key, "x");
+        }
+        assertOutput(0, "", "delete", "a", "b", "missing");
+        assertOutput(0, "c\n", "keys");
+        assertThat(kv.run("delete", "c", "missing", "--must-exist")).isEqualTo(3);
+        assertThat(kv.err()).startsWith("Key 'missing' not found");
+        assertOutput(0, "", "keys");
+        assertOutput(0, "deleted\tmissing\n0\t2\n", "delete", "a", "b", "-o", "tsv");
+        kv.simulateTerminal();
+        assertThat(kv.run("delete", "a", "b")).isZero();
+        assertThat(kv.err()).isEqualTo("0 keys deleted, 2 not found.\n");
+    }
+
+    @Test
+    void deleteByPrefixAsksForConfirmationOnTerminal() {
+        for (int i = 0; i < 1200; i++) {
+            kv.run("put", "user:" + i, "x");
+        }
+        kv.run("put", "other", "x");
+        kv.simulateTerminal();
+        kv.setInput("no\n");
+        assertThat(kv.run("delete", "--prefix", "user:")).isEqualTo(9);
+        assertThat(kv.err())
+                .startsWith(
+                        "Delete 1,200 keys that begin with 'user:'? Type yes to continue:\nNot confirmed: nothing ");
+        kv.setInput("yes\n");
+        assertThat(kv.run("delete", "--prefix", "user:")).isZero();
+        assertThat(kv.err()).endsWith("\n1,200 keys deleted.\n");
+        kv.simulatePipes();
+        assertOutput(0, "other\n", "keys");
+        assertThat(kv.run("delete", "--prefix", "o")).isZero();
+        assertThat(kv.err()).isEqualTo("1 key deleted.\n");
+        assertOutput(0, "", "-q", "delete", "--prefix", "o");
+        assertError(3, "There are no keys that begin with 'o'.", "delete", "--prefix", "o", "--must-exist");
+        assertError(2, "An empty prefix would match every key.", "delete", "--prefix", "");
+        assertError(2, "--prefix takes one prefix, not 2.", "delete", "--prefix", "a", "b");
+        assertError(
+                2, "--prefix takes no value: leave out '=o', or put a space in place of '='.", "delete", "--prefix=o");
+    }
+
+    @Test
+    void clusterAddressMayBeAnHttpUrl() {
+        kv.run("put", "a", "1");
+        String address = kv.env.remove("KVCTL_CLUSTER");
+        for (String each :
+                List.of("http://" + address, "http://" + address + "/", " " + address + ", http://" + address)) {
+            assertOutput(0, "1", "-c", each, "get", "a");
+        }
+        assertError(2, "Endpoint '127.0.0.1' is not host:port.", "-c", "http://127.0.0.1", "get", "a");
+    }
+
+    @Test
+    void keyThatLooksLikeAnOptionGetsDoubleDashHint() {
+        assertError(
+                2,
+                "Unknown option '-5'. A key or value that begins with - goes after --: kvctl put -- -5 'a b'",
+                "put",
+                "-5",
+                "a b");
+        assertError(
+                2,
+                "Unknown option '-5'. A key or value that begins with - goes after --: kvctl put --ack leader -- -5 5",
+                "put",
+                "-5",
+                "5",
+                "--ack",
+                "leader");
+        assertError(
+                2,
+                "Unknown option '-1'. A key or value that begins with - goes after --: kvctl put -- KEY VALUE",
+                "put",
+                "-1",
+                "v".repeat(300));
+        for (String key : List.of("-foo", "-count", "-old")) {
+            // The parser recognizes a short option at the start of some of these keys.
+            assertThat(kv.run("get", key)).isEqualTo(2);
+            assertThat(kv.err()).contains("goes after --: kvctl get -- " + key + "\n");
+        }
+        assertOutput(0, "", "put", "--", "-5", "5");
+        assertOutput(0, "5", "get", "--", "-5");
+    }
+
+    @Test
+    void valueThatLooksLikeAnOptionGetsDoubleDashHint() {
+        assertError(
+                2,
+                "Unknown option '-5'. A key or value that begins with - goes after --: kvctl put k -- -5",
+                "put",
+                "k",
+                "-5");
+        assertOutput(0, "", "put", "k", "--", "-5");
+        assertOutput(0, "-5", "get", "k");
+    }
+}

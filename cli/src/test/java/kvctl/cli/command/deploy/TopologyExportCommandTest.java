@@ -1,0 +1,140 @@
+package kvctl.cli.command.deploy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import kvctl.cli.FakeNode;
+import kvctl.cli.TestConsole;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.NodeRun;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.node.topology.Topology;
+import kvctl.text.ExitCode;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * Tests {@code topology export}, including that it exports a cluster's current nodes and groups rather than its initial
+ * ones.
+ */
+class TopologyExportCommandTest {
+    private static final String LOCAL_TOPOLOGY_FILE = "../examples/three-nodes.yaml";
+
+    @TempDir
+    private Path home;
+
+    private final TestConsole kv = new TestConsole();
+    private int exportCount;
+
+    @BeforeEach
+    void setUpHome() {
+        kv.env.put("KVCTL_HOME", home.toString());
+    }
+
+    private Topology exportForSystemd(String... extraArgs) {
+        Path out = home.resolve("out-" + ++exportCount);
+        List<String> args = new ArrayList<>(List.of("topology", "export", "--format", "systemd"));
+        args.addAll(List.of("--out", out.toString()));
+        args.addAll(List.of(extraArgs));
+        assertThat(kv.run(args.toArray(String[]::new))).as(kv.err()).isZero();
+        return Topology.read(out.resolve("topology.yaml"));
+    }
+
+    @Test
+    void exportReflectsAddedAndRemovedNodesAndGroups() throws Exception {
+        try (FakeNode node = new FakeNode()) {
+            node.enableSharding();
+            int port = Integer.parseInt(node.address().split(":")[1]);
+            Topology initial = Topology.parse("t", """
+                    cluster: fake
+                    shards: 4
+                    nodes: { solo: { port: %d }, gone: { port: 1 } }
+                    groups: { g1: [solo, gone] }
+                    """.formatted(port));
+            Topology current = initial.removing(2).adding(3, "n3", "127.0.0.1", 2);
+            ClusterDir dir = ClusterDir.of(home, "fake");
+            StoredTopology.write(dir, current);
+            dir.write(StoredTopology.toEndpoints(current, 1));
+
+            Topology stopped = exportForSystemd("--hosts", "solo=db1,n3=db3");
+            assertThat(kv.err()).contains("Cluster 'fake' does not respond, so the files contain its original groups");
+            assertThat(stopped.nodes()).extracting(Topology.Node::name).containsExactly("solo", "n3");
+            assertThat(stopped.nodes()).noneMatch(Topology.Node::added);
+            assertThat(stopped.groups()).containsExactly(new Topology.Group(1, "g1", List.of(1, 2)));
+
+            dir.write("solo", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
+            Topology running = exportForSystemd("--hosts", "solo=db1,n2=db2");
+            assertThat(kv.err()).doesNotContain("does not respond");
+            assertThat(running.nodes()).extracting(Topology.Node::name).containsExactly("solo", "n2");
+            assertThat(running.groups())
+                    .containsExactly(new Topology.Group(1, "g1", List.of(1)), new Topology.Group(2, "g2", List.of(1)));
+        }
+    }
+
+    @Test
+    void topologyFileIsExportedUnchanged() throws Exception {
+        Path file = Files.writeString(
+                home.resolve("t.yaml"),
+                "cluster: x\nnodes: { b: { host: db1 }, a: { host: db2 } }\ncontroller: [a]\ngroups: { g: [a, b] }\n");
+        assertThat(exportForSystemd("-f", file.toString())).isEqualTo(Topology.read(file));
+    }
+
+    @Test
+    void hostsOptionSetsNodeAddresses() {
+        assertThat(exportForSystemd(
+                                "-f",
+                                LOCAL_TOPOLOGY_FILE,
+                                "--hosts",
+                                "n2=db2:7000,n1=10.0.0.1",
+                                "--hosts",
+                                "n3=[fd00::3]")
+                        .nodes())
+                .extracting(Topology.Node::address)
+                .containsExactly("10.0.0.1:7101", "db2:7000", "[fd00::3]:7103");
+        assertThat(kv.err())
+                .contains("for n1 on 10.0.0.1", "/etc/kvctl/certs: ca.pem n1.pem n1-key.pem admin.token data.token");
+    }
+
+    @Test
+    void loopbackIsAllowedOnlyForSingleNodeOrWhenExplicit() throws Exception {
+        Path one = Files.writeString(home.resolve("t.yaml"), "cluster: x\nnodes: { a: }\ngroups: { g: [a] }\n");
+        assertThat(exportForSystemd("-f", one.toString()).nodes())
+                .singleElement()
+                .matches(Topology.Node::isOnLoopback);
+        assertThat(exportForSystemd("-f", LOCAL_TOPOLOGY_FILE, "--hosts", "n1=127.0.0.1,n2=127.0.0.1,n3=localhost")
+                        .nodes())
+                .allMatch(node -> node.isOnLoopback() && !node.settings().faults());
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
+            systemd                                   | The host of n1 is 127.0.0.1, which other machines can't reach.
+            systemd                                   | --hosts n1=HOST,n2=HOST,n3=HOST
+            systemd --hosts n1=a,n3=c                 | --hosts n1=a:7101,n2=HOST,n3=c:7103
+            systemd --hosts n1=a,n2=b,n3=localhost    | The host of n3 is localhost
+            systemd --hosts n1=a:1,n2=A:1,n3=c        | n1 and n2 would both listen at A:1.
+            systemd --hosts n1=a,n1=b                 | --hosts names n1 twice.
+            systemd --hosts n4=a                      | Cluster 'demo' has no node 'n4'.
+            systemd --hosts a,b,c                     | NODE=HOST or NODE=HOST:PORT, not 'a'.
+            systemd --hosts n1=                       | not 'n1='.
+            systemd --hosts n1=a:99999                | not 'n1=a:99999'.
+            systemd --hosts n1=http://a               | not 'n1=http://a'.
+            compose --hosts n1=a                      | --hosts is for --format systemd
+            """)
+    void invalidHostsAreRejectedBeforeAnyFileIsWritten(String args, String expectedError) {
+        Path out = home.resolve("out");
+        List<String> all = new ArrayList<>(
+                List.of("topology", "export", "-f", LOCAL_TOPOLOGY_FILE, "--out", out.toString(), "--format"));
+        all.addAll(List.of(args.split(" ", -1)));
+        assertThat(kv.run(all.toArray(String[]::new))).isEqualTo(ExitCode.USAGE.code());
+        assertThat(kv.err()).contains(expectedError);
+        assertThat(out).doesNotExist();
+    }
+}

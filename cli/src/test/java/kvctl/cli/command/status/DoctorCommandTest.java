@@ -1,0 +1,225 @@
+package kvctl.cli.command.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import kvctl.cli.FakeNode;
+import kvctl.cli.TestConsole;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.FileFlaw;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Tls;
+import kvctl.protocol.Vitals;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Tests the findings of {@code doctor} for a healthy three-node cluster in which each test introduces a problem on n1.
+ */
+final class DoctorCommandTest {
+    private static final long NOW_MS = 1_800_000_000_000L;
+    private static final long DAY_MS = 86_400_000;
+    private static final String BUILD = "0.1.0+263045eb";
+    private static final Tls.Ends DISTANT_EXPIRY = new Tls.Ends(NOW_MS + 300 * DAY_MS, NOW_MS + 3000 * DAY_MS);
+    private static final NodeStatus.Store STORE_WITH_FREE_SPACE =
+            new NodeStatus.Store(true, 1L << 30, 90, 0, 9L << 30, 64 << 20);
+
+    private String role = "follower";
+    private NodeStatus.Store store = STORE_WITH_FREE_SPACE;
+    private List<String> faults = List.of();
+    private String build = BUILD;
+    private long clockSkewMs;
+    private long responseTimeMs = 10;
+    private long openFiles = 40;
+    private long maxOpenFiles = 65_536;
+    private long backupAgeMs = 60_000;
+    private Tls.Ends certificateExpiry = DISTANT_EXPIRY;
+    private List<Vitals.Link> links = List.of();
+    private List<FileFlaw> permissionProblems = List.of();
+    private boolean sendsHealthReport = true;
+
+    private List<Finding> runChecks() {
+        List<ShardMap.Node> mapNodes = new ArrayList<>();
+        List<ClusterView.Node> nodes = new ArrayList<>();
+        Map<String, DoctorChecks.HealthSample> samples = new TreeMap<>();
+        Vitals healthy = new Vitals(NOW_MS, 40, 65_536, 0, DISTANT_EXPIRY, List.of(), List.of());
+        long nodeMs = NOW_MS + clockSkewMs;
+        Vitals faulty = new Vitals(
+                nodeMs, openFiles, maxOpenFiles, nodeMs - backupAgeMs, certificateExpiry, links, permissionProblems);
+        for (int id = 1; id <= 3; id++) {
+            String name = "n" + id;
+            String nodeRole = List.of(role, "leader", "follower").get(id - 1);
+            NodeStatus.Replica replica = new NodeStatus.Replica(1, "g1", nodeRole, 3, 2, 9, 9, 9, 1, 5, 2, List.of());
+            NodeStatus status = new NodeStatus(
+                    id, name, id, 1, 1, 0, 0, id == 1 ? store : STORE_WITH_FREE_SPACE, List.of(replica), faults);
+            mapNodes.add(new ShardMap.Node(id, name, "db" + id, 7101));
+            nodes.add(new ClusterView.Node(mapNodes.get(id - 1), status, null));
+            if (id > 1 || sendsHealthReport) {
+                samples.put(
+                        name,
+                        new DoctorChecks.HealthSample(id == 1 ? faulty : healthy, NOW_MS, NOW_MS + responseTimeMs));
+            }
+        }
+        List<ShardMap.Group> groups = List.of(new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0));
+        ShardMap map = new ShardMap(1, 1, "id", new int[] {1}, new int[1], groups, mapNodes, ShardMap.Steering.FREE);
+        DoctorChecks.LocalInfo local = new DoctorChecks.LocalInfo(
+                "db1:7101", "kvctl", BUILD, NOW_MS, false, Map.of(), List.of(), List.of(), DISTANT_EXPIRY);
+        return DoctorChecks.runAll(local, new ClusterView(map, nodes), Map.of(1, build, 2, BUILD, 3, BUILD), samples);
+    }
+
+    /** Returns the warnings and problems as text, and asserts that each of them comes with advice. */
+    private List<String> warningsAndProblems() {
+        List<Finding> found = runChecks().stream()
+                .filter(each -> each.level() != Finding.Level.OK)
+                .toList();
+        assertThat(found).allMatch(each -> each.advice() != null);
+        return found.stream()
+                .map(each -> each.level().displayName() + " " + each.check() + ": " + each.text())
+                .toList();
+    }
+
+    private String renderFindings(TestConsole kv, Format format) {
+        try (Shell shell =
+                new Shell(kv.console(), Settings.fromEnvironment(Map.of()).withFormat(format))) {
+            new DoctorCommand(shell).printFindings(runChecks());
+        }
+        return kv.out();
+    }
+
+    @Test
+    void healthyClusterPassesEveryCheck() {
+        assertThat(warningsAndProblems()).isEmpty();
+        assertThat(runChecks())
+                .extracting(Finding::check)
+                .containsExactly(
+                        "nodes",
+                        "groups",
+                        "links",
+                        "folders",
+                        "disk",
+                        "files",
+                        "clocks",
+                        "certificates",
+                        "versions",
+                        "faults",
+                        "backup");
+    }
+
+    @Test
+    void recoveringReplicaDoesNotCountTowardQuorum() {
+        role = "forgetful";
+        assertThat(warningsAndProblems())
+                .containsExactly(
+                        "warning groups: g1 can't lose another node: writes would wait.",
+                        "warning groups: n1 is still copying g1 from the others.");
+    }
+
+    @Test
+    void warnsBeforeDiskSpaceOrFileDescriptorsRunOut() {
+        store = new NodeStatus.Store(true, 1L << 30, 90, 0, 200 << 20, 64 << 20);
+        maxOpenFiles = 1024;
+        assertThat(warningsAndProblems())
+                .satisfiesExactly(
+                        disk -> assertThat(disk).startsWith("warning disk: n1 has only 200 MiB free"),
+                        files -> assertThat(files).startsWith("warning files: n1 may open only 1024"));
+        store = new NodeStatus.Store(true, 1L << 30, 90, 0, 20 << 20, 64 << 20);
+        openFiles = 1000;
+        assertThat(warningsAndProblems())
+                .satisfiesExactly(
+                        disk -> assertThat(disk).startsWith("problem disk: n1 is full"),
+                        files -> assertThat(files).startsWith("problem files: n1 has 1000 files"));
+    }
+
+    @Test
+    void slowResponseIsNotReportedAsClockSkew() {
+        clockSkewMs = 5_010;
+        assertThat(warningsAndProblems())
+                .containsExactly("warning clocks: The clock of n1 is 5.0 s ahead of this machine's.");
+        responseTimeMs = 6_000;
+        assertThat(warningsAndProblems()).isEmpty();
+        clockSkewMs = -3 * DAY_MS;
+        assertThat(warningsAndProblems())
+                .containsExactly("warning clocks: The clock of n1 is 3 d 0 h behind this machine's.");
+    }
+
+    @Test
+    void reportsCertificateThatExpiresFirst() {
+        certificateExpiry = new Tls.Ends(NOW_MS + 20 * DAY_MS, DISTANT_EXPIRY.authorityMs());
+        assertThat(warningsAndProblems())
+                .containsExactly("warning certificates: The certificate of n1 ends on 2027-02-04, in 20 days.");
+        certificateExpiry = new Tls.Ends(DISTANT_EXPIRY.certificateMs(), NOW_MS - DAY_MS);
+        assertThat(warningsAndProblems())
+                .containsExactly("problem certificates: The authority of n1 ended on 2027-01-14.");
+    }
+
+    @Test
+    void warnsAboutMixedBuildsActiveFaultsAndOldBackup() {
+        build = "0.1.0";
+        faults = List.of("f1");
+        backupAgeMs = 3 * DAY_MS;
+        assertThat(warningsAndProblems())
+                .containsExactly(
+                        "warning versions: The nodes run different builds: 0.1.0 on n1; " + BUILD + " on n2, n3.",
+                        "warning faults: Faults that were made on purpose are active: f1.",
+                        "warning backup: The last backup is 3 d 0 h old.");
+    }
+
+    @Test
+    void rejectedPeerConnectionIsReportedWithReason() {
+        links = List.of(
+                new Vitals.Link("n2", false, "refused: n2 does not know this token"), new Vitals.Link("n3", false, ""));
+        assertThat(warningsAndProblems())
+                .containsExactly(
+                        "problem links: n1 can't connect to n2: n2 does not know this token.",
+                        "warning links: n1 has no connection to n3.");
+    }
+
+    @Test
+    void warnsAboutNodeWithoutHealthReport() {
+        sendsHealthReport = false;
+        assertThat(warningsAndProblems())
+                .contains("warning nodes: n1 tells nothing of its machine, so most checks leave it out.");
+    }
+
+    @Test
+    void olderReleaseIsWarningAndUnreachableClusterIsProblem(@TempDir Path home) throws Exception {
+        TestConsole kv = new TestConsole();
+        kv.env.put("KVCTL_HOME", home.toString());
+        try (FakeNode node = new FakeNode()) {
+            kv.env.put("KVCTL_CLUSTER", node.address());
+            assertThat(kv.run("doctor")).as("%s", kv.out()).isZero();
+            assertThat(kv.out())
+                    .contains("warning\tnodes\tsolo\t", "The nodes run 0.2.0, and")
+                    .doesNotContain("clocks");
+            assertThat(kv.run("doctor", "-o", "raw")).isEqualTo(2);
+        }
+        assertThat(kv.run("doctor")).isEqualTo(10);
+        assertThat(kv.out()).contains("problem\tnodes\t");
+        assertThat(kv.err()).isEqualTo("1 problem was found.\n");
+    }
+
+    @Test
+    void findingsWrapOnTerminalAndAreRowsInTsvAndJson() {
+        permissionProblems = List.of(new FileFlaw(false, "/var/lib/kvctl/my \u001b[2Jmap", "root", "kvctl"));
+        TestConsole terminal = new TestConsole();
+        terminal.simulateTerminal();
+        assertThat(renderFindings(terminal, Format.AUTO).lines())
+                .allMatch(line -> line.length() <= 80 && !line.contains("\u001b"))
+                .anyMatch(line -> line.startsWith("problem  folders       /var/lib/kvctl/my "))
+                .anyMatch(line -> line.strip().startsWith("sudo chown -R kvctl "));
+        assertThat(renderFindings(new TestConsole(), Format.TSV).lines())
+                .hasSize(12)
+                .startsWith("level\tcheck\tnode\tfinding\tadvice", "ok\tnodes\t\tAll 3 nodes respond.\t");
+        assertThat(renderFindings(new TestConsole(), Format.JSON))
+                .startsWith("{\"schema\":\"kvctl/doctor/1\",\"rows\":[")
+                .contains("{\"level\":\"problem\",\"check\":\"folders\",\"node\":\"n1\",");
+    }
+}

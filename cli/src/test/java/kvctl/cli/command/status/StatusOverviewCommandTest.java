@@ -1,0 +1,241 @@
+package kvctl.cli.command.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import kvctl.cli.FakeNode;
+import kvctl.cli.TestConsole;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Target;
+import kvctl.client.Credentials;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.QuorumHealth;
+import kvctl.protocol.ShardMap;
+import org.junit.jupiter.api.Test;
+
+/** Tests the output of {@code status}, mainly for nodes that are partitioned, down, full or wiped. */
+final class StatusOverviewCommandTest {
+    private static final List<ShardMap.Node> NODES = List.of(
+            new ShardMap.Node(1, "n1", "127.0.0.1", 7101),
+            new ShardMap.Node(2, "n2", "127.0.0.1", 7102),
+            new ShardMap.Node(3, "n3", "127.0.0.1", 7103));
+
+    private final TestConsole kv = new TestConsole();
+
+    /** Creates a view of one three-node group in which each node reports the given role, term and leader. */
+    private static ClusterView clusterView(Object[]... states) {
+        return clusterView(FakeNode.STORE_STATUS, states);
+    }
+
+    private static ClusterView clusterView(NodeStatus.Store store, Object[]... states) {
+        ShardMap map = new ShardMap(
+                1,
+                1,
+                "id",
+                new int[] {1, 1},
+                new int[2],
+                List.of(new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0)),
+                NODES,
+                ShardMap.Steering.FREE);
+        List<ClusterView.Node> nodes = new ArrayList<>();
+        for (int i = 0; i < states.length; i++) {
+            NodeStatus.Replica replica = new NodeStatus.Replica(
+                    1,
+                    "g1",
+                    (String) states[i][0],
+                    (int) states[i][1],
+                    (int) states[i][2],
+                    9,
+                    9,
+                    9,
+                    1,
+                    5,
+                    2,
+                    List.of());
+            NodeStatus status = new NodeStatus(
+                    i + 1, "n" + (i + 1), 40 + i, 60_000, 1, 4096, 1 << 20, store, List.of(replica), List.of());
+            nodes.add(new ClusterView.Node(NODES.get(i), status, null));
+        }
+        return new ClusterView(map, nodes);
+    }
+
+    private static Object[] replicaState(String role, int term, int leaderId) {
+        return new Object[] {role, term, leaderId};
+    }
+
+    private String renderStatus(ClusterView view, Format format) {
+        kv.outBytes.reset();
+        kv.errBytes.reset();
+        Target target = new Target("demo", "id", List.of("127.0.0.1:7101"), null, Credentials.NONE);
+        Settings settings = Settings.fromEnvironment(Map.of()).withFormat(format);
+        try (Shell shell = new Shell(kv.console(), settings)) {
+            new StatusOverviewCommand(shell).printStatus(view, Map.of(1, "0.2.0+28bc628d"), target);
+        }
+        return kv.out();
+    }
+
+    private static final ClusterView PARTITIONED_VIEW =
+            clusterView(replicaState("leader", 3, 1), replicaState("leader", 4, 2), replicaState("follower", 4, 2));
+
+    @Test
+    void showsBothLeadersOfPartitionedGroup() {
+        assertThat(renderStatus(PARTITIONED_VIEW, Format.TABLE))
+                .containsPattern("g1 +\\*n2 +4 .* ~n1 \\*n2 n3\n")
+                .endsWith("~ n1 still leads g1 in term 3, but n2 leads it in term 4\n");
+        assertThat(renderStatus(PARTITIONED_VIEW, Format.JSON))
+                .contains(
+                        "\"leader\":\"n2\",",
+                        ",\"leaders\":[{\"node\":\"n2\",\"term\":4},{\"node\":\"n1\",\"term\":3}]");
+    }
+
+    @Test
+    void tablesFitIn80Columns() {
+        kv.simulateTerminal();
+        assertThat(renderStatus(PARTITIONED_VIEW, Format.AUTO).lines()).allMatch(line -> line.length() <= 80);
+    }
+
+    @Test
+    void fullNodeReportsSpaceBeingReclaimed() {
+        NodeStatus.Store full = new NodeStatus.Store(true, 200 << 20, 60, 0, 20 << 20, 64 << 20);
+        assertThat(renderStatus(clusterView(full, replicaState("leader", 3, 1)), Format.TABLE))
+                .contains("full");
+        assertThat(kv.err())
+                .contains("accepts no writes until its disk has 64 MiB free (now 20 MiB)")
+                .contains("It is freeing 80 MiB of deleted data.");
+    }
+
+    @Test
+    void reportsReplicasWithNoLeaderOrStaleLeader() {
+        assertThat(renderStatus(
+                        clusterView(
+                                replicaState("pre-candidate", 3, 0),
+                                replicaState("leader", 4, 2),
+                                replicaState("follower", 3, 1)),
+                        Format.TABLE))
+                .contains("~ n1 knows no leader of g1 in term 3, but n2 leads it in term 4\n")
+                .contains("~ n3 still follows n1 in g1 in term 3, but n2 leads it in term 4\n");
+    }
+
+    @Test
+    void describesHowManyNodeFailuresEachGroupTolerates() {
+        assertThat(renderStatus(
+                        clusterView(
+                                replicaState("leader", 3, 1),
+                                replicaState("follower", 3, 1),
+                                replicaState("follower", 3, 1)),
+                        Format.TABLE))
+                .endsWith("\ng1 can lose 1 more node.\n");
+        assertThat(renderStatus(PARTITIONED_VIEW, Format.TABLE))
+                .contains("\ng1 can't lose another node: writes would wait.\n");
+        assertThat(renderStatus(PARTITIONED_VIEW, Format.JSON)).contains(",\"can_lose\":0}");
+        assertThat(renderStatus(
+                        clusterView(replicaState("pre-candidate", 3, 0), replicaState("pre-candidate", 3, 0)),
+                        Format.TABLE))
+                .endsWith("\ng1 has no leader: writes wait until one is elected.\n");
+        assertThat(renderStatus(
+                        clusterView(
+                                replicaState("leader", 3, 1),
+                                replicaState("follower", 3, 1),
+                                replicaState("learner", 3, 1)),
+                        Format.TABLE))
+                .contains("\ng1 can't lose another node");
+        ClusterView alone = clusterView(replicaState("pre-candidate", 3, 0));
+        assertThat(renderStatus(alone, Format.TABLE))
+                .endsWith("\ng1 has lost its majority: only 1 of 3 nodes is available. Writes wait for 1 more.\n");
+        assertThat(renderStatus(alone, Format.JSON)).contains(",\"can_lose\":-1}");
+        assertThat(FaultTolerance.describe(List.of(
+                        new FaultTolerance("a", new QuorumHealth(1, 5, 5, 3, false), ""),
+                        new FaultTolerance("b", new QuorumHealth(1, 5, 5, 3, false), ""))))
+                .containsExactly("Each group can lose 2 more nodes.");
+        assertThat(FaultTolerance.describe(List.of(
+                        new FaultTolerance("a", new QuorumHealth(1, 2, 3, 2, false), ""),
+                        new FaultTolerance("b", new QuorumHealth(1, 3, 3, 2, false), ""))))
+                .containsExactly("b can lose 1 more node.", "a can't lose another node: writes would wait.");
+    }
+
+    /**
+     * All nodes that the group was moving to are down. Its old replicas keep serving, and {@code status} suggests the
+     * command that moves the group back.
+     */
+    @Test
+    void replicaMoveBlockedByDownNodesSuggestsRebalance() {
+        ClusterView runningView = clusterView(replicaState("leader", 3, 1));
+        KvException unreachable = KvClient.failure(new IOException("refused"));
+        ShardMap map = new ShardMap(
+                1,
+                1,
+                "id",
+                new int[] {1, 1},
+                new int[2],
+                List.of(new ShardMap.Group(1, "g1", List.of(2, 3), 0)),
+                NODES,
+                ShardMap.Steering.FREE);
+        List<ClusterView.Node> nodes = List.of(
+                runningView.node(1),
+                new ClusterView.Node(NODES.get(1), null, unreachable),
+                new ClusterView.Node(NODES.get(2), null, unreachable));
+        assertThat(renderStatus(new ClusterView(map, nodes), Format.TABLE))
+                .doesNotContain("lost its majority")
+                .endsWith("\ng1 can't move its replicas yet: n2, n3, which should get replicas, do not respond. Start "
+                        + "them, or leave out such nodes: kvctl rebalance --without n2,n3\n");
+    }
+
+    /**
+     * In the group of n1, n2 and n3, n4 is replacing n3. Node n2 is down but remains a member, so it does not block the
+     * move.
+     */
+    @Test
+    void onlyNewMembersAreReportedAsBlockingReplicaMove() {
+        List<ShardMap.Node> mapNodes = new ArrayList<>(NODES);
+        mapNodes.add(new ShardMap.Node(4, "n4", "127.0.0.1", 7104));
+        KvException unreachable = KvClient.failure(new IOException("refused"));
+        List<NodeStatus.Peer> peers = List.of(
+                new NodeStatus.Peer(2, 5, false), new NodeStatus.Peer(3, 9, true), new NodeStatus.Peer(4, 0, true));
+        List<ClusterView.Node> nodes = new ArrayList<>();
+        for (String role : new String[] {"leader", null, "follower", "learner"}) {
+            ShardMap.Node mapNode = mapNodes.get(nodes.size());
+            int id = mapNode.nodeId();
+            var replica =
+                    new NodeStatus.Replica(1, "g1", "" + role, 3, 1, 9, 9, 9, 1, 5, 2, id == 1 ? peers : List.of());
+            var status = new NodeStatus(
+                    id, mapNode.name(), 40, 1, 1, 1, 1, FakeNode.STORE_STATUS, List.of(replica), List.of());
+            nodes.add(new ClusterView.Node(mapNode, role == null ? null : status, role == null ? unreachable : null));
+        }
+        ShardMap.Group group = new ShardMap.Group(1, "g1", List.of(1, 2, 4), 0);
+        ShardMap map =
+                new ShardMap(1, 1, "id", new int[] {1}, new int[1], List.of(group), mapNodes, ShardMap.Steering.FREE);
+        assertThat(renderStatus(new ClusterView(map, nodes), Format.TABLE))
+                .doesNotContain("can't move its replicas yet");
+        nodes.set(3, new ClusterView.Node(mapNodes.get(3), null, unreachable));
+        assertThat(renderStatus(new ClusterView(map, nodes), Format.TABLE))
+                .endsWith("\ng1 can't move its replicas yet: n4, which should get a replica, does not respond. Start "
+                        + "it, or leave out such nodes: kvctl rebalance --without n4\n");
+    }
+
+    @Test
+    void pipedOutputAppendsGroupColumnsAfterExistingColumns() {
+        assertThat(renderStatus(PARTITIONED_VIEW, Format.TSV).lines())
+                .containsExactly(
+                        "node\tstate\tpid\taddr\tgroups\tterm\tcommit\tapplied\tlag\tdata_bytes\tlive_percent"
+                                + "\tleads\tfollows\tapart\tversion\tbuild",
+                        "n1\tup\t40\t127.0.0.1:7101\t0/1\t3\t9\t9\t0\t4096\t61\t\t\tg1:leader:3\t0.2.0\t0.2.0+28bc628d",
+                        "n2\tup\t41\t127.0.0.1:7102\t1/1\t4\t9\t9\t0\t4096\t61\tg1\t\t\t\t",
+                        "n3\tup\t42\t127.0.0.1:7103\t0/1\t4\t9\t9\t0\t4096\t61\t\tg1\t\t\t");
+    }
+
+    @Test
+    void wipedNodeIsShownAsWipedWithoutLag() {
+        ClusterView view =
+                clusterView(replicaState("leader", 4, 1), replicaState("follower", 4, 1), replicaState("wiped", 0, 0));
+        assertThat(renderStatus(view, Format.TSV)).contains("\nn3\twiped\t42\t127.0.0.1:7103\t0/1\t0\t9\t9\t\t4096\t");
+        assertThat(renderStatus(view, Format.JSON)).contains("\"state\":\"wiped\"", "\"lag\":null");
+    }
+}

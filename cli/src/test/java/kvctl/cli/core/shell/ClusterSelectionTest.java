@@ -1,0 +1,65 @@
+package kvctl.cli.core.shell;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import kvctl.cli.FakeNode;
+import kvctl.cli.TestConsole;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.node.topology.Topology;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests which cluster a script's commands are sent to after {@code cluster use}. */
+class ClusterSelectionTest {
+    private final TestConsole kv = new TestConsole();
+    private final FakeNode first = new FakeNode();
+    private final FakeNode second = new FakeNode();
+
+    @BeforeEach
+    void registerClusters(@TempDir Path home) throws IOException {
+        registerCluster(ClusterDir.of(home, "first"), first);
+        registerCluster(ClusterDir.of(home, "second"), second);
+        kv.env.put("KVCTL_HOME", home.toString());
+    }
+
+    private static void registerCluster(ClusterDir dir, FakeNode node) throws IOException {
+        Topology topology = Topology.parse("t", """
+                cluster: fake
+                nodes: { solo: { port: %s } }
+                groups: { g1: [solo] }
+                """.formatted(node.address().split(":")[1]));
+        dir.write(StoredTopology.toEndpoints(topology, 1));
+    }
+
+    @AfterEach
+    void closeNodes() throws Exception {
+        first.close();
+        second.close();
+    }
+
+    @Test
+    void writeGoesToMostRecentlySelectedCluster() {
+        assertThat(kv.run("-e", "cluster use first", "-e", "put a 1", "-e", "cluster use second", "-e", "put a 2"))
+                .isZero();
+        assertThat(readValueFrom("first")).isEqualTo("1");
+        assertThat(readValueFrom("second")).isEqualTo("2");
+    }
+
+    @Test
+    void explicitClusterOptionOverridesClusterUseAndWarns() {
+        assertThat(kv.run("-c", "first", "-e", "cluster use second", "-e", "put a 1"))
+                .isZero();
+        assertThat(kv.err()).contains("In this script they still go to 'first'");
+        assertThat(readValueFrom("first")).isEqualTo("1");
+    }
+
+    private String readValueFrom(String cluster) {
+        kv.run("-c", cluster, "get", "a");
+        return kv.out();
+    }
+}

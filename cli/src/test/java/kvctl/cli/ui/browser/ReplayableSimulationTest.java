@@ -1,0 +1,206 @@
+package kvctl.cli.ui.browser;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import kvctl.cli.core.monitor.SnapshotJson;
+import kvctl.cli.ui.lesson.Lesson;
+import kvctl.cli.ui.lesson.LessonCluster;
+import kvctl.cli.ui.lesson.LessonRunner;
+import kvctl.cli.ui.lesson.LessonView;
+import kvctl.text.ExitCode;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Tests the cluster of the in-browser simulation on the JVM. */
+final class ReplayableSimulationTest {
+    private static final int SEEDS = Integer.getInteger("kvctl.seeds", 10);
+
+    /**
+     * A lesson view that imitates students who think about each question for up to 30 seconds.
+     *
+     * @param interferingCommand a command to run at each question, or null for none
+     */
+    private record SlowStudentView(ReplayableSimulation simulation, Random random, String interferingCommand)
+            implements LessonView {
+        @Override
+        public boolean confirmRepair(String problem) {
+            return true;
+        }
+
+        @Override
+        public void startLesson(String title, int groupId) {}
+
+        @Override
+        public void startStep(int number, int stepCount) {}
+
+        @Override
+        public void showText(String text) {
+            assertThat(text).doesNotContain("{");
+        }
+
+        @Override
+        public QuestionReply askQuestion(String question, List<String> choices) {
+            if (interferingCommand != null) {
+                simulation.submitCommand(interferingCommand, 2_000, result -> {});
+            }
+            advanceTicks(simulation, random.nextInt(300));
+            return new QuestionReply(Navigation.CONTINUE, 1);
+        }
+
+        @Override
+        public void showCommand(String command) {}
+
+        @Override
+        public void showCommandResult(String output, String error) {}
+
+        @Override
+        public void revealAnswer(int number, String choice, String verdict) {}
+
+        @Override
+        public Navigation awaitNextStep() {
+            return Navigation.CONTINUE;
+        }
+
+        @Override
+        public boolean hasVisualization() {
+            return true;
+        }
+    }
+
+    private static void advanceTicks(ReplayableSimulation simulation, int ticks) {
+        for (int i = 0; i < ticks; i++) {
+            simulation.tick();
+        }
+    }
+
+    static List<String> lessons() {
+        return SimulatedLessonCluster.filterSupportedLessons(Lesson.loadStandardLessons()).stream()
+                .map(Lesson::name)
+                .toList();
+    }
+
+    @Test
+    void offersLessonsThatNeedNoDisksOrSessions() {
+        assertThat(lessons())
+                .containsExactly(
+                        "crash", "minority", "overwritten", "split-vote", "nobody-wins", "stale", "lost-write");
+    }
+
+    @ParameterizedTest
+    @MethodSource("lessons")
+    void lessonRunsAsScriptedAndLeavesClusterHealthy(String name) {
+        for (int seed = 1; seed <= SEEDS; seed++) {
+            ReplayableSimulation simulation = new ReplayableSimulation(seed, List.of());
+            LessonCluster cluster = new SimulatedLessonCluster(simulation, simulation::tick);
+            List<String> leftoverFaults = List.of("slow", "pause n2", "cut n1-n3", "kill n4");
+            cluster.run(leftoverFaults.get(seed % leftoverFaults.size()), LessonCluster.RunMode.VISIBLE);
+            LessonView view = new SlowStudentView(simulation, new Random(seed), null);
+            assertThat(new LessonRunner(
+                                    cluster, Lesson.findByName(Lesson.loadStandardLessons(), name), view, () -> false)
+                            .run())
+                    .as("seed %d", seed)
+                    .endsWith(" right.");
+            assertThat(cluster.findHealthProblem()).isNull();
+            assertThat(cluster.faults()).hasSize(seed % leftoverFaults.size() == 0 ? 1 : 0);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"kill n2", "pause n3", "isolate n4"})
+    void lessonUndoesInterferingUserFault(String interferingCommand) {
+        for (int seed = 1; seed <= SEEDS; seed++) {
+            ReplayableSimulation simulation = new ReplayableSimulation(seed, List.of());
+            LessonCluster cluster = new SimulatedLessonCluster(simulation, simulation::tick);
+            LessonView view = new SlowStudentView(simulation, new Random(seed), interferingCommand);
+            assertThat(new LessonRunner(
+                                    cluster,
+                                    Lesson.findByName(Lesson.loadStandardLessons(), "minority"),
+                                    view,
+                                    () -> false)
+                            .run())
+                    .as("seed %d", seed)
+                    .endsWith(" right.");
+        }
+    }
+
+    @Test
+    void leaderIsElectedWithinOneSecond() {
+        for (int seed = 1; seed <= 200; seed++) {
+            ReplayableSimulation simulation = new ReplayableSimulation(seed, List.of());
+            advanceTicks(simulation, 10);
+            assertThat(simulation.commands().findHealthProblem())
+                    .as("seed %d", seed)
+                    .isNull();
+        }
+    }
+
+    /**
+     * Submits random command lines, which also verifies that invalid input causes nothing worse than an error result.
+     */
+    @Test
+    void sameSeedAndCommandsReproduceEverySnapshot() {
+        List<String> tokens = List.of(
+                ("put append get delete kill start pause resume isolate partition cut delay heal mend slow campaign transfer"
+                                + " n1 n2 n3 n4,n5 n1-n2 all leader g1 off 300ms 0 a ' --timeout --from --read stale -")
+                        .split(" "));
+        for (int seed = 1; seed <= SEEDS; seed++) {
+            Random random = new Random(seed);
+            ReplayableSimulation first = new ReplayableSimulation(seed, List.of());
+            List<String> snapshots = new ArrayList<>();
+            for (int tick = 0; tick < 600; tick++) {
+                StringBuilder line = new StringBuilder(tokens.get(random.nextInt(17)));
+                random.ints(random.nextInt(3), 17, tokens.size())
+                        .forEach(i -> line.append(' ').append(tokens.get(i)));
+                first.submitCommand(line.toString(), 2_000, result -> {});
+                first.tick();
+                snapshots.add(snapshotJson(first));
+            }
+            ReplayableSimulation replay = new ReplayableSimulation(seed, first.commandLog());
+            for (String snapshot : snapshots) {
+                replay.tick();
+                assertThat(snapshotJson(replay)).isEqualTo(snapshot);
+            }
+            first.rewindTo(200);
+            assertThat(snapshotJson(first)).isEqualTo(snapshots.get(199));
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "delay n1-n2 0",
+                "cut n1-n2 --for 5s",
+                "cut n1-n2 n3-n4",
+                "get a --read stale:500ms",
+                "heal f99",
+                "put a --ttl"
+            })
+    void rejectsUnsupportedOrInvalidArguments(String line) {
+        ReplayableSimulation simulation = new ReplayableSimulation(1, List.of());
+        List<Integer> codes = new ArrayList<>();
+        simulation.submitCommand(line, 2_000, result -> codes.add(result.exitCode()));
+        assertThat(codes).containsExactly(2);
+        assertThat(simulation.group().faults()).isEmpty();
+    }
+
+    @Test
+    void rewindInterruptsPendingWrite() {
+        ReplayableSimulation simulation = new ReplayableSimulation(1, List.of());
+        simulation.submitCommand("kill n1 n2 n3", 2_000, result -> {});
+        List<Integer> codes = new ArrayList<>();
+        simulation.submitCommand("put a 1", 2_000, result -> codes.add(result.exitCode()));
+        advanceTicks(simulation, 5);
+        simulation.rewindTo(2);
+        assertThat(codes).containsExactly(ExitCode.INTERRUPTED.code());
+    }
+
+    private static String snapshotJson(ReplayableSimulation simulation) {
+        return SnapshotJson.encodeSnapshot(
+                simulation.group().captureState(), simulation.group().nowMs(), text -> true);
+    }
+}

@@ -1,0 +1,239 @@
+package kvctl.cli.ui.web;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.ObjIntConsumer;
+import kvctl.Chromium;
+import kvctl.cli.TestConsole;
+import kvctl.cli.command.status.StatusOverviewCommand;
+import kvctl.cli.core.monitor.ClusterSnapshot;
+import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.monitor.WebUiBroadcaster;
+import kvctl.cli.core.output.Format;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.shell.Target;
+import kvctl.cli.ui.top.TopRenderer;
+import kvctl.cli.ui.top.WriteRates;
+import kvctl.cli.verify.workload.SystemUnderTest;
+import kvctl.client.Credentials;
+import kvctl.client.KvClient;
+import kvctl.cluster.view.ClusterView;
+import kvctl.e2e.BrowserPage;
+import kvctl.node.sim.KvCluster;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.Fault;
+import kvctl.protocol.FaultStatus;
+import kvctl.sim.Simulation;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * Verifies that {@code status}, {@code top}, the web UI, {@code wait healthy} and {@code check} report each cluster
+ * state consistently, both after the nodes have detected the state and, in slow motion, long before they do.
+ */
+final class StatusViewsConsistencyTest {
+    private static final int NODE_TIMEOUT_MS = 1_000;
+    private static final long SETTLE_TIME_MS = 4_000;
+
+    /** A failure scenario for a single group of three nodes, with the output that every view is expected to show. */
+    enum Scenario {
+        HEALTHY((cluster, node) -> {}, 1, "Each group can lose 1 more node.", "survives 1 more failure"),
+        KILLED(KvCluster::crash, 0, "No group can lose another node", "can't lose another node"),
+        PAUSED(
+                (cluster, node) -> cluster.server(node).pause(),
+                0,
+                "No group can lose another node",
+                "can't lose another node"),
+        CUT_OFF(
+                (cluster, node) -> cluster.network().isolate(node),
+                0,
+                "No group can lose another node",
+                "can't lose another node"),
+        ALL_LINKS_CUT(
+                (cluster, node) -> cluster.nodeIds().forEach(cluster.network()::isolate),
+                -1,
+                "g1 has no majority, so writes wait; active fault: f1",
+                "no majority: writes wait"),
+        DISK_LOST(
+                (cluster, node) -> {
+                    cluster.server(node).crashAndWipeDisk();
+                    // Isolate the wiped node; otherwise the others would readmit it immediately.
+                    cluster.network().isolate(node);
+                    cluster.start(node);
+                },
+                0,
+                "No group can lose another node",
+                "can't lose another node"),
+        MAJORITY_LOST(
+                (cluster, node) -> {
+                    cluster.crash(node % 3 + 1);
+                    cluster.crash(node);
+                },
+                -1,
+                "g1 has lost its majority: only 1 of 3 nodes is available",
+                "no majority: writes wait");
+
+        private final ObjIntConsumer<KvCluster> trigger;
+        private final int tolerableFailures;
+        private final String expectedStatus;
+        private final String expectedTop;
+
+        Scenario(ObjIntConsumer<KvCluster> trigger, int tolerableFailures, String expectedStatus, String expectedTop) {
+            this.trigger = trigger;
+            this.tolerableFailures = tolerableFailures;
+            this.expectedStatus = expectedStatus;
+            this.expectedTop = expectedTop;
+        }
+    }
+
+    private static final WebUiBroadcaster VIEWERS = new WebUiBroadcaster();
+    private static WebUiServer server;
+
+    /** The web UI in a browser, or null if no browser is installed. */
+    private static BrowserPage page;
+
+    private final TestConsole kv = new TestConsole();
+    private KvCluster cluster;
+
+    @BeforeAll
+    static void openWebUi(@TempDir Path temp) throws Exception {
+        server = new WebUiServer(new InetSocketAddress("127.0.0.1", 0), VIEWERS, Map.of(), List::of);
+        if (Chromium.isInstalled()) {
+            page = BrowserPage.open(Files.createDirectory(temp.resolve("profile")), server.url());
+        }
+    }
+
+    @AfterAll
+    static void closeWebUi() {
+        if (page != null) {
+            page.close();
+        }
+        server.close();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void allViewsAgreeAfterNodesDetectFailure(Scenario scenario) {
+        assertAllViewsAgree(scenario, "{ heartbeat: 100ms, election: 500ms }", SETTLE_TIME_MS);
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void allViewsAgreeImmediatelyInSlowMotion(Scenario scenario) {
+        assertAllViewsAgree(scenario, "{ heartbeat: 1s, election: 5s }", 100);
+    }
+
+    private void assertAllViewsAgree(Scenario scenario, String timers, long afterMs) {
+        Topology topology = Topology.parse("demo.yaml", """
+                cluster: demo
+                nodes: { n1: , n2: , n3: }
+                groups: { g1: [n1, n2, n3] }
+                node: %s
+                """.formatted(timers));
+        cluster = new KvCluster(new Simulation(1), topology, false).startAll();
+        KvClient client = cluster.newClient().kv();
+        cluster.await("leaders", () -> cluster.leader(0) != 0 && cluster.leader(1) != 0, 10 * SETTLE_TIME_MS);
+        cluster.runFor(SETTLE_TIME_MS);
+        scenario.trigger.accept(cluster, afterMs == SETTLE_TIME_MS ? cluster.leader(1) : cluster.leader(1) % 3 + 1);
+        cluster.runFor(afterMs);
+        List<FaultStatus> faults = cutLinksAsFaults();
+        ClusterView polled =
+                cluster.await(ClusterView.fetch(client, topology.shardMap(), NODE_TIMEOUT_MS), 10 * NODE_TIMEOUT_MS);
+        ClusterView view = new ClusterView(polled.map(), polled.nodes(), faults);
+        ClusterSnapshot snapshot = toSnapshot(view);
+
+        assertThat(view.quorumHealth(view.map().group("g1")))
+                .isEqualTo(snapshot.quorumHealth(view.map().group("g1")))
+                .extracting("spare")
+                .isEqualTo(scenario.tolerableFailures);
+        assertThat(renderStatus(view)).contains(scenario.expectedStatus);
+        assertThat(renderTop(snapshot)).contains(scenario.expectedTop);
+        String leader = SystemUnderTest.leadersByGroup(view).get("g1").node();
+        assertThat(leader).as("check").isEqualTo(snapshot.leaderId(1) == 0 ? null : "n" + snapshot.leaderId(1));
+        assertThat(leader != null)
+                .as("it leads until it notices")
+                .isEqualTo(scenario.tolerableFailures >= 0 || afterMs < SETTLE_TIME_MS);
+        assertThat(view.isHealthy())
+                .as("wait healthy: %s", view.unhealthyReason())
+                .isEqualTo(scenario == Scenario.HEALTHY);
+        assumeTrue(page != null, Chromium.NOT_INSTALLED_MESSAGE);
+        await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
+            VIEWERS.publishSnapshot(snapshot, List.of());
+            assertThat(page.evaluate("document.getElementById('state')?.textContent"))
+                    .endsWith(scenario.expectedTop);
+            String labels =
+                    page.evaluate("[...document.querySelectorAll('.figure')].map(each => each.ariaLabel).join(';')");
+            assertThat(labels.split(";")).hasSize(3).allSatisfy(label -> assertLabelMatchesNodeState(label, view));
+        });
+    }
+
+    /**
+     * Asserts that the web UI's label for a node matches the node's actual state.
+     *
+     * @param label a label such as {@code n1: leader, 2 followers}
+     */
+    private static void assertLabelMatchesNodeState(String label, ClusterView view) {
+        ClusterView.Node node = view.node(label.charAt(1) - '0');
+        int followers = view.quorumHealth(view.map().group("g1")).connectedVoters() - 1;
+        if (!node.isUp()) {
+            assertThat(label).endsWith(": down, not running");
+        } else if (node.equals(view.leader(1))) {
+            assertThat(label).contains(": leader, " + (followers == 0 ? "no" : followers) + " follower");
+        } else {
+            assertThat(label).contains(": " + node.replica(1).role() + ", ");
+        }
+    }
+
+    /** Returns the cut links as a fault, in the form that nodes report after a fault command. */
+    private List<FaultStatus> cutLinksAsFaults() {
+        List<FaultStatus.Rule> cuts = cluster.nodeIds().stream()
+                .flatMap(one -> cluster.nodeIds().stream()
+                        .filter(other -> one < other && cluster.network().isCut(one, other))
+                        .map(other -> new FaultStatus.Rule(new Fault.Cut(one, other), 0, 0)))
+                .toList();
+        return cuts.isEmpty() ? List.of() : List.of(new FaultStatus("f1", "isolate", 0, 0, 0, cuts));
+    }
+
+    /**
+     * Converts a cluster view to the snapshot that the web UI and {@code top} would build from the same node responses.
+     */
+    private ClusterSnapshot toSnapshot(ClusterView view) {
+        Map<Integer, ClusterSnapshot.ObservedNode> nodeStates = new HashMap<>();
+        for (ClusterView.Node node : view.nodes()) {
+            int id = node.info().nodeId();
+            NodePollResult pollResult = NodePollResult.fromStatus(node.status(), node.problem());
+            nodeStates.put(
+                    id,
+                    new ClusterSnapshot.ObservedNode(
+                            node.isUp() ? "up" : "down", pollResult.diagnostics(), view.activeFaults()));
+        }
+        return new ClusterSnapshot("demo", view.map(), nodeStates, List.of());
+    }
+
+    private String renderTop(ClusterSnapshot snapshot) {
+        TopRenderer.ViewState options = new TopRenderer.ViewState(1, 0, List.of(), false);
+        return String.join("\n", TopRenderer.render(kv.console(), snapshot, new WriteRates(), options, 100, 24));
+    }
+
+    private String renderStatus(ClusterView view) {
+        Target target = new Target("demo", "id", List.of("127.0.0.1:7101"), null, Credentials.NONE);
+        try (Shell shell =
+                new Shell(kv.console(), Settings.fromEnvironment(Map.of()).withFormat(Format.TABLE))) {
+            new StatusOverviewCommand(shell).printStatus(view, Map.of(), target);
+        }
+        return kv.out();
+    }
+}

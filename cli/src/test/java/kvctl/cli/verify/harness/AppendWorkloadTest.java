@@ -1,0 +1,73 @@
+package kvctl.cli.verify.harness;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import kvctl.cli.verify.harness.AppendWorkload.RecordedOperation;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Tests the linearizability check of the append workload: what a key must contain after acknowledged, failed and
+ * indeterminate appends, and which values reads may return.
+ */
+final class AppendWorkloadTest {
+    private static RecordedOperation append(long startNs, long endNs, String element) {
+        return new RecordedOperation(startNs, endNs, element, "");
+    }
+
+    private static RecordedOperation read(long startNs, long endNs, String value) {
+        return new RecordedOperation(startNs, endNs, null, value);
+    }
+
+    private static String findViolation(String finalValue, RecordedOperation... history) {
+        return AppendWorkload.findViolation(List.of(history), finalValue);
+    }
+
+    @Test
+    void acceptsAppendsAppliedOnceInRealTimeOrder() {
+        assertThat(findViolation("")).isNull();
+        assertThat(findViolation("a;b;", append(1, 2, "a;"), append(3, 4, "b;")))
+                .isNull();
+        assertThat(findViolation("b;a;", append(1, 3, "a;"), append(2, 4, "b;")))
+                .as("at once")
+                .isNull();
+        assertThat(findViolation("a;b;", append(1, 2, "a;"), read(1, 3, ""), read(3, 5, "a;"), append(4, 6, "b;")))
+                .isNull();
+    }
+
+    @Test
+    void appendWithUnknownOutcomeMayApplyAtMostOnceAfterItStarted() {
+        RecordedOperation unknown = append(3, RecordedOperation.NEVER, "x;");
+        assertThat(findViolation("a;b;", append(1, 2, "a;"), unknown, append(4, 5, "b;")))
+                .isNull();
+        assertThat(findViolation("a;b;x;", append(1, 2, "a;"), unknown, append(4, 5, "b;")))
+                .isNull();
+        assertThat(findViolation("a;x;x;", append(1, 2, "a;"), unknown)).isEqualTo("the append x; was applied twice");
+        assertThat(findViolation("x;a;", append(1, 2, "a;"), unknown))
+                .isEqualTo("the append x; comes before the append a;, although it started after that had ended");
+    }
+
+    @Test
+    void detectsLostDuplicatedReorderedAndFailedAppends() {
+        RecordedOperation a = append(1, 2, "a;");
+        RecordedOperation b = append(3, 4, "b;");
+        assertThat(findViolation("b;", a, b)).isEqualTo("the append a; was acknowledged, but is missing");
+        assertThat(findViolation("a;b;a;", a, b)).isEqualTo("the append a; was applied twice");
+        assertThat(findViolation("b;a;", a, b)).contains("the append b; comes before the append a;");
+        assertThat(findViolation("a;f;b;", a, b)).isEqualTo("the append [f;] failed, but was applied");
+    }
+
+    @Test
+    void detectsReadsOfStaleFutureOrImpossibleValues() {
+        RecordedOperation a = append(1, 2, "a;");
+        RecordedOperation b = append(5, 6, "b;");
+        assertThat(findViolation("a;b;", a, read(3, 4, ""), b))
+                .startsWith("a read of 0 elements comes before the append a;");
+        assertThat(findViolation("a;b;", a, read(3, 4, "a;b;"), b))
+                .startsWith("the append b; comes before a read of 2");
+        assertThat(findViolation("a;b;", a, b, read(7, 8, "b;")))
+                .isEqualTo("a read of 1 elements that the final value does not begin with");
+        assertThat(findViolation("a;b;", read(3, 4, "a;"), read(5, 6, ""), append(1, 9, "a;"), append(1, 9, "b;")))
+                .startsWith("a read of 0 elements comes before a read of 1");
+    }
+}

@@ -1,0 +1,266 @@
+package kvctl.e2e;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.net.http.WebSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import kvctl.Chromium;
+import kvctl.cli.core.output.Json;
+import kvctl.cluster.local.ProcessRef;
+
+/**
+ * Drives a page in a real Chromium browser through the Chrome DevTools Protocol, so that tests can inspect it and click
+ * on it.
+ */
+public final class BrowserPage implements AutoCloseable {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    /**
+     * Time after which a polled expression is evaluated again. On a busy machine a request occasionally gets no
+     * response, although the page and later requests work.
+     */
+    private static final Duration RETRY_AFTER = Duration.ofSeconds(10);
+
+    private static final int RESPONSE_OVERDUE_S = 2;
+    private static final Pattern DEBUGGER_URL =
+            Pattern.compile("\"webSocketDebuggerUrl\": *\"(ws:[^\"]*/page/[^\"]*)\"");
+    private static final Pattern VALUE_FIELD = Pattern.compile("\"value\":\"([A-Za-z0-9+/=]*)\"");
+
+    private static final Pattern DATA_FIELD = Pattern.compile("\"data\":\"([A-Za-z0-9+/=]*)\"");
+
+    private final Process process;
+    private final WebSocket socket;
+    private final BlockingQueue<String> responses = new LinkedBlockingQueue<>();
+    private int lastRequestId;
+
+    private BrowserPage(Process process, URI address) {
+        this.process = process;
+        this.socket = HttpClient.newHttpClient()
+                .newWebSocketBuilder()
+                .buildAsync(address, new ResponseListener(responses))
+                .join();
+    }
+
+    /**
+     * Starts a browser and opens {@code url}.
+     *
+     * @param directory the browser's profile directory
+     */
+    public static BrowserPage open(Path directory, String url) throws Exception {
+        List<String> command = Chromium.headlessCommand(
+                directory, "--window-size=1280,720", "--remote-debugging-port=0", "about:blank");
+        Process process = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolveSibling("browser.log").toFile())
+                .start();
+        Path ports = directory.resolve("DevToolsActivePort");
+        await().atMost(TIMEOUT).until(() -> Files.exists(ports) && Files.size(ports) > 0);
+        URI pages = URI.create("http://127.0.0.1:" + Files.readAllLines(ports).get(0) + "/json/list");
+        BrowserPage page = new BrowserPage(
+                process, await().atMost(TIMEOUT).until(() -> findDebuggerUrl(pages), match -> match != null));
+        if (!url.equals("about:blank")) {
+            // The URL is not passed on the command line, because a page load that fails during browser startup is not
+            // reported.
+            page.navigate(url);
+        }
+        return page;
+    }
+
+    /** Describes the page for a failure message: its URL, its text and the status of its resource requests. */
+    String describeState() {
+        return evaluate("[location.href, document.readyState, document.body?.innerText, ...performance"
+                + ".getEntriesByType('resource').map(each => each.name + ' ' + each.responseStatus)].join(' | ')");
+    }
+
+    private static URI findDebuggerUrl(URI pages) throws IOException, InterruptedException {
+        HttpRequest request = HttpRequest.newBuilder(pages).build();
+        Matcher match = DEBUGGER_URL.matcher(HttpClient.newHttpClient()
+                .send(request, HttpResponse.BodyHandlers.ofString())
+                .body());
+        return match.find() ? URI.create(match.group(1)) : null;
+    }
+
+    /** Reassembles fragmented WebSocket messages and queues the complete ones. */
+    private static final class ResponseListener implements WebSocket.Listener {
+        private final BlockingQueue<String> messages;
+        private final StringBuilder fragments = new StringBuilder();
+
+        ResponseListener(BlockingQueue<String> messages) {
+            this.messages = messages;
+        }
+
+        @Override
+        public CompletionStage<?> onText(WebSocket from, CharSequence data, boolean last) {
+            fragments.append(data);
+            if (last) {
+                messages.add(fragments.toString());
+                fragments.setLength(0);
+            }
+            from.request(1);
+            return null;
+        }
+    }
+
+    private String call(String method, String parameters) {
+        return call(method, parameters, TIMEOUT);
+    }
+
+    /**
+     * Sends a DevTools request and waits for its response. While the response is overdue, sends dummy requests in case
+     * the response is ready but has not been read yet.
+     */
+    private String call(String method, String parameters, Duration timeout) {
+        int id = ++lastRequestId;
+        send(id, method, parameters);
+        long deadlineNs = System.nanoTime() + timeout.toNanos();
+        try {
+            while (System.nanoTime() < deadlineNs) {
+                String response = responses.poll(RESPONSE_OVERDUE_S, TimeUnit.SECONDS);
+                if (response == null) {
+                    send(++lastRequestId, "Browser.getVersion", "{}");
+                } else if (response.startsWith("{\"id\":" + id + ",")) {
+                    return response;
+                }
+            }
+        } catch (InterruptedException e) {
+            throw new IllegalStateException(e);
+        }
+        throw new AssertionError("the browser did not answer " + method + " " + parameters);
+    }
+
+    private void send(int id, String method, String parameters) {
+        socket.sendText("{\"id\":" + id + ",\"method\":\"" + method + "\",\"params\":" + parameters + "}", true)
+                .join();
+    }
+
+    /** Evaluates a JavaScript expression in the page and returns its value as a string. */
+    public String evaluate(String expression) {
+        return evaluate(expression, TIMEOUT);
+    }
+
+    private String evaluate(String expression, Duration timeout) {
+        // Return the value as Base64, so that it needs no JSON unescaping.
+        String encoded =
+                "Promise.resolve(" + expression + ").then(it => btoa(unescape(encodeURIComponent(String(it)))))";
+        String response = call(
+                "Runtime.evaluate", "{\"awaitPromise\":true,\"expression\":" + new Json().text(encoded) + "}", timeout);
+        Matcher value = VALUE_FIELD.matcher(response);
+        assertThat(value.find()).as("%s: %s", expression, response).isTrue();
+        return new String(Base64.getDecoder().decode(value.group(1)), UTF_8);
+    }
+
+    /** Waits until a JavaScript expression evaluates to {@code expected}. */
+    public void awaitValue(String expression, String expected) {
+        await(expression)
+                .atMost(TIMEOUT)
+                .pollInterval(Duration.ofMillis(50))
+                .untilAsserted(
+                        () -> assertThat(evaluate(expression, RETRY_AFTER)).isEqualTo(expected));
+    }
+
+    /**
+     * Returns a JavaScript expression that finds the enabled button with the given label inside the element that
+     * matches a CSS selector.
+     */
+    public static String buttonExpression(String containerSelector, String label) {
+        return "[...document.querySelectorAll('" + containerSelector
+                + " button:enabled')].find(each => each.textContent.includes('" + label + "'))";
+    }
+
+    /** Clicks the center of the element that a JavaScript expression evaluates to. */
+    public void click(String element) {
+        awaitValue("!!(" + element + ")", "true");
+        String[] center = evaluate("(box => [box.x + box.width / 2, box.y + box.height / 2])(" + element
+                        + ".getBoundingClientRect())")
+                .split(",");
+        for (String kind : List.of("mousePressed", "mouseReleased")) {
+            String event = "{\"type\":\"%s\",\"x\":%s,\"y\":%s,\"button\":\"left\",\"clickCount\":1}";
+            call("Input.dispatchMouseEvent", event.formatted(kind, center[0], center[1]));
+        }
+    }
+
+    public void navigate(String url) {
+        await().atMost(TIMEOUT)
+                .pollDelay(Duration.ZERO)
+                .pollInSameThread()
+                .until(
+                        () -> call("Page.navigate", "{\"url\":" + new Json().text(url) + "}"),
+                        response -> !response.contains("\"errorText\""));
+    }
+
+    /**
+     * Loads {@code url} after navigating to a blank page. This prevents the old content from being mistaken for the new
+     * page, and forces a reload if the URL is the same.
+     */
+    public void navigateFresh(String url) {
+        navigate("about:blank");
+        awaitValue("location.href", "about:blank");
+        navigate(url);
+    }
+
+    public void resize(int width, int height) {
+        String size = "{\"width\":%d,\"height\":%d,\"deviceScaleFactor\":1,\"mobile\":false}";
+        call("Emulation.setDeviceMetricsOverride", size.formatted(width, height));
+    }
+
+    /** Emulates the user's preferred color scheme, either {@code light} or {@code dark}. */
+    public void setColorScheme(String scheme) {
+        call(
+                "Emulation.setEmulatedMedia",
+                "{\"features\":[{\"name\":\"prefers-color-scheme\",\"value\":\"" + scheme + "\"}]}");
+    }
+
+    public byte[] capturePng() {
+        return captureScreenshot("png", "\"optimizeForSpeed\":true");
+    }
+
+    /** Returns a screenshot of the page in WebP format. */
+    byte[] captureWebp() {
+        return captureScreenshot("webp", "\"quality\":85");
+    }
+
+    /** Returns a WebP screenshot of one element, at a lower quality that suits the many frames of an animation. */
+    byte[] captureElement(String selector) {
+        String box = evaluate(
+                "(box => JSON.stringify({x: box.x, y: box.y, width: box.width, height: box.height, scale: 1}))("
+                        + "document.querySelector('" + selector + "').getBoundingClientRect())");
+        return captureScreenshot("webp", "\"quality\":50,\"clip\":" + box);
+    }
+
+    private byte[] captureScreenshot(String format, String options) {
+        String response = call("Page.captureScreenshot", "{\"format\":\"" + format + "\"," + options + "}");
+        Matcher data = DATA_FIELD.matcher(response);
+        assertThat(data.find()).as(response).isTrue();
+        return Base64.getDecoder().decode(data.group(1));
+    }
+
+    @Override
+    public void close() {
+        socket.abort();
+        List<ProcessHandle> all = Stream.concat(process.descendants(), Stream.of(process.toHandle()))
+                .toList();
+        List<ProcessRef> processRefs =
+                all.stream().flatMap(each -> ProcessRef.of(each.pid()).stream()).toList();
+        all.forEach(ProcessHandle::destroy);
+        // Wait for all browser processes to exit, or one of them could write to a directory that is being deleted.
+        await().atMost(TIMEOUT).until(() -> processRefs.stream().allMatch(each -> each.life() == ProcessRef.Life.GONE));
+    }
+}

@@ -1,0 +1,267 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import kvctl.cli.core.monitor.MessageLogReader;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.node.external.LoggedMessage;
+import kvctl.node.external.LoggedMessage.Outcome;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Runs external programs as a cluster, and tests the diagnostics for their mistakes, fault injection, and the cleanup
+ * of their processes.
+ */
+final class ExternalProgramsIT {
+    private static final Path PROGRAMS = Path.of("src/test/resources/kvctl/e2e").toAbsolutePath();
+    private static final String FAULTY_PROGRAM = "python3 '" + PROGRAMS.resolve("clumsy.py") + "'";
+    private static final String RING_PROGRAM = "python3 '" + PROGRAMS.resolve("ring.py") + "'";
+
+    /** A shell script with a child process that ignores the end of its standard input. */
+    private static final String PROGRAM_WITH_CHILD = "sleep 600 & " + FAULTY_PROGRAM + "; wait";
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    @TempDir
+    Path temp;
+
+    private Kvctl kvctl;
+
+    @BeforeEach
+    void setUp() throws Exception {
+        kvctl = new Kvctl(temp.resolve("home"));
+    }
+
+    @AfterEach
+    void tearDown() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    @Tag("long")
+    @Test
+    void startFailuresReportCauseAndDoNotBlockNextStart() throws Exception {
+        assertThat(startExpectingFailure(FAULTY_PROGRAM + " buffered", "8s"))
+                .contains("its output is buffered and came only at its end");
+        assertThat(startExpectingFailure(FAULTY_PROGRAM + " indented", "60s"))
+                .contains("Line 1 of n1's output is no message, as it does not end on its line: '{'.");
+        assertThat(startExpectingFailure(FAULTY_PROGRAM + " long", "60s")).contains("is no message, as it is no JSON:");
+        assertThat(startExpectingFailure(FAULTY_PROGRAM + " endless", "60s"))
+                .contains("is no message, as it has more than 16 MiB:");
+        assertThat(startExpectingFailure("python3 -c 'import nothing'", "60s"))
+                .contains("exit code 1 before it was ready. Its last words: ModuleNotFoundError");
+        assertThat(programHostDir().runningProcess()).isEmpty();
+
+        assertThat(kvctl.startCluster("--program", FAULTY_PROGRAM, "--nodes", "2")
+                        .err())
+                .contains("It can do whatever you can");
+        assertThat(kvctl.run("check", "echo").succeeds().out()).contains("\nok\t200");
+    }
+
+    private String startExpectingFailure(String program, String wait) throws Exception {
+        String port = Integer.toString(kvctl.basePort());
+        return kvctl.run(
+                        "cluster",
+                        "up",
+                        "-d",
+                        "--program",
+                        program,
+                        "--nodes",
+                        "1",
+                        "--base-port",
+                        port,
+                        "--wait",
+                        wait)
+                .fails(8)
+                .err();
+    }
+
+    @Test
+    void eachRuntimeErrorOfProgramIsReported() throws Exception {
+        kvctl.startCluster("--program", FAULTY_PROGRAM, "--nodes", "1");
+        assertThat(kvctl.run("put", "error", "1").fails(6).err()).contains("n1: error 13, out of cheese; it may still");
+        assertThat(kvctl.run("put", "a", "1", "--request-id", "1-2-3").fails(2).err())
+                .contains("--request-id doesn't apply");
+        assertThat(programHostDir().nextCheckNumber(7) + 1)
+                .isEqualTo(programHostDir().nextCheckNumber(7));
+        assertMistakeReported("print", "Line 3 of n1's output is no message, as it is no JSON: 'got a request'.");
+        assertMistakeReported("dest", "n1 sent 'gossip' to 'n9', but there is no such node");
+        assertMistakeReported("reply", "in reply to 4711, but c1 has sent no request");
+        assertMistakeReported("crash", "n1 ended with exit code 1. Its last words: KeyError: 'no handler'");
+        assertThat(kvctl.run("cluster", "logs", "n1").succeeds().out()).contains("Traceback", "ended with exit code 1");
+        assertThat(kvctl.run("get", "a").fails(4).err()).contains("Its last words: KeyError");
+
+        kvctl.run("start", "n1").succeeds();
+        assertMistakeReported("flush", "If it has replied, its output is buffered");
+        assertThat(kvctl.run("status").succeeds().err()).contains("'got a request'", "'n9'", "4711", "KeyError");
+    }
+
+    @Test
+    void checkReportsCrashedOrModifiedProgram() throws Exception {
+        Path copy = Files.copy(PROGRAMS.resolve("clumsy.py"), temp.resolve("copy.py"));
+        kvctl.startCluster("--program", "python3 " + copy, "--nodes", "1");
+        Files.setLastModifiedTime(copy, FileTime.from(Instant.now().plusSeconds(10)));
+        Kvctl.CommandResult result = kvctl.run(
+                "--keep-going",
+                "--timeout",
+                "3s",
+                "-e",
+                "check start --keys 1 --clients 1",
+                "-e",
+                "send n1 '{\"type\": \"x\", \"key\": \"crash\"}'",
+                "-e",
+                "start n1",
+                "-e",
+                "check stop");
+        assertThat(result.out()).containsPattern("\nunknown\t.*n1 ended with exit code 1");
+        assertThat(result.err()).contains("copy.py has changed since the nodes were started");
+    }
+
+    private void assertMistakeReported(String mistake, String diagnostic) throws Exception {
+        kvctl.run("put", mistake, "1", "--timeout", "3s");
+        await().atMost(TIMEOUT)
+                .until(() -> programHostDir().readDiagnostics(0).stream()
+                        .anyMatch(each -> each.text().contains(diagnostic)));
+    }
+
+    @Test
+    void linkFaultsApplyAndUnsupportedCommandsAreRejected() throws Exception {
+        kvctl.startCluster("--program", RING_PROGRAM, "--nodes", "2");
+        kvctl.run("wait", "healthy").succeeds();
+        assertThat(deliveryOutcomes("cut n1>n2", 1)).containsExactly(Outcome.CUT);
+        assertThat(deliveryOutcomes("drop n1>n2 100%", 1)).containsExactly(Outcome.DROPPED);
+        assertThat(deliveryOutcomes("duplicate n1>n2 100%", 2)).containsExactly(Outcome.ARRIVED, Outcome.ARRIVED);
+        assertThat(deliveryOutcomes("delay n1>n2 50ms", 2)).containsExactly(Outcome.HELD, Outcome.ARRIVED);
+        assertThat(deliveryOutcomes("clog n1>n2", 1)).containsExactly(Outcome.HELD);
+        assertThat(deliveryOutcomes("kill n2", 1)).containsExactly(Outcome.UNHEARD);
+
+        assertThat(kvctl.run("delete", "a").fails(2).err()).contains("lin-kv has no 'delete'");
+        assertThat(kvctl.run("disk", "n1", "full").fails(2).err()).contains("'disk' needs kvctl's own nodes");
+        assertThat(kvctl.run("--keep-going", "-e", "incr a", "-e", "watch a", "-e", "cas a 1 2 --ttl 1s")
+                        .fails(2)
+                        .err())
+                .contains("'incr' needs kvctl's own", "'watch' needs kvctl's own", "'--ttl' needs kvctl's own");
+        assertThat(kvctl.run("node", "add", "n3").fails(2).err()).contains("'node add' needs kvctl's own nodes");
+        assertThat(kvctl.run("check", "run", "--nemesis", "clock").fails(2).err())
+                .contains("'clock' needs");
+        assertThat(kvctl.run("checkpoint", "save", "a").fails(7).err()).contains("has no {data}");
+    }
+
+    /**
+     * Injects a fault, sends one message from n1 to n2, and returns its delivery outcomes once {@code lines} of them
+     * have been logged.
+     */
+    private List<Outcome> deliveryOutcomes(String fault, int lines) throws Exception {
+        long before = readRingMessages().stream()
+                .mapToLong(LoggedMessage::number)
+                .max()
+                .orElse(0);
+        kvctl.run("-e", "heal", "-e", fault).succeeds();
+        kvctl.run("send", "n1", "{\"type\": \"begin\", \"messages\": 1, \"seconds\": 0}")
+                .succeeds();
+        return await().atMost(TIMEOUT)
+                .until(
+                        () -> readRingMessages().stream()
+                                .filter(each -> each.number() > before)
+                                .map(LoggedMessage::outcome)
+                                .toList(),
+                        outcomes -> outcomes.size() >= lines);
+    }
+
+    private List<LoggedMessage> readRingMessages() throws Exception {
+        List<LoggedMessage> all = new ArrayList<>();
+        new MessageLogReader(programHostDir().root()).readForward(0, all::add);
+        all.removeIf(message -> !message.type().equals("pass"));
+        return all;
+    }
+
+    @Test
+    void signalsReachChildProcessesAndNoneOutlivesProgramHost() throws Exception {
+        kvctl.startCluster("--program", PROGRAM_WITH_CHILD, "--nodes", "2");
+        List<ProcessRef> first = processTree("n1");
+        List<ProcessRef> second = processTree("n2");
+        kvctl.run("pause", "all").succeeds();
+        awaitProcessState(first, ProcessRef.Life.PAUSED);
+        assertThat(kvctl.run("status").succeeds().out()).contains("n1\tsilent", "n2\tsilent");
+        kvctl.run("kill", "n1").succeeds();
+        awaitProcessState(first, ProcessRef.Life.GONE);
+
+        programHostDir().runningProcess().orElseThrow().kill();
+        awaitProcessState(second, ProcessRef.Life.GONE);
+        kvctl.run("mend").succeeds();
+        List<ProcessRef> again = processTree("n1");
+        again.add(programHostDir().runningProcess().orElseThrow());
+        kvctl.run("cluster", "down").succeeds();
+        awaitProcessState(again, ProcessRef.Life.GONE);
+    }
+
+    @Test
+    void programsExitWithTheirForegroundLauncher() throws Exception {
+        String port = Integer.toString(kvctl.basePort());
+        Kvctl.RunningCommand up = kvctl.start(
+                "cluster", "up", "--program", PROGRAM_WITH_CHILD, "--nodes", "1", "--base-port", port, "--wait", "60s");
+        await().atMost(TIMEOUT).until(() -> up.readStderr().contains("Ctrl-C stops the nodes."));
+        List<ProcessRef> all = processTree("n1");
+        all.add(programHostDir().runningProcess().orElseThrow());
+        up.process().destroyForcibly();
+        awaitProcessState(all, ProcessRef.Life.GONE);
+    }
+
+    /** Returns the node's shell process and its two child processes. */
+    private List<ProcessRef> processTree(String node) {
+        ProcessRef script = kvctl.clusterDir("program").run(node).orElseThrow().process();
+        List<ProcessRef> all = new ArrayList<>(List.of(script));
+        ProcessHandle.of(script.pid())
+                .orElseThrow()
+                .children()
+                .forEach(child -> ProcessRef.of(child.pid()).ifPresent(all::add));
+        assertThat(all).hasSize(3);
+        return all;
+    }
+
+    private static void awaitProcessState(List<ProcessRef> processes, ProcessRef.Life state) {
+        await().atMost(TIMEOUT).until(() -> processes.stream().allMatch(process -> process.life() == state));
+    }
+
+    @Test
+    @Tag("full")
+    @Tag("alone")
+    void routesTenThousandMessagesPerSecondAtSubMillisecondLatency() throws Exception {
+        String port = Integer.toString(kvctl.basePort());
+        kvctl.run("cluster", "up", "-d", "--program", RING_PROGRAM, "--nodes", "5", "--base-port", port)
+                .succeeds();
+        long[] results = {};
+        for (int seconds : new int[] {2, 5}) { // The first round is a warm-up.
+            kvctl.run("send", "n1", "{\"type\": \"begin\", \"messages\": 8, \"seconds\": " + seconds + "}")
+                    .succeeds();
+            kvctl.run("sleep", seconds + "s").succeeds(); // This is the measurement interval.
+            String output =
+                    kvctl.run("send", "n1", "{\"type\": \"tell\"}").succeeds().out();
+            Matcher found =
+                    Pattern.compile("\"count\": (\\d+), \"p50_us\": (\\d+)").matcher(output);
+            assertThat(found.find()).as(output).isTrue();
+            results = new long[] {5 * Long.parseLong(found.group(1)) / seconds, Long.parseLong(found.group(2))};
+        }
+        System.out.printf("the stage: %d messages a second, %d us each at the median%n", results[0], results[1]);
+        assertThat(results[0]).isGreaterThan(10_000);
+        assertThat(results[1]).isLessThan(1_000);
+    }
+
+    private ProgramHostDir programHostDir() {
+        return ProgramHostDir.of(kvctl.clusterDir("program"));
+    }
+}

@@ -1,0 +1,158 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import kvctl.client.KvClient;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Adds, removes and replaces local nodes while a client writes. */
+@Timeout(value = 20, unit = TimeUnit.MINUTES)
+final class MembershipIT {
+    @TempDir
+    private Path home;
+
+    private Kvctl kvctl;
+
+    @BeforeEach
+    void setUp() throws Exception {
+        kvctl = new Kvctl(home);
+    }
+
+    @AfterEach
+    void tearDown() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    @Tag("long")
+    @Test
+    void M5_D11_replacingAllOriginalNodesLosesAndRejectsNoWrite() throws Exception {
+        kvctl.startCluster();
+        AtomicBoolean stopped = new AtomicBoolean();
+        AtomicLong longestMs = new AtomicLong();
+        TreeMap<String, String> written = new TreeMap<>();
+        try (KvClient client = Kvctl.newClient(kvctl.basePort())) {
+            CompletableFuture<Void> writer = CompletableFuture.runAsync(() -> {
+                for (int i = 0; !stopped.get(); i++) {
+                    LockSupport.parkNanos(30_000_000); // Leave CPU time for the nodes.
+                    long startNs = System.nanoTime();
+                    client.put("k" + i % 500, "v" + i);
+                    longestMs.accumulateAndGet((System.nanoTime() - startNs) / 1_000_000, Math::max);
+                    written.put("k" + i % 500, "v" + i);
+                }
+            });
+            kvctl.run("node", "add", "n4").succeeds();
+            kvctl.run("node", "add", "n5").succeeds();
+            // A node with a slow disk is unresponsive for a while, but must not be treated as failed.
+            kvctl.run("-e", "disk all slow 2s --for 6s", "-e", "node replace n4")
+                    .succeeds();
+            kvctl.run("node", "remove", "n1").succeeds();
+            assertThat(kvctl.run("node", "remove", "n2").succeeds().out()).isEqualTo("node\nn2\n");
+            kvctl.run("node", "add", "n6").succeeds();
+            kvctl.run("cluster", "up", "-f", writeEditedTopology().toString(), "--apply")
+                    .succeeds();
+            stopped.set(true);
+            writer.join(); // Rethrows the exception if the writer failed.
+        }
+        System.out.println("members: longest put " + longestMs + " ms, " + written.size() + " keys");
+        assertThat(written).hasSizeGreaterThan(100);
+
+        kvctl.run("cluster", "down").succeeds();
+        Path file = writeEditedTopology();
+        // Changing this setting requires a restart.
+        Files.writeString(file, "read: stale\n", StandardOpenOption.APPEND);
+        kvctl.run("cluster", "up", "-f", file.toString(), "-d").succeeds();
+        assertThat(kvctl.run("cluster", "up", "-f", file.toString(), "--apply")
+                        .succeeds()
+                        .err())
+                .contains("now matches " + file);
+        assertThat(kvctl.run("status").succeeds().out().lines().map(line -> line.split("\t")[0]))
+                .containsExactly("node", "n4", "n5", "n6");
+        try (KvClient client = Kvctl.newClient(kvctl.basePort() + 3)) {
+            written.forEach((key, value) -> assertThat(client.get(key)).isEqualTo(value));
+        }
+        assertCommandsWorkByAddress("localhost:" + (kvctl.basePort() + 3));
+    }
+
+    /**
+     * Checks commands that select the cluster by address, from its own home directory and from another one.
+     *
+     * @param address the address of n4
+     */
+    private void assertCommandsWorkByAddress(String address) throws Exception {
+        kvctl.run("-c", address, "kill", "n5").succeeds();
+        String tokens = kvctl.clusterDir("demo").tokensDir().toString();
+        Kvctl elsewhere = kvctl.withContext(
+                "elsewhere", List.of(), Map.of("KVCTL_HOME", home + "/elsewhere", "KVCTL_TOKENS", tokens));
+        assertThat(elsewhere.run("-c", address, "start", "n5").fails(2).err())
+                .contains("None of your nodes on this machine runs at localhost:");
+        assertThat(elsewhere
+                        .run("-c", address, "node", "remove", "n5", "--yes")
+                        .succeeds()
+                        .err())
+                .contains("n5: { host: 127.0.0.1, port: " + (kvctl.basePort() + 4) + ", removed: true }");
+        assertThat(kvctl.run("status", "--no-header").succeeds().out().lines()).hasSize(2);
+    }
+
+    /** Writes the final, edited topology file and returns its path. */
+    private Path writeEditedTopology() throws IOException {
+        int port = kvctl.basePort();
+        String nodes = "n4: {port: %d}, n5: {port: %d}, n6: {port: %d}".formatted(port + 3, port + 4, port + 5);
+        return Files.writeString(
+                home.resolve("edited.yaml"),
+                "cluster: demo\nnodes: {" + nodes + "}\ngroups: {g1: [n4, n5, n6], g2: [n4, n5, n6]}\n");
+    }
+
+    @Test
+    void unsafeOrInvalidMembershipChangesAreRejected() throws Exception {
+        Kvctl shared = SharedCluster.acquire();
+        assertThat(shared.run("node", "remove", "n1").fails(9).err()).contains("Only 2 nodes would remain");
+        shared.run("kill", "n2").succeeds();
+        assertThat(shared.run("node", "replace", "n1").fails(9).err()).contains("no majority without n1");
+        assertThat(shared.run("replica", "remove", "g1", "n1").fails(9).err()).contains("2 replicas");
+        assertThat(shared.run("node", "add", "n3").succeeds().err()).contains("already exists", "Already done");
+        assertThat(shared.run("node", "add", "n2").fails(7).err()).as("killed").contains("already exists");
+        assertThat(shared.run("node", "add", "n7", "--host", "10.0.0.7")
+                        .fails(7)
+                        .err())
+                .contains("topology export");
+        assertThat(shared.run("node", "remove", "n9").fails(2).err()).contains("There is no node 'n9'");
+        SharedCluster.release();
+    }
+
+    @Test
+    void D11_secondReplacementIsRejectedUntilFirstHasCaughtUp() throws Exception {
+        Kvctl shared = SharedCluster.acquire();
+        shared.run("put", "city", "Delhi").succeeds();
+        shared.run("isolate", "n1").succeeds();
+        // The data of n1 is deleted and its peers cannot reach it, as if the user had aborted the replacement during
+        // the copy.
+        assertThat(shared.run("node", "replace", "n1", "--wait", "5s").code()).isNotZero();
+        assertThat(shared.run("--timeout", "10s", "node", "replace", "n2")
+                        .fails(9)
+                        .err())
+                .contains("no majority without n2", "n1 is not ready yet: ", "hint: kvctl wait healthy");
+        shared.run("heal").succeeds();
+        shared.run("wait", "healthy").succeeds();
+        shared.run("node", "replace", "n2").succeeds();
+        shared.run("stop", "n3").succeeds();
+        assertThat(shared.run("get", "city").succeeds().out()).isEqualTo("Delhi");
+        SharedCluster.release();
+    }
+}

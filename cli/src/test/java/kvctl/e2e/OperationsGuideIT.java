@@ -1,0 +1,334 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import kvctl.cli.BuildArtifacts;
+import kvctl.client.Credentials;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.protocol.Build;
+import kvctl.protocol.Tls;
+import kvctl.text.Tokens;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Runs every command of the operations guide ({@code cli/running.md}) in a shell while clients write, starting from the
+ * release at commit {@value #OLD_COMMIT}. That release is built from the Git history unless {@code -Dkvctl.old=FILE}
+ * gives the path of its executable.
+ */
+@Tag("full")
+@Timeout(value = 60, unit = TimeUnit.MINUTES)
+final class OperationsGuideIT {
+    static final String GUIDE_PATH = "cli/running.md";
+
+    private static final String OLD_COMMIT = "28bc628d";
+    private static final Path ROOT = Path.of("..").toAbsolutePath().normalize();
+    private static final List<String> NODES = List.of("n1", "n2", "n3");
+    private static final long PAUSE_MS = 50;
+
+    @TempDir
+    Path home;
+
+    private Kvctl kvctl;
+    private InteractiveShell shell;
+    private Path certs;
+    private Deque<MarkdownPage.CommandBlock> blocks;
+    private int clientCount;
+
+    /** The values whose writes were acknowledged to the clients, by key. */
+    private final Map<String, String> written = new TreeMap<>();
+
+    @BeforeEach
+    void installOldRelease() throws Exception {
+        kvctl = new Kvctl(home.resolve(".local/state/kvctl"));
+        certs = home.resolve("certs");
+        Path bin = Files.createDirectories(home.resolve(".local/bin"));
+        Files.copy(findOrBuildOldRelease(), bin.resolve("kvctl"), StandardCopyOption.COPY_ATTRIBUTES);
+        Files.copy(BuildArtifacts.COMMAND, home.resolve("kvctl.new"));
+        MarkdownPage page = MarkdownPage.loadAll(ROOT).stream()
+                .filter(each -> each.file().equals(GUIDE_PATH))
+                .findFirst()
+                .orElseThrow();
+        blocks = new ArrayDeque<>(page.blocks());
+        for (MarkdownPage.SampleFile sample : page.samples()) {
+            Files.writeString(home.resolve(sample.name()), sample.text().replace("7101", "" + kvctl.basePort()));
+        }
+        shell = new InteractiveShell(
+                "bash",
+                home,
+                Map.of(
+                        "HOME",
+                        home.toString(),
+                        "XDG_STATE_HOME",
+                        home.resolve(".local/state").toString(),
+                        "XDG_CACHE_HOME",
+                        home.resolve(".cache").toString(),
+                        "PATH",
+                        bin + ":" + System.getenv("PATH"),
+                        "KVCTL_TIMEOUT",
+                        "60s",
+                        "KVCTL_NO_PAGER",
+                        "1"));
+    }
+
+    private static Path findOrBuildOldRelease() throws Exception {
+        if (System.getProperty("kvctl.old") != null) {
+            return Path.of(System.getProperty("kvctl.old"));
+        }
+        Path directory = Files.createDirectories(BuildArtifacts.COMMAND.resolveSibling("release-" + OLD_COMMIT));
+        Path command = directory.resolve("cli/target/kvctl");
+        if (!Files.exists(command)) {
+            String archive = "git -C \"$0\" archive -o \"$PWD/sources.tar\" " + OLD_COMMIT;
+            assumeTrue(runShell(directory, archive) == 0, "the sources have no history with " + OLD_COMMIT);
+            assertThat(runShell(directory, "tar -xf sources.tar && mvn -B -q -DskipTests package"))
+                    .as("see %s/log", directory)
+                    .isZero();
+        }
+        return command;
+    }
+
+    private static int runShell(Path directory, String line) throws Exception {
+        return new ProcessBuilder("sh", "-c", line, ROOT.toString())
+                .directory(directory.toFile())
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve("log").toFile())
+                .start()
+                .waitFor();
+    }
+
+    @AfterEach
+    void tearDown() throws Exception {
+        try {
+            if (shell != null) {
+                shell.close();
+            }
+        } finally {
+            kvctl.cleanUp();
+        }
+    }
+
+    @Test
+    void everyGuideCommandSucceedsAndNoRequestIsRejected() throws Exception {
+        runNextBlock("cluster up");
+        upgradeAndRollBack();
+        backUp();
+        MarkdownPage.CommandBlock renewal = checkCertificateExpiry();
+        rotateSecrets("--new-tokens");
+        rotateSecrets("--new-authority");
+        renewCertificates(renewal);
+        for (String node : NODES) {
+            assertThat(Files.readAllLines(clusterDir().logDir(node).resolve("node.log")))
+                    .anyMatch(line -> line.contains("the certificate is valid until"));
+        }
+        recoverFromLossOfOneDisk();
+        recoverFromLossOfMostDisks();
+        assertThat(blocks).as("blocks that were not typed").isEmpty();
+    }
+
+    private void upgradeAndRollBack() throws Exception {
+        assertThat(shell.paste("kvctl version")).doesNotContain("commit");
+        MarkdownPage.CommandBlock upgrade = blocks.element();
+        runNextBlockWithoutAuthFailures("install kvctl.new");
+        assertThat(nodeBuildVersions()).containsOnly(currentBuildVersion());
+        assertThat(clusterDir().dataDir("n1").resolve("build")).hasContent(currentBuildVersion());
+        runNextBlockWithoutAuthFailures("install kvctl.old");
+        assertThat(nodeBuildVersions())
+                .containsOnly(Build.parse(currentBuildVersion()).version());
+        blocks.addFirst(upgrade);
+        runNextBlockWithoutAuthFailures("install kvctl.new");
+    }
+
+    private String currentBuildVersion() throws Exception {
+        String output = kvctl.run("version").succeeds().out().strip();
+        return output.replaceFirst("kvctl (\\S+) \\(.*\\)", "$1").replace(", commit ", "+");
+    }
+
+    private List<String> nodeBuildVersions() throws IOException {
+        try (KvClient client = newClient(copyClientCredentials())) {
+            return IntStream.rangeClosed(1, NODES.size())
+                    .mapToObj(id -> client.await(client.versionAsync(id, 60_000)))
+                    .toList();
+        }
+    }
+
+    /**
+     * Runs the guide's backup commands. The crontab line runs as cron would run it: with an almost empty environment,
+     * and with the backslash before each percent sign removed.
+     */
+    private void backUp() throws Exception {
+        runNextBlockWithoutAuthFailures("mkdir");
+        List<String> page = Files.readAllLines(ROOT.resolve(GUIDE_PATH));
+        String command = page.get(page.indexOf("```crontab") + 1).split(" ", 6)[5];
+        assertThat(command.replace("\\%", "")).doesNotContain("%");
+        String path = "PATH=/usr/bin:/bin:" + Path.of(System.getProperty("java.home"), "bin");
+        assertThat(shell.paste("env -i HOME=\"$HOME\" " + path + " KVCTL_TIMEOUT=60s sh -c '"
+                        + command.replace("\\%", "%") + "' 2>&1 | cat"))
+                .as("cron mails whatever is printed")
+                .isBlank();
+        try (Stream<Path> files = Files.list(home.resolve("backups"))) {
+            assertThat(files).hasSize(2);
+        }
+    }
+
+    /**
+     * Checks the certificate expiry that {@code status} reports, and returns the block that renews the certificates.
+     * That block can only run after the certificate authority has been replaced.
+     */
+    private MarkdownPage.CommandBlock checkCertificateExpiry() throws Exception {
+        Tls.Ends before = Tls.ends(certs, "n1");
+        assertThat(runNextBlock("kvctl status")).contains("valid until " + Tls.Ends.day(before.certificateMs()));
+        // Renewal fails because the old release also made the certificate authority valid for only one year.
+        assertThat(shell.paste(blocks.element().lines().get(0))).contains("=failed= 7", "--new-authority add");
+        return blocks.remove();
+    }
+
+    private void renewCertificates(MarkdownPage.CommandBlock renewal) throws Exception {
+        Tls.Ends before = Tls.ends(certs, "n1");
+        blocks.addFirst(renewal);
+        runNextBlockWithoutAuthFailures("--days 365");
+        assertThat(Tls.ends(certs, "n1").certificateMs()).isGreaterThan(before.certificateMs());
+    }
+
+    private void rotateSecrets(String option) throws Exception {
+        Credentials old = copyClientCredentials();
+        for (String step : List.of("add", "switch", "drop")) {
+            runNextBlockWithoutAuthFailures(option + " " + step);
+        }
+        assertThatThrownBy(() -> {
+                    try (KvClient client = newClient(old)) {
+                        client.get("k");
+                    }
+                })
+                .isInstanceOfSatisfying(
+                        KvException.class, e -> assertThat(e.code()).isEqualTo(KvException.Code.FORBIDDEN));
+    }
+
+    private void recoverFromLossOfOneDisk() throws Exception {
+        killAndDeleteData("n2");
+        runNextBlockUnderLoad("node replace");
+    }
+
+    private void recoverFromLossOfMostDisks() throws Exception {
+        kvctl.awaitApplied("team", "n1");
+        killAndDeleteData("n2");
+        killAndDeleteData("n3");
+        runNextBlock("--from n1");
+        runNextBlock("kvctl restore");
+        try (KvClient client = newClient(copyClientCredentials())) {
+            written.forEach((key, value) -> assertThat(client.get(key)).as(key).isEqualTo(value));
+        }
+    }
+
+    private void killAndDeleteData(String node) throws Exception {
+        kvctl.run("kill", node).succeeds();
+        ClusterDir.deleteTree(clusterDir().dataDir(node));
+    }
+
+    private ClusterDir clusterDir() {
+        return kvctl.clusterDir("team");
+    }
+
+    /**
+     * Runs the next command block of the guide and returns its output.
+     *
+     * @param expectedText text that the block must contain, which keeps the guide and this test in sync
+     */
+    private String runNextBlock(String expectedText) {
+        MarkdownPage.CommandBlock block = blocks.remove();
+        String lines = String.join("\n", block.lines());
+        assertThat(lines).as(block.location()).contains(expectedText);
+        // Allow for slow node startup on a busy machine.
+        String output = shell.paste(lines.replaceAll("cluster (up|restart)", "$0 --wait 120s"));
+        assertThat(output).as("%s:%n%s", block.location(), lines).doesNotContain("=failed=");
+        return output;
+    }
+
+    /**
+     * Runs the next block while clients write, and asserts that no node logged an authentication failure. The logs are
+     * checked because a client would hide a rejection by retrying on another node.
+     */
+    private void runNextBlockWithoutAuthFailures(String expectedText) throws Exception {
+        List<String> before = readAuthFailures();
+        runNextBlockUnderLoad(expectedText);
+        assertThat(readAuthFailures()).as(expectedText).isEqualTo(before);
+    }
+
+    private List<String> readAuthFailures() throws IOException {
+        List<String> lines = new ArrayList<>();
+        for (String node : NODES) {
+            Files.readAllLines(clusterDir().logDir(node).resolve("node.log")).stream()
+                    .filter(line -> line.contains("refused: ") && line.matches(".*(token|certificate).*"))
+                    .forEach(lines::add);
+        }
+        return lines;
+    }
+
+    /**
+     * Runs the next block while clients write. The clients use the credentials from before the block and receive no new
+     * ones while it runs.
+     */
+    private void runNextBlockUnderLoad(String expectedText) throws Exception {
+        try (KvClient client = newClient(copyClientCredentials())) {
+            List<Appender> writers = IntStream.range(0, 2)
+                    .mapToObj(i -> Appender.start(client, "load" + clientCount + "-" + i, PAUSE_MS))
+                    .toList();
+            awaitWrites(writers);
+            runNextBlock(expectedText);
+            awaitWrites(writers);
+            for (Appender writer : writers) {
+                writer.stopAndVerify();
+                written.put(writer.key(), client.get(writer.key()));
+            }
+        }
+    }
+
+    private static void awaitWrites(List<Appender> writers) {
+        for (Appender writer : writers) {
+            int before = writer.acknowledgedCount();
+            await().atMost(Duration.ofMinutes(2))
+                    .until(() -> writer.acknowledgedCount() > before || writer.hasFailed());
+        }
+    }
+
+    /** Copies the current client certificates and token, as an operator would when distributing them. */
+    private Credentials copyClientCredentials() throws IOException {
+        Path copy = Files.createDirectory(home.resolve("client-" + ++clientCount));
+        for (String name : List.of("ca.pem", "client.pem", "client-key.pem")) {
+            Files.copy(certs.resolve(name), copy.resolve(name));
+        }
+        return new Credentials(Tokens.parseFirst(Files.readString(certs.resolve("data.token"))), copy);
+    }
+
+    private KvClient newClient(Credentials credentials) {
+        return KvClient.builder()
+                .endpoints(IntStream.range(0, NODES.size())
+                        .mapToObj(i -> "127.0.0.1:" + (kvctl.basePort() + i))
+                        .toList())
+                .credentials(credentials)
+                .requestTimeoutMs(60_000)
+                .build();
+    }
+}

@@ -1,0 +1,128 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import kvctl.Chromium;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Generates the screenshots for the manual from real clusters just after a failure. */
+@Tag("full")
+@Timeout(value = 20, unit = TimeUnit.MINUTES)
+final class ReadmeScreenshotsIT {
+    private static final Path SCREENSHOT_FILE = Path.of("../examples/page.webp");
+    private static final Path ANIMATION_FILE = Path.of("../examples/failover.webp");
+    private static final int MAX_SCREENSHOT_BYTES = 100_000;
+
+    @TempDir
+    private Path temp;
+
+    private Kvctl kvctl;
+
+    @BeforeEach
+    void setUp() throws Exception {
+        assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
+        kvctl = new Kvctl(temp.resolve("home"));
+    }
+
+    @AfterEach
+    void tearDown() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    /** Records the failover animation by stepping through the web UI's history, a tenth of a second per frame. */
+    @Test
+    void recordsLeaderFailoverAnimation() throws Exception {
+        Kvctl.RunningCommand ui = startClusterAndWebUi("g1: [delhi, mumbai, chennai]");
+        kvctl.run("transfer", "controller", "mumbai").succeeds();
+        Kvctl.RunningCommand load =
+                kvctl.start("bench", "--rate", "30", "--clients", "4", "--mix", "0/100", "--duration", "25s");
+        AnimatedWebp animation = new AnimatedWebp();
+        try (BrowserPage page = openBrowser(ui)) {
+            page.awaitValue("document.querySelectorAll('.figure.leads').length", "1");
+            page.awaitValue("document.querySelectorAll('.entry').length > 20", "true");
+            kvctl.run("kill", "delhi").succeeds();
+            page.awaitValue("document.querySelectorAll('.figure.leads').length", "1");
+            page.awaitValue(
+                    "document.querySelector('main').textContent.includes('mumbai leads:')"
+                            + " || document.querySelector('main').textContent.includes('chennai leads:')",
+                    "true");
+            kvctl.run("put", "after", "1").succeeds();
+            pressKey(page, " ");
+            while (page.evaluate("document.querySelector('main').textContent.includes('delhi is killed')")
+                    .equals("true")) {
+                pressKey(page, "ArrowLeft");
+            }
+            for (int i = 0; i < 8; i++) {
+                pressKey(page, "ArrowLeft");
+            }
+            for (int i = 0; i < 28; i++) {
+                animation.addFrame(page.captureElement("main"), 200);
+                pressKey(page, "ArrowRight");
+            }
+            animation.addFrame(page.captureElement("main"), 2_500);
+            load.process().waitFor();
+        } finally {
+            ui.process().destroy();
+        }
+        Files.write(ANIMATION_FILE, animation.toBytes());
+        assertThat(Files.size(ANIMATION_FILE)).isBetween(100_000L, 1_000_000L);
+    }
+
+    /**
+     * Starts a cluster of three nodes named after cities, makes delhi the leader of g1, and returns the running web UI
+     * server.
+     */
+    private Kvctl.RunningCommand startClusterAndWebUi(String groups) throws Exception {
+        int port = kvctl.basePort();
+        String nodes = "delhi: {port: %d}, mumbai: {port: %d}, chennai: {port: %d}".formatted(port, port + 1, port + 2);
+        Path file = Files.writeString(
+                temp.resolve("cities.yaml"), "cluster: cities\nnodes: {" + nodes + "}\ngroups: {" + groups + "}\n");
+        kvctl.startCluster("-f", file.toString());
+        kvctl.run("transfer", "g1", "delhi").succeeds();
+        return kvctl.start("ui");
+    }
+
+    private BrowserPage openBrowser(Kvctl.RunningCommand ui) throws Exception {
+        await().atMost(Duration.ofSeconds(30)).until(() -> Files.size(ui.out()) > 0);
+        String address = Files.readString(ui.out()).strip();
+        return BrowserPage.open(Files.createDirectories(temp.resolve("profile")), address);
+    }
+
+    private static void pressKey(BrowserPage page, String key) {
+        page.evaluate("dispatchEvent(new KeyboardEvent('keydown', {key: '" + key + "'}))");
+    }
+
+    @Test
+    void capturesScreenshotOfIsolatedLeader() throws Exception {
+        Kvctl.RunningCommand ui = startClusterAndWebUi("g1: [delhi, mumbai, chennai], g2: [mumbai, chennai, delhi]");
+        try (BrowserPage page = openBrowser(ui)) {
+            page.awaitValue("document.querySelectorAll('.figure.leads').length", "1");
+            kvctl.run("bench", "--rate", "40", "--clients", "4", "--mix", "0/100", "--duration", "12s")
+                    .succeeds();
+            // Slow down its clock, or it would soon notice that it has lost its followers.
+            kvctl.run("clock", "delhi", "rate", "0.1").succeeds();
+            Kvctl.RunningCommand load =
+                    kvctl.start("bench", "--rate", "40", "--clients", "4", "--mix", "0/100", "--duration", "8s");
+            page.awaitValue("/now [1-9]/.test(document.querySelector('main').textContent)", "true");
+            kvctl.run("isolate", "delhi").succeeds();
+            page.awaitValue("document.querySelectorAll('.figure.apart').length", "1");
+            page.awaitValue("document.querySelectorAll('.entry.lost').length > 0", "true");
+            Files.write(SCREENSHOT_FILE, page.captureWebp());
+            load.process().waitFor();
+        } finally {
+            ui.process().destroy();
+        }
+        assertThat(Files.size(SCREENSHOT_FILE)).isBetween(10_000L, (long) MAX_SCREENSHOT_BYTES);
+    }
+}

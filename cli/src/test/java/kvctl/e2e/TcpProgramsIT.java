@@ -1,0 +1,179 @@
+package kvctl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import kvctl.cluster.process.ProgramCommand;
+import kvctl.text.ExitCode;
+import org.awaitility.core.ThrowingRunnable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Tests external programs that listen on their own TCP port: the Redis example, an HTTP store, and programs that do not
+ * listen correctly.
+ */
+@Timeout(value = 10, unit = TimeUnit.MINUTES)
+final class TcpProgramsIT {
+    private static final Path EXAMPLES =
+            Path.of("../examples/programs").toAbsolutePath().normalize();
+    private static final Path HTTP_STORE =
+            Path.of("src/test/resources/kvctl/e2e/http_store.py").toAbsolutePath();
+
+    @TempDir
+    Path temp;
+
+    private Kvctl kvctl;
+
+    @BeforeEach
+    void setUp() throws IOException {
+        kvctl = new Kvctl(temp.resolve("home"));
+    }
+
+    @AfterEach
+    void tearDown() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    @Tag("long")
+    @Test
+    void checkerDetectsWriteLostInRedisFailover() throws Exception {
+        String example = Files.readString(EXAMPLES.resolve("redis.yaml")).replace("7921", "" + kvctl.basePort());
+        Path file = Files.writeString(temp.resolve("redis.yaml"), example + "  folder: " + EXAMPLES + "\n");
+        kvctl.startCluster("-f", file.toString());
+        retryUntilPasses(() -> {
+            runOk("put", "city", "Del");
+            runOk("append", "city", "hi");
+            assertThat(runOk("get", "city")).isEqualTo("Delhi");
+            runOk("delete", "city");
+            kvctl.run("get", "city").fails(ExitCode.NOT_FOUND.code());
+        });
+        assertThat(kvctl.run("cas", "city", "a", "b").err()).contains("RESP has no 'cas'");
+        assertThat(kvctl.run("drop", "all", "5%").err()).contains("'drop' needs messages");
+        assertThat(runOk("nemesis", "run", "--faults", "all", "--for", "2m", "--plan"))
+                .contains("clog", "leader(g1)")
+                .doesNotContain("drop", "duplicate", "reorder");
+        String report = temp.resolve("check.html").toString();
+        retryUntilPasses(() -> assertThat(runOk("check", "run", "--for", "1s", "--report", report))
+                .contains("\nok\t"));
+
+        Kvctl.CommandResult check = kvctl.run(
+                "check", "run", "--for=60s", "--nemesis=partition", "--every=6s", "--seed=1", "--report", report);
+        assertThat(check.fails(ExitCode.VIOLATED.code()).out()).contains("\nviolated\t", "fit in no order");
+
+        runOk("wait", "healthy");
+        assertThat(kvctl.run("kill", "leader:g1").succeeds().err()).doesNotContain("majority");
+        runOk("put", "city", "Agra");
+        assertThat(runOk("get", "city")).isEqualTo("Agra");
+        assertThat(runOk("status", "-o", "json"))
+                .as("a master needs no majority")
+                .contains("\"can_lose\":0");
+    }
+
+    /**
+     * Retries the steps until they pass. On a busy machine the Redis replica may mistake a slow master for a dead one,
+     * and that failover also loses writes.
+     */
+    private static void retryUntilPasses(ThrowingRunnable steps) {
+        await().atMost(Duration.ofMinutes(2)).pollInSameThread().untilAsserted(steps);
+    }
+
+    @Test
+    void httpStoreServesRequestsAndIsAffectedByLinkFaults() throws Exception {
+        String command = "python3 " + ProgramCommand.shellQuote(HTTP_STORE.toString()) + " {name} {port} {peers}";
+        List<String> up = List.of("--program", command, "--speaks", "http", "--nodes", "2");
+        kvctl.startCluster(up.toArray(String[]::new));
+        runOk("put", "a b/ü", "1");
+        assertThat(runOk("get", "a b/ü")).isEqualTo("1");
+        awaitLogContains("n2", "n2 COPY /kv/a%20b%2F%C3%BC");
+        runOk("delete", "a b/ü");
+        kvctl.run("get", "a b/ü").fails(ExitCode.NOT_FOUND.code());
+        assertThat(kvctl.run("append", "a", "1").err()).contains("HTTP has no 'append': only get, put, delete.");
+
+        assertPutOutcomeUnknown("fails");
+        assertThat(readNodeLog("n1").lines())
+                .as("an unknown write is not repeated")
+                .containsOnlyOnce("n1 PUT /kv/fails");
+        assertPutOutcomeUnknown("hangs-up");
+        runOk("clog", "n1>n2");
+        assertPutOutcomeUnknown("clogged");
+        assertThat(readNodeLog("n2")).doesNotContain("COPY /kv/clogged");
+        runOk("heal");
+        awaitLogContains("n2", "COPY /kv/clogged");
+
+        runOk("throttle", "n1-n2", "16KiB/s");
+        long startNs = System.nanoTime();
+        runOk("put", "large", "x".repeat(8192));
+        assertThat(Duration.ofNanos(System.nanoTime() - startNs)).isGreaterThan(Duration.ofMillis(490));
+
+        runOk("cluster", "down", "program");
+        kvctl.startCluster(up.toArray(String[]::new));
+        assertThat(readNodeLog("n1")
+                        .lines()
+                        .filter(line -> line.contains("listens on"))
+                        .toList())
+                .as("the same ports after a restart")
+                .hasSize(2)
+                .satisfies(both -> assertThat(both.get(1)).isEqualTo(both.get(0)));
+    }
+
+    @Test
+    void errorNamesExpectedPortIfProgramDoesNotListen() throws Exception {
+        assertThat(startExpectingFailure("exec sleep 600 # {port}", "300ms"))
+                .contains("n1 accepts no connection after 300 ms. It must listen on 127.0.0.1, port ");
+        assertThat(kvctl.run("cluster", "up", "--program", "a {port}").fails(2).err())
+                .isEqualTo("{port} needs a program with a port of its own: add '--speaks resp' or '--speaks http'.\n");
+    }
+
+    /** The test program never accepts a connection, so its open port exposes nothing while it runs. */
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void programListeningOnAllInterfacesIsTerminated() throws Exception {
+        String program = "python3 -c 'import socket, time; s = socket.create_server((\"\", 0)); time.sleep(600)'";
+        assertThat(startExpectingFailure(program + " {port}", "60s"))
+                .containsPattern(
+                        "n1 was ended, because other machines could reach its port \\d+. It must bind to 127.0.0.1.");
+    }
+
+    private String startExpectingFailure(String command, String wait) throws Exception {
+        String port = "--base-port=" + kvctl.basePort();
+        return kvctl.run(
+                        "cluster", "up", "-d", "--nodes=1", port, "--speaks=http", "--wait", wait, "--program", command)
+                .fails(ExitCode.CONFIG.code())
+                .err();
+    }
+
+    /**
+     * Asserts that a write to the key has an unknown outcome. Retries, because on a busy machine the client may time
+     * out before it has sent the write.
+     */
+    private void assertPutOutcomeUnknown(String key) {
+        await().atMost(Duration.ofMinutes(1))
+                .until(() ->
+                        kvctl.run("put", key, "1", "--timeout", "500ms").code() == ExitCode.UNKNOWN_OUTCOME.code());
+    }
+
+    private String runOk(String... args) throws Exception {
+        return kvctl.run(args).succeeds().out();
+    }
+
+    private String readNodeLog(String node) throws Exception {
+        return runOk("cluster", "logs", node);
+    }
+
+    private void awaitLogContains(String node, String text) {
+        await().atMost(Duration.ofMinutes(1)).until(() -> readNodeLog(node).contains(text));
+    }
+}

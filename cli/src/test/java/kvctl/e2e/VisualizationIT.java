@@ -1,0 +1,356 @@
+package kvctl.e2e;
+
+import static kvctl.e2e.BrowserPage.buttonExpression;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import kvctl.Chromium;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.view.Survey;
+import org.awaitility.core.ConditionTimeoutException;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests the live visualization of a real cluster: the web UI in a browser, and the Raft log views in the terminal. */
+@Timeout(value = 20, unit = TimeUnit.MINUTES)
+final class VisualizationIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final String LEADER_NAME = "document.querySelector('.figure.leads text.in')?.textContent";
+    private static final String STATUS_TEXT = "document.getElementById('state')?.textContent";
+    private static final String LAST_COMMAND = "document.getElementById('ran').textContent";
+    private static final String HEALTHY_STATUS = "g1 is available · survives 1 more failure";
+
+    @TempDir
+    Path temp;
+
+    private Kvctl kvctl;
+
+    @BeforeEach
+    void setUp() throws Exception {
+        kvctl = new Kvctl(temp.resolve("home"));
+    }
+
+    @AfterEach
+    void tearDown() throws Exception {
+        kvctl.cleanUp();
+    }
+
+    @Tag("alone")
+    @Test
+    void webUiSupportsFaultsLessonsSharingAndSaving() throws Exception {
+        assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
+        Kvctl shared = SharedCluster.acquire();
+        Kvctl.RunningCommand ui = shared.start("ui", "--share", "127.0.0.1");
+        await().atMost(TIMEOUT).until(() -> Files.readAllLines(ui.out()).size() == 2);
+        String address = Files.readAllLines(ui.out()).get(0);
+        Path profile = Files.createDirectories(temp.resolve("profile"));
+        try (BrowserPage page = BrowserPage.open(profile, address)) {
+            String old = awaitDisplayedLeader(page);
+            clickMenuItem(page, nodeCircle(old), "Kill");
+            awaitCommandDone(page, "kill");
+            page.awaitValue("!['undefined', '" + old + "'].includes(String(" + LEADER_NAME + "))", "true");
+            page.awaitValue(nodeElement(old) + ".ariaLabel", old + ": killed, not running");
+            page.click("document.getElementById('mend')");
+            awaitCommandDone(page, "mend");
+            page.awaitValue(STATUS_TEXT, HEALTHY_STATUS);
+            page.awaitValue("document.getElementById('mend').hidden", "true");
+
+            clickMenuItem(page, "document.querySelector('.link line')", "Cut");
+            page.awaitValue("document.querySelectorAll('.link.cut').length", "1");
+            awaitCommandDone(page, "cut");
+            clickMenuItem(page, "document.querySelector('.link.cut line')", "Heal");
+            page.awaitValue("document.querySelectorAll('.link.cut').length", "0");
+            awaitCommandDone(page, "heal");
+
+            String entries = "[...document.querySelectorAll('.entry:not(.open,.lost,.past)')]";
+            String newest = "Math.max(..." + entries + ".map(each => Number(each.dataset.index)))";
+            page.awaitValue(STATUS_TEXT, HEALTHY_STATUS);
+            long before = Long.parseLong(page.evaluate(newest));
+            page.click("document.getElementById('put')");
+            page.awaitValue(entries + ".filter(each => each.dataset.index > " + before + ").length >= 3", "true");
+            awaitCommandDone(page, "put");
+            assertThat(shared.run("get", page.evaluate(LAST_COMMAND + ".split(' ')[2]"))
+                            .out())
+                    .isEqualTo("1");
+            page.awaitValue(entriesWithText("key1=1") + ".length", "3");
+
+            assertLessonSurvivesClickAndReportsFailure(page);
+            assertNarrowLayoutPutsLogsBelowNodes(page);
+            String saved = page.evaluate("import('./save.js').then(script => script.savedPage())");
+            assertSharedViewHidesKeysAndControls(
+                    page, Files.readAllLines(ui.out()).get(1));
+            ui.process().destroy();
+            page.navigate(Files.writeString(temp.resolve("minute.html"), saved)
+                    .toUri()
+                    .toString());
+            page.awaitValue("document.title", "demo, a saved minute – kvctl");
+            page.awaitValue("document.querySelectorAll('.figure').length", "3");
+        } finally {
+            ui.process().destroy();
+            // Wait for the process to exit, or its CPU time would be attributed to whichever test class runs at that
+            // moment.
+            ui.awaitExit();
+            SharedCluster.release();
+        }
+    }
+
+    private static String entriesWithText(String text) {
+        return "[...document.querySelectorAll('.entry .holds')].filter(each => each.textContent === '" + text + "')";
+    }
+
+    private static void assertLessonSurvivesClickAndReportsFailure(BrowserPage page) {
+        String message = "document.querySelector('#lesson p').textContent.trim()";
+        page.click("document.getElementById('lessons')");
+        page.click(buttonExpression("#menu", "A lost answer"));
+        page.click(buttonExpression("#choices", "Next"));
+        page.click("document.getElementById('slow')");
+        awaitCommandDone(page, "slow");
+        page.click(buttonExpression("#choices", "2  xx"));
+        page.awaitValue(message + ".split('.')[0]", "Not quite");
+        page.awaitValue("document.querySelector('#choices .right').textContent", "1  x");
+        page.awaitValue(entriesWithText("lesson+=x") + ".length", "6");
+        page.click(buttonExpression("#choices", "Next"));
+        assertThat(page.evaluate("fetch('run', {method: 'POST', body: 'put lesson other'}).then(answer => answer.ok)"))
+                .isEqualTo("true");
+        page.click(buttonExpression("#choices", "2  xx"));
+        page.awaitValue(
+                message, "The cluster did not behave as this lesson expects: 'get lesson' printed 'otherx', not 'xx'.");
+        page.awaitValue("!!" + buttonExpression("#choices", "Next lesson"), "true");
+        page.click("document.getElementById('leave')");
+        page.awaitValue("document.getElementById('lesson').hidden", "true");
+        page.awaitValue("document.getElementById('slow').ariaPressed", "true");
+    }
+
+    private static void assertNarrowLayoutPutsLogsBelowNodes(BrowserPage page) {
+        String box = "document.querySelector('%s').getBoundingClientRect()";
+        String size = "Math.round(" + box.formatted(".entry .holds") + ".height)";
+        String isBelow = box.formatted(".entry") + ".top > " + box.formatted(".figure") + ".bottom";
+        page.resize(1280, 720);
+        page.awaitValue("document.documentElement.style.fontSize", "16px");
+        page.awaitValue("document.getElementById('drawing').getAttribute('viewBox')", "0 58 1280 618");
+        String fullWidthSize = page.evaluate(size);
+        page.resize(640, 720);
+        page.awaitValue(isBelow, "true");
+        page.awaitValue(size, fullWidthSize);
+        page.resize(1280, 720);
+    }
+
+    private static void assertSharedViewHidesKeysAndControls(BrowserPage page, String address) {
+        page.navigate(address);
+        page.awaitValue("location.href + ' ' + !!document.querySelector('.entry .holds')", address + " true");
+        assertThat(page.evaluate("document.getElementById('slow').offsetWidth")).isEqualTo("0");
+        String texts = page.evaluate("import('./picture.js').then(it => Object.values(it.current().moment.entries))");
+        assertThat(texts).contains("lesson+=x").doesNotContain("key1");
+    }
+
+    /** Returns the name of the node that the web UI shows as the leader, waiting if there is briefly none. */
+    private static String awaitDisplayedLeader(BrowserPage page) {
+        try {
+            page.awaitValue("!!" + LEADER_NAME, "true");
+            return await().atMost(TIMEOUT).until(() -> page.evaluate(LEADER_NAME), name -> name.matches("n\\d"));
+        } catch (ConditionTimeoutException e) {
+            throw new AssertionError("no leader is drawn: " + page.describeState(), e);
+        }
+    }
+
+    private static String nodeElement(String node) {
+        return "[...document.querySelectorAll('.figure')].find(each => each.ariaLabel.startsWith('" + node + ":'))";
+    }
+
+    private static String nodeCircle(String node) {
+        return nodeElement(node) + ".querySelector('circle.body')";
+    }
+
+    private static void clickMenuItem(BrowserPage page, String element, String label) {
+        page.click(element);
+        page.click(buttonExpression("#menu", label));
+    }
+
+    /** Waits until the web UI reports that it has successfully run the given command. */
+    private static void awaitCommandDone(BrowserPage page, String command) {
+        String message = "document.getElementById('said').textContent";
+        page.awaitValue(LAST_COMMAND + ".split(' ')[1] + ': ' + " + message, command + ": done");
+    }
+
+    /**
+     * The leader's page shows the progress of all followers. Each follower serves its own page, which opens when that
+     * node is clicked.
+     */
+    @Tag("alone")
+    @Test
+    void nodeWebUiShowsThatNodesViewOfCluster() throws Exception {
+        assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
+        // The long election timeout keeps the leader stable for the whole test.
+        Path topology = Files.writeString(temp.resolve("steady.yaml"), """
+                cluster: demo
+                base_port: %d
+                nodes: { n1: , n2: , n3: }
+                groups: { g1: [n1, n2, n3] }
+                node: { election: 5s, faults: true }
+                """.formatted(kvctl.basePort()));
+        kvctl.startCluster("-f", topology.toString());
+        ClusterDir dir = kvctl.clusterDir("demo");
+        List<Endpoints.Node> nodes = dir.endpoints().nodes();
+        String leader =
+                await().atMost(TIMEOUT).until(() -> Survey.of(dir, nodes, 5_000).leader("g1"), found -> found != null);
+        String address = nodes.stream()
+                .filter(node -> node.name().equals(leader))
+                .findFirst()
+                .orElseThrow()
+                .address();
+        Path profile = Files.createDirectories(temp.resolve("profile"));
+        try (BrowserPage page = BrowserPage.open(profile, "http://" + address + "/")) {
+            page.awaitValue(STATUS_TEXT, HEALTHY_STATUS);
+            assertThat(page.evaluate(LEADER_NAME)).isEqualTo(leader);
+            assertThat(page.evaluate("document.title")).isEqualTo(leader + " of demo");
+            kvctl.run("put", "a", "1").succeeds();
+            String rows =
+                    "new Set([...document.querySelectorAll('.entry')].map(each => each.getBoundingClientRect().y))";
+            page.awaitValue(rows + ".size", "3");
+            String other = page.evaluate("document.querySelector('.figure:not(.leads) text.in').textContent");
+            kvctl.run("cut", leader + "-" + other).succeeds();
+            page.awaitValue("document.querySelectorAll('.link.cut').length", "1");
+            kvctl.run("heal").succeeds();
+            page.awaitValue("document.querySelectorAll('.link.cut').length", "0");
+            page.click("document.querySelector('.figure:not(.leads) circle.body')");
+            page.awaitValue(STATUS_TEXT, leader + " leads g1");
+            assertThat(page.evaluate("document.title"))
+                    .isNotEqualTo(leader + " of demo")
+                    .endsWith(" of demo");
+        }
+    }
+
+    /**
+     * Whenever the web UI shows the same node states before and after a {@code status} call, the output of
+     * {@code status} must match them.
+     */
+    @Tag("full")
+    @Tag("alone")
+    @Test
+    void webUiMatchesStatusUnderKillsPausesAndPartitions() throws Exception {
+        assumeTrue(Chromium.isInstalled(), Chromium.NOT_INSTALLED_MESSAGE);
+        kvctl.startCluster("--nodes", "3", "--groups", "1");
+        Kvctl.RunningCommand ui = kvctl.start("ui");
+        await().atMost(TIMEOUT).until(() -> Files.size(ui.out()) > 0);
+        Path profile = Files.createDirectories(temp.resolve("profile"));
+        int compared = 0;
+        Set<String> seen = new TreeSet<>();
+        try (BrowserPage page =
+                BrowserPage.open(profile, Files.readString(ui.out()).strip())) {
+            String nodeLabels =
+                    "[...document.querySelectorAll('.figure')].map(each => each.ariaLabel.split(',')[0]).join()";
+            page.awaitValue("document.querySelectorAll('.figure.leads').length", "1");
+            Kvctl.RunningCommand check =
+                    kvctl.start("check", "run", "--for", "60s", "--nemesis", "kill,pause,partition", "--every", "5s");
+            while (check.process().isAlive()) {
+                String before = page.evaluate(nodeLabels);
+                String status = kvctl.run("status", "-o", "json").out();
+                if (!status.isEmpty()
+                        && !before.isEmpty()
+                        && page.evaluate(nodeLabels).equals(before)) {
+                    assertThat(before).as(status).matches(expectedLabelPattern(status));
+                    seen.addAll(List.of(before.replaceAll("n\\d: ", "").split(",")));
+                    compared++;
+                }
+            }
+        } finally {
+            ui.process().destroy();
+        }
+        System.out.println("the page and status agreed " + compared + " times, and showed " + seen);
+        assertThat(compared).isGreaterThan(10);
+        assertThat(seen).contains("leader", "follower").containsAnyOf("killed", "paused");
+    }
+
+    /**
+     * Returns a regular expression for the node states that the web UI may show, given the JSON output of
+     * {@code status}.
+     */
+    private static String expectedLabelPattern(String status) {
+        Map<String, String> names = Map.of("down", "(killed|stopped|died|down)", "silent", "(paused|silent)");
+        Pattern node = Pattern.compile("\"node\":\"(n\\d)\",\"node_id\":\\d,\"state\":\"(\\w+)\""
+                + "(?:(?!\"node\":).)*?(?:\"group\":\"g1\",\"role\":\"([\\w-]+)\"|\"problem\")");
+        return node.matcher(status)
+                .results()
+                .map(found ->
+                        found.group(1) + ": " + names.getOrDefault(found.group(2), found.group(3) + "( of term \\d+)?"))
+                .collect(Collectors.joining(","));
+    }
+
+    @Test
+    void logAndTimelineShowOverwrittenEntriesAndTheirCause() throws Exception {
+        Kvctl shared = SharedCluster.acquire();
+        assertThat(shared.run("explain", "put", "a", "1").succeeds().out())
+                .containsSubsequence("\ttaken\t", "\tsaved\t", "\tcommitted\t", "\tanswered\t");
+        // Slow down the clocks, or the isolated leader would step down after a second.
+        shared.run("clock", "all", "rate", "0.01").succeeds();
+        shared.run("isolate", "leader:g1").succeeds();
+        assertThat(shared.run("explain", "put", "a", "2", "--timeout", "8s")
+                        .fails(6)
+                        .err())
+                .containsPattern("Entry \\d+ is on n\\d, but not committed: ");
+        // Retry, because the log view omits a node that does not respond immediately.
+        await().atMost(TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(readRaftLog(shared)).contains("\topen\n").doesNotContain("overwritten"));
+        assertThat(shared.run("log", "g1", "--contents").succeeds().out()).contains("\topen\ta=2\n");
+        shared.run("heal", "f1").succeeds();
+        await().atMost(TIMEOUT).until(() -> readRaftLog(shared).contains("\toverwritten\n"));
+        shared.run("heal").succeeds();
+        await().atMost(TIMEOUT)
+                .untilAsserted(() -> assertThat(readRaftLog(shared))
+                        .contains("g1\tn1\t", "g1\tn2\t", "g1\tn3\t")
+                        .doesNotContain("overwritten", "open"));
+
+        shared.run("kill", "n2").succeeds();
+        await().atMost(TIMEOUT)
+                .untilAsserted(() -> assertThat(readRaftLog(shared)).contains("g1\tn2\tdown\t\t\t\n"));
+        await().atMost(TIMEOUT).untilAsserted(() -> {
+            Kvctl.CommandResult timeline = shared.run("timeline", "g1").succeeds();
+            assertThat(timeline.out()).contains("\tg1\tleads\t").contains("\thealed f2: isolate n");
+            assertThat(timeline.err()).contains("n2 is down");
+        });
+        assertThat(shared.run("log", "g1", "n1", "-n", "1", "-o", "table")
+                        .succeeds()
+                        .out())
+                .contains("n1 ")
+                .doesNotContain("n3  ");
+        assertThat(shared.run("log", "g7").fails(2).err()).contains("There is no group 'g7'.");
+
+        assertThat(shared.run("explain", "join", "g2", "n1", "n3").succeeds().out())
+                .contains("\tg1\tg2\t");
+        shared.run("leave", "g2", "--wait").succeeds();
+        assertFaultsAppearPromptlyInSlowMotion(shared);
+        SharedCluster.release();
+    }
+
+    private static void assertFaultsAppearPromptlyInSlowMotion(Kvctl shared) throws Exception {
+        for (String line : List.of("slow 20", "slow 1000", "delay n1-n3 7ms")) {
+            shared.run(line.split(" ")).succeeds();
+        }
+        await().atMost(Duration.ofSeconds(10))
+                .untilAsserted(() -> assertThat(shared.run("timeline", "g1").out())
+                        .contains("slow 1000", "delay n1-n3 7ms")
+                        .doesNotContain("healed slow: slow 20"));
+        shared.run("mend").succeeds();
+    }
+
+    private String readRaftLog(Kvctl runner) throws Exception {
+        return runner.run("log", "g1").succeeds().out();
+    }
+}
