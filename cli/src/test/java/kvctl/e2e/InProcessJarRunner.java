@@ -31,7 +31,7 @@ final class InProcessJarRunner {
             classLoader = new URLClassLoader(
                     "shipped", new URL[] {jar.toUri().toURL()}, ClassLoader.getPlatformClassLoader());
             Class<?> console = classLoader.loadClass("kvctl.cli.core.output.Console");
-            consoleFactory = console.getMethod("caught", OutputStream.class, OutputStream.class, Map.class);
+            consoleFactory = console.getMethod("capturing", OutputStream.class, OutputStream.class, Map.class);
             mainMethod = classLoader.loadClass("kvctl.cli.Main").getMethod("run", console, String[].class);
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -251,7 +251,8 @@ final class MigrationFaultsIT {
                 awaitShardState(
                         move.target(), move, "receiving", shard -> shard.copiedBytes() > shard.totalBytes() / 3);
             // Nothing can hold a shard in the frozen state, so the leader is killed when that state is first observed
-            // or just after, if it is observed at all. The simulator hits this step exactly (KilledLeaderTest).
+            // or just after, if it is observed at all. The simulator hits this step exactly
+            // (MigrationLeaderFailureTest).
             case FROZEN ->
                 awaitShardState(move.source(), move, "frozen", shard -> true)
                         && !hasShardState(move.target(), move, "serving", shard -> true);

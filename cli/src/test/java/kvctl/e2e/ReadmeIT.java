@@ -62,7 +62,7 @@ final class ReadmeIT {
             "kvctl -f examples/faults/isolate-leader.kv", "SimulatedScriptsTest, and FaultScriptsIT in long rounds",
             "kvctl check run", "CheckIT",
             "kvctl verify ReElection", "VerifyIT",
-            "kvctl lesson minority", "PlaybackTest, and LessonIT in long rounds",
+            "kvctl lesson minority", "ReplayableSimulationTest, and LessonIT in long rounds",
             "kvctl demo", "ConsistencyIT",
             "kvctl bench", "BenchTest and BenchIT",
             "kvctl cluster restart", "RollingRestartIT",

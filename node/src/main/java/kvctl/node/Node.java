@@ -185,6 +185,13 @@ public final class Node {
             running.closeNetwork(SHUTDOWN_TIMEOUT_MS / NETWORK_CLOSE_DIVISOR);
             throw new NodeException(e.getMessage());
         }
+        running.startServing(config, lastBuild, tls);
+        return running;
+    }
+
+    /** Starts the event loop and the peer connections, and logs that the node is ready. */
+    private void startServing(StartupConfig config, LastBuildFile lastBuild, Tls tls) {
+        String name = config.node().name();
         LOG.info("{}", lastBuild.formatLogLine());
         if (tls != null) {
             logCertificateExpiry(tls.ends());
@@ -196,7 +203,6 @@ public final class Node {
                 name,
                 config.bindNode().address(),
                 ProcessHandle.current().pid());
-        return running;
     }
 
     /**

@@ -97,25 +97,29 @@ class NodeDiagnosticsTest {
             await(() -> replica(fetchDiagnostics(other, 0)).role().equals("leader")
                     || replica(fetchDiagnostics(third, 0)).role().equals("leader"));
 
-            int newLeader = replica(fetchDiagnostics(other, 0)).role().equals("leader") ? other : third;
-            int voter = other + third - newLeader;
-            NodeSight winnerDiagnostics = fetchDiagnostics(newLeader, 0);
-            long term = replica(winnerDiagnostics).term();
-            assertThat(eventsOfKind(winnerDiagnostics, "silence")).anySatisfy(silence -> {
-                assertThat(silence.peerId()).isEqualTo(oldLeader);
-                assertThat(silence.value())
-                        .isBetween(3_000L, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos));
-            });
-            assertThat(eventsOfKind(winnerDiagnostics, "stands"))
-                    .extracting(NodeSight.Event::term)
-                    .contains(term);
-            assertThat(eventsOfKind(winnerDiagnostics, "leads"))
-                    .extracting(NodeSight.Event::term)
-                    .endsWith(term);
-            assertThat(eventsOfKind(fetchDiagnostics(voter, 0), "votes")).anySatisfy(vote -> {
-                assertThat(vote.peerId()).isEqualTo(newLeader);
-                assertThat(vote.term()).isEqualTo(term);
-            });
+            assertElectionReported(oldLeader, other, third, startNanos);
         }
+    }
+
+    private void assertElectionReported(int oldLeader, int other, int third, long startNanos) throws Exception {
+        int newLeader = replica(fetchDiagnostics(other, 0)).role().equals("leader") ? other : third;
+        int voter = other + third - newLeader;
+        NodeSight winnerDiagnostics = fetchDiagnostics(newLeader, 0);
+        long term = replica(winnerDiagnostics).term();
+        assertThat(eventsOfKind(winnerDiagnostics, "silence")).anySatisfy(silence -> {
+            assertThat(silence.peerId()).isEqualTo(oldLeader);
+            assertThat(silence.value())
+                    .isBetween(3_000L, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos));
+        });
+        assertThat(eventsOfKind(winnerDiagnostics, "stands"))
+                .extracting(NodeSight.Event::term)
+                .contains(term);
+        assertThat(eventsOfKind(winnerDiagnostics, "leads"))
+                .extracting(NodeSight.Event::term)
+                .endsWith(term);
+        assertThat(eventsOfKind(fetchDiagnostics(voter, 0), "votes")).anySatisfy(vote -> {
+            assertThat(vote.peerId()).isEqualTo(newLeader);
+            assertThat(vote.term()).isEqualTo(term);
+        });
     }
 }

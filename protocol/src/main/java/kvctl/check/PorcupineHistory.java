@@ -9,7 +9,7 @@ import java.util.Set;
 
 /**
  * Builds a history from operations that Go tests recorded for the Porcupine checker. Each has the fields
- * {@code ClientId}, {@code Input}, {@code Call}, {@code OutputOptions} and {@code Return}, with the inputs and outputs of the
+ * {@code ClientId}, {@code Input}, {@code Call}, {@code Output} and {@code Return}, with the inputs and outputs of the
  * key-value labs in MIT's distributed systems course. {@code Op} is 0 for get, 1 for put and 2 for append, or the name
  * of the operation.
  *

@@ -68,7 +68,13 @@ final class SampleFrames {
                         randomBytes(),
                         Request.Watch.NOW,
                         randomLong()),
-                new Request.Watch(0, KeyEvent.Scope.MESSAGES, randomBytes(), randomInt(), randomLong()),
+                new Request.Watch(0, KeyEvent.Scope.MESSAGES, randomBytes(), randomInt(), randomLong())));
+        requests.addAll(adminRequests());
+        return requests;
+    }
+
+    private List<Request> adminRequests() {
+        return List.of(
                 new Request.GetMap(),
                 new Request.GetStatus(),
                 new Request.TransferLeadership(randomInt(), randomInt()),
@@ -98,8 +104,7 @@ final class SampleFrames {
                 new Request.NoteBackup(),
                 new Request.ListFaults(),
                 new Request.SendProbe(randomInt(), randomLong()),
-                new Request.GetProbes()));
-        return requests;
+                new Request.GetProbes());
     }
 
     private List<Response> responses() {
@@ -144,7 +149,16 @@ final class SampleFrames {
                 new Response.ViewPage(randomLong(), new Response.Page(List.of(rowWithTtl()), false, 0, randomInt(), 0)),
                 new Response.Committed(randomLong(), random.nextLong(), randomInt(), randomLong()),
                 new Response.Unmet(randomInt(), randomLong(), randomLong(), randomInt(), randomLong()),
-                new Response.Events(keyEvents(), randomLong(), randomInt(), randomLong()),
+                new Response.Events(keyEvents(), randomLong(), randomInt(), randomLong())));
+        responses.addAll(adminResponses());
+        for (Response.Code code : Response.Code.values()) {
+            responses.add(new Response.Refused(code, randomText(), randomInt()));
+        }
+        return responses;
+    }
+
+    private List<Response> adminResponses() {
+        return List.of(
                 new Response.MapReply(shardMap()),
                 new Response.StatusReply(nodeStatus()),
                 new Response.VersionReply(randomText()),
@@ -179,11 +193,7 @@ final class SampleFrames {
                 new Response.ProbesReply(List.of(
                         new Response.Probe(randomInt(), randomLong(), randomLong()),
                         new Response.Probe(randomInt(), randomLong(), 0))),
-                new Response.Ok()));
-        for (Response.Code code : Response.Code.values()) {
-            responses.add(new Response.Refused(code, randomText(), randomInt()));
-        }
-        return responses;
+                new Response.Ok());
     }
 
     private Response.Row rowWithTtl() {

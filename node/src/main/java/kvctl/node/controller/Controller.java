@@ -194,12 +194,12 @@ public final class Controller implements StateMachine {
             state.setDesiredMembership(
                     state.desiredMembership().withChangeCompleted(placed.groupId(), placed.requestIndex()), index);
         } else if (command instanceof ControllerCommand.Readmit readmit) {
-            encodeReadmit(readmit, index);
+            applyReadmit(readmit, index);
         }
         return new Response.Ok();
     }
 
-    private void encodeReadmit(ControllerCommand.Readmit readmit, long index) {
+    private void applyReadmit(ControllerCommand.Readmit readmit, long index) {
         DesiredMembership desiredMembership = state.desiredMembership();
         Long knownIncarnation = desiredMembership.incarnations().get(readmit.nodeId());
         if (knownIncarnation == null || knownIncarnation != readmit.incarnation()) {
@@ -265,11 +265,11 @@ public final class Controller implements StateMachine {
         Configuration after = next.equals(state.desiredMembership())
                 ? latest
                 : new Configuration(
-                        latest.number() + 1, latest.shardGroups(), encodeReplicasPlaced(latest.groups(), next));
+                        latest.number() + 1, latest.shardGroups(), withAssignedNodes(latest.groups(), next));
         return new Decision(new Response.Reconfigured(latest, after, placement.describeChange(next)), next);
     }
 
-    private static List<Configuration.Group> encodeReplicasPlaced(
+    private static List<Configuration.Group> withAssignedNodes(
             List<Configuration.Group> groups, DesiredMembership desiredMembership) {
         List<Configuration.Group> updated = new ArrayList<>();
         for (Configuration.Group group : groups) {

@@ -19,7 +19,7 @@ import kvctl.node.topology.Topology;
  * <ul>
  * <li>{@code Sec-Fetch-Site} and {@code Origin} identify the page that made the request. Another port on the same host
  *     counts as another site. Links from other sites may be followed to read-only endpoints.
- * <li>{@code HostInfo} is the name by which the browser knows this node. Without this check, a site that points its own
+ * <li>{@code Host} is the name by which the browser knows this node. Without this check, a site that points its own
  *     name at this node (DNS rebinding) would pass as the same origin. IP addresses and localhost cannot be rebound, so
  *     they are accepted with any port, since the client may have connected through a tunnel.
  * <li>{@code Sec-Purpose} and its predecessors mark prefetches of links and partly typed URLs, which the user has not

@@ -167,7 +167,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         }
         long timeoutMs = Math.max(0, Math.min(requestFrame.timeLeftMs(), MAX_REQUEST_TIMEOUT_MS));
         ClientFaultFilter.ReceivedRequest received = new ClientFaultFilter.ReceivedRequest(
-                requestFrame, RealClock.nowMs() + timeoutMs, bytesOf(requestFrame));
+                requestFrame, RealClock.nowMs() + timeoutMs, estimateRequestBytes(requestFrame));
         if (faultFilter == null) {
             enqueueRequest(received);
         } else {
@@ -214,17 +214,17 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         if (faultFilter == null) {
             channel.writeAndFlush(original);
         } else {
-            faultFilter.sendResponse(bytesOf(original));
+            faultFilter.sendResponse(encodeFrame(original));
         }
     }
 
-    private static byte[] bytesOf(Frame frame) {
+    private static byte[] encodeFrame(Frame frame) {
         BytesWriter bytes = new BytesWriter();
         Frames.write(bytes, frame);
         return bytes.toBytes();
     }
 
-    private static int bytesOf(Frame.Ask requestFrame) {
+    private static int estimateRequestBytes(Frame.Ask requestFrame) {
         return REQUEST_OVERHEAD_BYTES + requestFrame.request().payloadBytes();
     }
 
@@ -243,7 +243,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         inFlight.decrementAndGet();
         server.metrics().recordResponse(pending.request(), response, pending.receivedNs());
         if (channel.isActive() && faultFilter != null) {
-            faultFilter.sendResponse(bytesOf(new Frame.Answer(pending.correlationId(), response)));
+            faultFilter.sendResponse(encodeFrame(new Frame.Answer(pending.correlationId(), response)));
         } else if (channel.isActive()) {
             if (responseBuffer.size() == 0) {
                 server.scheduleFlush(this::flush);

@@ -375,7 +375,7 @@ public final class Repl {
                 }
                 boolean isExit = isExitCommand(all.get(i).parsed());
                 proceed = !isExit
-                        && run(all.get(i), CommandHistory.isPrivate(text, all.get(i))) == 0
+                        && runEnteredCommand(all.get(i), CommandHistory.isPrivate(text, all.get(i))) == 0
                         && !shell.isCancelled()
                         && !shell.isOutputClosed();
                 if (!proceed) {
@@ -419,7 +419,7 @@ public final class Repl {
      * @param isPrivate whether the command is excluded from the recording
      * @return the exit code of the command
      */
-    private int run(CommandReader.Command typed, boolean isPrivate) {
+    private int runEnteredCommand(CommandReader.Command typed, boolean isPrivate) {
         String text = expandAliases(typed.text());
         Tokenizer.Line line = Tokenizer.tokenize(text);
         ReplListener listener = shell.replListener();

@@ -104,7 +104,7 @@ public final class Console {
      * Creates a console for running commands programmatically, with empty input and with output captured in the given
      * streams.
      */
-    public static Console caught(OutputStream out, OutputStream err, Map<String, String> env) {
+    public static Console capturing(OutputStream out, OutputStream err, Map<String, String> env) {
         return new Console(InputStream.nullInputStream(), out, err, TtyFlags.NONE, env);
     }
 

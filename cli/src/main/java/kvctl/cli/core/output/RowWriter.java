@@ -53,7 +53,7 @@ public final class RowWriter implements AutoCloseable {
     public static RowWriter discarding() {
         OutputStream sink = OutputStream.nullOutputStream();
         OutputOptions output = new OutputOptions(Format.TSV, false, false, "never", false, true, false);
-        return forSingleRow(Console.caught(sink, sink, Map.of()), output, "nothing");
+        return forSingleRow(Console.capturing(sink, sink, Map.of()), output, "nothing");
     }
 
     /**

@@ -85,7 +85,7 @@ final class KeyCommandRunner implements AutoCloseable {
     private String runAndCaptureError(String... args) {
         ByteArrayOutputStream discarded = new ByteArrayOutputStream();
         Console console =
-                Console.caught(discarded, discarded, parentShell.console().env());
+                Console.capturing(discarded, discarded, parentShell.console().env());
         try (Shell shell = new Shell(console, settings)) {
             runningShell = shell;
             shell.reserveStdin();

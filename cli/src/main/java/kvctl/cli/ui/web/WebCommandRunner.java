@@ -45,7 +45,7 @@ final class WebCommandRunner {
     }
 
     private Shell openShell(OutputStream out, OutputStream err) {
-        Shell shell = new Shell(Console.caught(out, err, env), settings);
+        Shell shell = new Shell(Console.capturing(out, err, env), settings);
         shell.reserveStdin();
         return shell;
     }

@@ -15,7 +15,7 @@ public record CaseOutcome(
         long durationMs,
         CaseMetrics metrics,
         List<String> steps,
-        Failed failure,
+        CaseFailedException failure,
         String skipReason) {
     /** The verdict of a test case: passed, failed or skipped. */
     public enum Verdict {

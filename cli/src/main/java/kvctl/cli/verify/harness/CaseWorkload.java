@@ -11,7 +11,7 @@ public interface CaseWorkload {
     /**
      * Stops sending requests and waits for all requests in flight to complete.
      *
-     * @throws Failed if a request does not complete in time
+     * @throws CaseFailedException if a request does not complete in time
      */
     void stop();
 
@@ -21,7 +21,7 @@ public interface CaseWorkload {
     /**
      * Checks the history that the clients observed.
      *
-     * @throws Failed if the history violates a consistency guarantee
+     * @throws CaseFailedException if the history violates a consistency guarantee
      */
     void checkHistory();
 }

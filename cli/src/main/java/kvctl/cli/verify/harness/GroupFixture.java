@@ -122,7 +122,7 @@ public final class GroupFixture {
     /**
      * Fetches the status of this group's replica on a running node.
      *
-     * @throws Failed if the node does not respond or has no replica of the group
+     * @throws CaseFailedException if the node does not respond or has no replica of the group
      */
     NodeStatus.Replica replicaStatus(String node) {
         NodeStatus.Replica[] found = {null};
@@ -159,7 +159,7 @@ public final class GroupFixture {
     /**
      * Waits until exactly one of the reachable members is the leader, and returns that member.
      *
-     * @throws Failed if no leader is elected in time
+     * @throws CaseFailedException if no leader is elected in time
      */
     public String awaitLeader() {
         return awaitLeader(context.nowNs(), context.lenientTimeoutMs(ELECTION_TIMEOUT_MS));
@@ -230,7 +230,7 @@ public final class GroupFixture {
     /**
      * Waits until all members report the same term, and returns that term.
      *
-     * @throws Failed if the members do not agree in time
+     * @throws CaseFailedException if the members do not agree in time
      */
     public long awaitCommonTerm() {
         long[] term = {0};

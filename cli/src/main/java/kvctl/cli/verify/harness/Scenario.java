@@ -26,7 +26,7 @@ public record Scenario(
         /**
          * Runs the test case.
          *
-         * @throws Failed if an assertion fails
+         * @throws CaseFailedException if an assertion fails
          */
         void run(TestContext context);
     }

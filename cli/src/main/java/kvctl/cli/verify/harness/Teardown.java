@@ -58,7 +58,7 @@ public final class Teardown {
      * Cleans up after a test case: heals its faults, restarts killed nodes, stops its workloads, and removes its groups
      * and keys.
      *
-     * @throws Failed if the cluster does not become healthy again
+     * @throws CaseFailedException if the cluster does not become healthy again
      */
     public void afterCase() {
         context.setUninterruptible(true);

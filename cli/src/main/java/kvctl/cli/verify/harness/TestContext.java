@@ -124,7 +124,7 @@ public final class TestContext {
      * Records a duration as a metric and asserts that it does not exceed {@code limitMs}, which should come from
      * {@link #scaledLimitMs}.
      *
-     * @throws Failed if the duration exceeds the limit
+     * @throws CaseFailedException if the duration exceeds the limit
      */
     public void assertWithinLimit(String metric, long ms, long limitMs) {
         String key = metric.replace(' ', '_') + "_ms";
@@ -143,7 +143,7 @@ public final class TestContext {
     /**
      * Asserts a condition whose failure is not a safety violation, such as progress within a time limit.
      *
-     * @throws Failed if the condition is false
+     * @throws CaseFailedException if the condition is false
      */
     public void expect(boolean condition, String expected, String actual) {
         if (!condition) {
@@ -157,12 +157,12 @@ public final class TestContext {
      */
     public void assertSafety(boolean condition, String expected, String actual) {
         if (!condition) {
-            throw new Failed(expected, actual, "kvctl status; kvctl cluster logs NODE", true);
+            throw new CaseFailedException(expected, actual, "kvctl status; kvctl cluster logs NODE", true);
         }
     }
 
-    private static Failed expectationFailure(String expected, String actual) {
-        return new Failed(expected, actual, "kvctl status; kvctl cluster logs NODE", false);
+    private static CaseFailedException expectationFailure(String expected, String actual) {
+        return new CaseFailedException(expected, actual, "kvctl status; kvctl cluster logs NODE", false);
     }
 
     // --- time and randomness ---
@@ -223,7 +223,7 @@ public final class TestContext {
     /**
      * Waits for the response to a request and returns it.
      *
-     * @throws Failed if the request fails or no response arrives in time
+     * @throws CaseFailedException if the request fails or no response arrives in time
      */
     public <T> T await(CompletableFuture<T> future, String description) {
         try {
@@ -237,7 +237,7 @@ public final class TestContext {
      * Waits for the response to a request and returns it, leaving request errors for the caller to handle.
      *
      * @throws KvException if the request fails
-     * @throws Failed if no response arrives in time
+     * @throws CaseFailedException if no response arrives in time
      */
     public <T> T awaitResponse(CompletableFuture<T> future, String description) {
         long deadlineNs = nowNs() + 2 * lenientTimeoutMs(REQUEST_TIMEOUT_MS) * 1_000_000;
@@ -325,7 +325,7 @@ public final class TestContext {
     /**
      * Polls the given running nodes until all of them have reported their status.
      *
-     * @throws Failed if one of the nodes does not respond in time
+     * @throws CaseFailedException if one of the nodes does not respond in time
      */
     Survey awaitNodeStatus(Collection<String> names) {
         Survey[] survey = {null};
@@ -346,7 +346,7 @@ public final class TestContext {
     /**
      * Fetches the current shard map, as known to the nodes that respond.
      *
-     * @throws Failed if no node responds in time
+     * @throws CaseFailedException if no node responds in time
      */
     public ShardMap fetchShardMap() {
         ShardMap[] map = {null};

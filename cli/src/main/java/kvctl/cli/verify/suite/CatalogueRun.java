@@ -3,11 +3,11 @@ package kvctl.cli.verify.suite;
 import java.util.List;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignal;
+import kvctl.cli.verify.harness.CaseFailedException;
 import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.CaseMetrics;
 import kvctl.cli.verify.harness.CaseOutcome;
 import kvctl.cli.verify.harness.CaseSkippedException;
-import kvctl.cli.verify.harness.Failed;
 import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Teardown;
@@ -34,7 +34,7 @@ final class CatalogueRun {
     /**
      * Creates a run and locks the cluster for it.
      *
-     * @throws Failed if the cluster cannot be used
+     * @throws CaseFailedException if the cluster cannot be used
      */
     CatalogueRun(Shell shell, TestContext context, CaseLog caseLog, RunListener listener, StopSignal stop) {
         this.shell = shell;
@@ -89,16 +89,16 @@ final class CatalogueRun {
     }
 
     private CaseOutcome executeBody(Scenario scenario) {
-        Failed failure = null;
+        CaseFailedException failure = null;
         String reason = null;
         try {
             scenario.body().run(context);
-        } catch (Failed e) {
+        } catch (CaseFailedException e) {
             failure = e;
         } catch (CaseSkippedException e) {
             reason = e.getMessage();
         } catch (KvException e) {
-            failure = new Failed("an answer", e.getMessage(), "kvctl status", false);
+            failure = new CaseFailedException("an answer", e.getMessage(), "kvctl status", false);
         }
         CaseOutcome.Verdict kind = failure != null
                 ? CaseOutcome.Verdict.FAIL

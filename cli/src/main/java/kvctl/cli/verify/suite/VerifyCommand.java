@@ -10,8 +10,8 @@ import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.StopSignal;
 import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.verify.harness.CaseFailedException;
 import kvctl.cli.verify.harness.CaseLog;
-import kvctl.cli.verify.harness.Failed;
 import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.TestContext;
@@ -137,7 +137,7 @@ public final class VerifyCommand implements Callable<Integer> {
             Shell shell, TestContext context, CaseLog caseLog, RunListener report, StopSignal stop) {
         try {
             return new CatalogueRun(shell, context, caseLog, report, stop);
-        } catch (Failed e) {
+        } catch (CaseFailedException e) {
             throw new UserException(
                     ExitCode.EXPECTATION,
                     "The cluster can't be used: " + e.getMessage() + ".",

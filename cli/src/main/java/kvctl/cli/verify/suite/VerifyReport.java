@@ -13,8 +13,8 @@ import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
+import kvctl.cli.verify.harness.CaseFailedException;
 import kvctl.cli.verify.harness.CaseOutcome;
-import kvctl.cli.verify.harness.Failed;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.text.Durations;
 
@@ -85,7 +85,7 @@ public final class VerifyReport implements RunListener, AutoCloseable {
             return;
         }
         List<Object> cells = new ArrayList<>();
-        Failed failure = outcome.failure();
+        CaseFailedException failure = outcome.failure();
         cells.add(outcome.scenario().name());
         cells.add(outcome.scenario().suite().label());
         cells.add(outcome.kind().name().toLowerCase(Locale.ROOT));

@@ -101,7 +101,7 @@ public final class SystemUnderTest implements AutoCloseable {
         this.pollClient = connect(0, ClusterView.NODE_TIMEOUT_MS);
         OutputStream discard = OutputStream.nullOutputStream();
         this.quietShell =
-                new Shell(Console.caught(discard, discard, shell.console().env()), settings.withFormat(Format.TSV));
+                new Shell(Console.capturing(discard, discard, shell.console().env()), settings.withFormat(Format.TSV));
         this.commands = commands.withShell(quietShell);
         quietShell.enterRepl(); // Leave signal handling to the outer command.
     }

@@ -157,7 +157,7 @@ final class StatusViewsConsistencyTest {
 
         assertThat(view.quorumHealth(view.map().group("g1")))
                 .isEqualTo(snapshot.quorumHealth(view.map().group("g1")))
-                .extracting("spare")
+                .extracting("tolerableFailures")
                 .isEqualTo(scenario.tolerableFailures);
         assertThat(renderStatus(view)).contains(scenario.expectedStatus);
         assertThat(renderTop(snapshot)).contains(scenario.expectedTop);

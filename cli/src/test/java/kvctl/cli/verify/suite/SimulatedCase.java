@@ -1,8 +1,8 @@
 package kvctl.cli.verify.suite;
 
 import java.util.List;
+import kvctl.cli.verify.harness.CaseFailedException;
 import kvctl.cli.verify.harness.CaseLog;
-import kvctl.cli.verify.harness.Failed;
 import kvctl.cli.verify.harness.Requirements;
 import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Teardown;
@@ -39,7 +39,7 @@ public final class SimulatedCase {
      * Runs a test case with the given seed and returns a hash of the simulation's events. The simulator throws
      * {@code RuleViolationException} if one of its own invariants is violated.
      *
-     * @throws Failed if an assertion of the case fails
+     * @throws CaseFailedException if an assertion of the case fails
      */
     static long run(Scenario scenario, long seed) {
         int servers = scenario.requirements().servers();

@@ -68,8 +68,8 @@ final class SimulatedCasesTest {
                         }
                     })
                     .cause()
-                    .satisfies(found ->
-                            assertThat(found.getClass().getSimpleName()).isIn("Failed", "RuleViolation"));
+                    .satisfies(found -> assertThat(found.getClass().getSimpleName())
+                            .isIn("CaseFailedException", "RuleViolationException"));
         }
     }
 }

@@ -1,7 +1,7 @@
 package kvctl.cli.verify.harness;
 
 /** Thrown when an assertion of a test case fails. */
-public final class Failed extends RuntimeException {
+public final class CaseFailedException extends RuntimeException {
     private final String expected;
     private final String actual;
     private final String diagnosticCommands;
@@ -15,7 +15,7 @@ public final class Failed extends RuntimeException {
      * @param diagnosticCommands commands that the user can run to investigate the failure
      * @param safetyViolation true if a guarantee about data was violated, as opposed to a missed time limit
      */
-    public Failed(String expected, String actual, String diagnosticCommands, boolean safetyViolation) {
+    public CaseFailedException(String expected, String actual, String diagnosticCommands, boolean safetyViolation) {
         super("expected " + expected + "; seen: " + actual);
         this.expected = expected;
         this.actual = actual;
