@@ -84,10 +84,14 @@ class FaultMatrixTest {
         assertThat(all.size() - rows.size()).isLessThanOrEqualTo(MAX_DEFERRED_ROWS);
         assertThat(rows).allMatch(FaultRow::isTestedInSimulation);
         assertThat(rows).allMatch(row -> row.isTestedOnProcesses() != row.tokensByKeyword.containsKey("none"));
-        assertThat(rows).as("rows without what must hold").allMatch(row -> row.tokensByKeyword.containsKey("holds"));
-        assertThat(all).as("reasons that say nothing").allMatch(FaultMatrixTest::hasAdequateReasons);
+        assertThat(rows).as("every row states its invariant").allMatch(row -> row.tokensByKeyword.containsKey("holds"));
+        assertThat(all)
+                .as("every reason is long enough to be meaningful")
+                .allMatch(FaultMatrixTest::hasAdequateReasons);
         assertThat(inProcesses).isGreaterThanOrEqualTo(MIN_ROWS_TESTED_ON_PROCESSES);
-        assertThat(scripts).as("scripts in rows, and scripts that are there").isEqualTo(listFaultScripts());
+        assertThat(scripts)
+                .as("the scripts listed in the matrix match the existing scripts")
+                .isEqualTo(listFaultScripts());
     }
 
     private static boolean hasAdequateReasons(FaultRow row) {

@@ -52,7 +52,7 @@ class HazardsTest {
                 "hazards: %d of %d have a test (%d) or a reason (%d)%n",
                 listed.size(), EXPECTED_HAZARDS, tests.size(), listed.size() - tests.size());
         assertThat(listed).hasSize(EXPECTED_HAZARDS).doesNotHaveDuplicates();
-        assertThat(listed).as("ids that tests bear").containsAll(tests.keySet());
+        assertThat(listed).as("every hazard id used by a test is documented").containsAll(tests.keySet());
         for (MatchResult row : rows) {
             Matcher named = TEST_REFERENCE.matcher(row.group(2));
             if (named.matches()) {
@@ -60,7 +60,9 @@ class HazardsTest {
                         .as("tests of %s", row.group(1))
                         .contains(named.group(1));
             } else {
-                assertThat(tests).as("reasons for what has a test").doesNotContainKey(row.group(1));
+                assertThat(tests)
+                        .as("a hazard that has a test must name it instead of giving a reason")
+                        .doesNotContainKey(row.group(1));
             }
         }
         assertThat(tests).hasSizeGreaterThanOrEqualTo(MIN_TESTED_HAZARDS);

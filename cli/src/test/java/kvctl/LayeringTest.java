@@ -54,8 +54,8 @@ final class LayeringTest {
     };
 
     private static final String DETERMINISM_REASON =
-            "the same seed must give the same run, byte for byte: time and chance are"
-                    + " arguments, effects are return values";
+            "the same seed must reproduce the same run byte for byte, so time and randomness are passed in as"
+                    + " arguments and side effects are returned as values";
 
     private static final String NETTY = "io.netty..";
     private static final String JACKSON = "com.fasterxml..";
@@ -72,7 +72,7 @@ final class LayeringTest {
             .should()
             .onlyDependOnClassesThat()
             .resideInAnyPackage("kvctl.raft..", "java..")
-            .because("the algorithm must be readable, testable and provable without anything around it")
+            .because("the Raft algorithm must be readable, testable and provable in isolation")
             .allowEmptyShould(true);
 
     @ArchTest
@@ -82,7 +82,7 @@ final class LayeringTest {
             .should()
             .onlyDependOnClassesThat()
             .resideInAnyPackage("kvctl.sim..", "kvctl.raft..", "java..")
-            .because("the simulator's kernel drives anything that is deterministic and knows none of it")
+            .because("the simulation kernel must be able to drive any deterministic system without depending on it")
             .allowEmptyShould(true);
 
     @ArchTest
@@ -92,7 +92,7 @@ final class LayeringTest {
             .should()
             .dependOnClassesThat()
             .resideInAPackage("kvctl.sim..")
-            .because("what runs in production and what runs under simulation is the same code")
+            .because("production and simulation must run the same code")
             .allowEmptyShould(true);
 
     @ArchTest
@@ -120,14 +120,15 @@ final class LayeringTest {
             .resideInAnyPackage(DETERMINISTIC_PACKAGES)
             .should()
             .haveModifier(JavaModifier.SYNCHRONIZED)
-            .because("one loop owns it; a lock would hide a second thread that must not exist")
+            .because("it runs on a single event loop, and a lock would hide access from a second thread, which is"
+                    + " a bug")
             .allowEmptyShould(true);
 
     @ArchTest
     static final ArchRule onlyStorageUsesXodus = restrictLibraryTo(
             "kvctl.storage..",
             XODUS,
-            "Xodus is in sunset: nothing outside may notice when another store takes its place");
+            "Xodus is being discontinued, so it must be replaceable without affecting other packages");
 
     @ArchTest
     static final ArchRule onlyNodeUsesJacksonDatabindAndYaml = noClasses()
@@ -135,9 +136,8 @@ final class LayeringTest {
             .resideOutsideOfPackage("kvctl.node..")
             .should()
             .dependOnClassesThat(resideInAPackage(JACKSON).and(not(resideInAPackage("com.fasterxml.jackson.core.."))))
-            .because(
-                    "the topology is the only YAML there is, and databind costs every command its start-up; whoever reads"
-                            + " a JSON file needs the streaming parser only");
+            .because("the topology is the only YAML file, and databind would slow the startup of every"
+                    + " command; the streaming parser is enough for reading JSON files");
 
     @ArchTest
     static final ArchRule onlyNodeAndCliUseJackson = noClasses()
@@ -146,15 +146,15 @@ final class LayeringTest {
             .should()
             .dependOnClassesThat()
             .resideInAPackage(JACKSON)
-            .because("below them nothing is JSON, and a client has no use for the library");
+            .because("the lower layers do not use JSON, and client applications should not need Jackson");
 
     @ArchTest
-    static final ArchRule onlyCliUsesPicocli =
-            restrictLibraryTo("kvctl.cli..", PICOCLI, "how a command is spelled is no business of what it does");
+    static final ArchRule onlyCliUsesPicocli = restrictLibraryTo(
+            "kvctl.cli..", PICOCLI, "command-line syntax must stay separate from the logic that commands invoke");
 
     @ArchTest
     static final ArchRule onlyCliUsesJLine =
-            restrictLibraryTo("kvctl.cli..", JLINE, "a node has no terminal, and a script has none either");
+            restrictLibraryTo("kvctl.cli..", JLINE, "nodes and scripts run without a terminal");
 
     @ArchTest
     static final ArchRule onlyNodeAndCliUseLogging = noClasses()
@@ -163,7 +163,7 @@ final class LayeringTest {
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage(SLF4J, LOGBACK)
-            .because("what happened is told by values; the process decides what becomes a line in a log")
+            .because("lower layers report events as values, and the application decides what to log")
             .allowEmptyShould(true);
 
     @ArchTest
@@ -173,7 +173,7 @@ final class LayeringTest {
             .should()
             .dependOnClassesThat()
             .resideInAPackage(NETTY)
-            .because("bytes and sockets end at the protocol's codec and the node's doors")
+            .because("byte buffers and sockets are confined to the protocol codec and the node's network handlers")
             .allowEmptyShould(true);
 
     @ArchTest
@@ -193,20 +193,22 @@ final class LayeringTest {
                     "kvctl.raft..",
                     "kvctl.protocol..",
                     "java..")
-            .because("what a node decides runs in the simulator as it is, where there is no process and no network");
+            .because("the node's core logic must run unchanged in the simulator, which has no processes and no"
+                    + " network");
 
     @ArchTest
     static final ArchRule nodePackagesHaveNoCycles = slices().matching("kvctl.node.(**)")
             .should()
             .beFreeOfCycles()
-            .because("a request falls from the socket to the disk, and each step is understood without those above it");
+            .because("a request flows one way from the socket to the disk, and each layer must be understandable"
+                    + " without the layers above it");
 
     @ArchTest
     static final ArchRule clusterPackagesHaveNoCycles = slices().matching("kvctl.cluster.(*)..")
             .should()
             .beFreeOfCycles()
-            .because(
-                    "the files of a cluster are understood without its processes, and those without what is done to it");
+            .because("the code for a cluster's files must be understandable without its process"
+                    + " management, and process management without the cluster operations");
 
     @ArchTest
     static final ArchRule clusterSubpackagesDoNotDependOnParentPackage = noClasses()
@@ -215,7 +217,8 @@ final class LayeringTest {
             .should()
             .dependOnClassesThat()
             .resideInAPackage("kvctl.cluster")
-            .because("what all of it stands on must be understood without what is done to a cluster");
+            .because("the lower-level packages must be understandable without the cluster operations that are"
+                    + " built on them");
 
     @ArchTest
     static final ArchRule cliAndClusterDoNotCallSleepDirectly = noClasses()
@@ -227,7 +230,8 @@ final class LayeringTest {
             .callMethod(Thread.class, "sleep", long.class)
             .orShould()
             .callMethod(TimeUnit.class, "sleep", long.class)
-            .because("a loop of its own forgets the limit, the interrupt or Ctrl-C; Shell.poll and Poll.until don't");
+            .because("hand-written wait loops tend to miss the timeout, interruption or Ctrl-C, all of which"
+                    + " Shell.poll and Poll.until handle");
 
     @ArchTest
     static final ArchRule nodeSubpackagesDoNotDependOnStartupCode = noClasses()
@@ -236,7 +240,7 @@ final class LayeringTest {
             .should()
             .dependOnClassesThat()
             .resideInAPackage("kvctl.node")
-            .because("the parts are put together in one place, and tests put them together in other ways");
+            .because("the components are wired together in one place, and tests wire them together differently");
 
     @ArchTest
     static final ArchRule nothingDependsOnCli = noClasses()
@@ -245,7 +249,7 @@ final class LayeringTest {
             .should()
             .dependOnClassesThat()
             .resideInAPackage("kvctl.cli..")
-            .because("the command line is one of several doors to the system and the outermost layer")
+            .because("the CLI is the outermost layer and only one of several interfaces to the system")
             .allowEmptyShould(true);
 
     @ArchTest
@@ -255,8 +259,8 @@ final class LayeringTest {
             .should()
             .dependOnClassesThat()
             .resideInAPackage("kvctl.cli")
-            .because("the tree knows every command, and a class that knows the tree knows them all, too; what a command"
-                    + " needs of it, it is given");
+            .because("the command tree depends on every command, and so would any class that depends on the tree;"
+                    + " commands get what they need through their constructors");
 
     @ArchTest
     static final ArchRule cliIsLayered = layeredArchitecture()
@@ -292,7 +296,7 @@ final class LayeringTest {
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("kvctl.protocol..", "kvctl.client..", "kvctl.check..")
-            .because("consensus carries bytes; what they mean is agreed elsewhere")
+            .because("Raft replicates opaque bytes, whose meaning is defined by higher layers")
             .allowEmptyShould(true);
 
     @ArchTest
@@ -302,7 +306,7 @@ final class LayeringTest {
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("kvctl.raft..", "kvctl.sim..")
-            .because("a client must not depend on how the servers agree")
+            .because("a client must not depend on how the servers reach consensus")
             .allowEmptyShould(true);
 
     /**
@@ -314,14 +318,16 @@ final class LayeringTest {
     static final ArchRule checkerIsDeterministicAndIndependentOfClient = noClasses()
             .that(resideInAPackage("kvctl.check..")
                     .and(DescribedPredicate.describe(
-                            "no recorder", each -> !each.getName().matches("kvctl.check.(Recorder|TxnWorkload)\\b.*"))))
+                            "are not history recorders",
+                            each -> !each.getName().matches("kvctl.check.(Recorder|TxnWorkload)\\b.*"))))
             .should()
             .dependOnClassesThat(sideEffectClasses()
                     .or(resideInAnyPackage("kvctl.client..", "kvctl.protocol..")
                             .and(not(JavaClass.Predicates.belongToAnyOf(Txn.class)))))
             .orShould()
             .accessTargetWhere(are(nondeterministicAccess()))
-            .because("a verdict must be the same whoever asks for it, and for histories of other systems too");
+            .because("a verdict must depend only on the history, and the checker must also work on histories from"
+                    + " other systems");
 
     @ArchTest
     static final ArchRule storageDependsOnlyOnRaft = noClasses()
@@ -330,7 +336,7 @@ final class LayeringTest {
             .should()
             .dependOnClassesThat(
                     resideInAPackage("kvctl..").and(not(resideInAnyPackage("kvctl.storage..", "kvctl.raft.."))))
-            .because("storage implements the core's ports and serves whoever opens it")
+            .because("storage implements the Raft core's interfaces and must not depend on its callers")
             .allowEmptyShould(true);
 
     @ArchTest
@@ -340,7 +346,8 @@ final class LayeringTest {
             .should()
             .transitivelyDependOnClassesThat()
             .resideInAnyPackage(NETTY, JACKSON, JLINE, SLF4J, LOGBACK, XODUS)
-            .because("a one-shot get is a whole process in under 100 ms, and loading any of these costs more than that")
+            .because("a one-shot get must start and finish in under 100 ms, and loading any of these libraries"
+                    + " takes longer than that")
             .allowEmptyShould(true);
 
     @ArchTest
@@ -359,14 +366,14 @@ final class LayeringTest {
                     access -> access.getTarget()
                             .getFullName()
                             .matches("java\\..*\\.(formatted\\(|(format|printf)\\(java\\.lang\\.String,).*")))
-            .because("it runs in the user's JVM, whose locale may have other digits; only kvctl's own processes set"
-                    + " the default to Locale.ROOT");
+            .because("library code runs in the user's JVM, whose locale may use non-ASCII digits; only kvctl's own"
+                    + " processes set the default to Locale.ROOT");
 
     @ArchTest
     static final ArchRule topLevelPackagesHaveNoCycles = slices().matching("kvctl.(*)..")
             .should()
             .beFreeOfCycles()
-            .because("a layer that needs the one above it is no layer")
+            .because("a layer must not depend on a layer above it")
             .allowEmptyShould(true);
 
     private static ArchRule restrictLibraryTo(String allowedPackage, String library, String reason) {
@@ -434,11 +441,11 @@ final class LayeringTest {
                 Map.entry("java.time.LocalDateTime", Set.of("now")),
                 Map.entry("java.time.ZonedDateTime", Set.of("now")));
         DescribedPredicate<AccessTarget> isBanned = DescribedPredicate.describe(
-                "in the list",
+                "a banned method or field",
                 to -> banned.getOrDefault(to.getOwner().getName(), Set.of()).contains(to.getName())
                         || Set.of("parallel", "parallelStream").contains(to.getName()));
         return DescribedPredicate.describe(
-                "clocks, dice, the environment or parallel streams",
+                "clocks, unseeded randomness, the environment or parallel streams",
                 access -> target(isBanned).test(access) || isUnseededRandom(access));
     }
 

@@ -191,7 +191,7 @@ public final class CommandDispatcher implements CommandRunner {
             return constructor.newInstance(dependencies);
         } catch (ReflectiveOperationException e) {
             throw new IllegalStateException(
-                    "The command table names a class that can't be made: " + row.className(), e);
+                    "Cannot instantiate a class listed in the command table: " + row.className(), e);
         }
     }
 
@@ -293,7 +293,7 @@ public final class CommandDispatcher implements CommandRunner {
             if (!(last.commandSpec().userObject() instanceof java.util.concurrent.Callable)) {
                 throw new CommandLine.ParameterException(
                         last.commandSpec().commandLine(),
-                        "'" + last.commandSpec().qualifiedName() + "' needs a command after it.");
+                        "'" + last.commandSpec().qualifiedName() + "' needs a subcommand.");
             }
             rejectIfUnsupported(last.commandSpec());
             return new CommandLine.RunLast().execute(result);

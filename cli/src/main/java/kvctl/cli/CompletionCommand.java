@@ -23,11 +23,11 @@ import picocli.CommandLine.Parameters;
         name = "completion",
         header = "Print a completion script for a shell.",
         footer = {
-            "  Complete commands in this bash:",
+            "  Enable completion in the current bash session:",
             "    source <(kvctl completion bash)",
-            "  Complete them in every zsh, from a folder in its fpath:",
+            "  Install it for zsh, into a directory in its fpath:",
             "    kvctl completion zsh > ~/.zfunc/_kvctl",
-            "  Complete them in every fish:",
+            "  Install it for fish:",
             "    kvctl completion fish > ~/.config/fish/completions/kvctl.fish"
         })
 final class CompletionCommand implements Callable<Integer> {

@@ -20,13 +20,13 @@ import picocli.CommandLine.Parameters;
  */
 @Command(
         name = "help",
-        header = "Explain a command, or show what there is.",
+        header = "Show help for a command, or list them.",
         footer = {
-            "  Explain one command:",
+            "  Show help for one command:",
             "    kvctl help put",
-            "  List the commands that break things:",
+            "  List the commands that inject faults:",
             "    kvctl help break",
-            "  List all commands with what they do, and the options of all commands:",
+            "  List all commands with their summaries, and the global options:",
             "    kvctl help --all",
             "  List the exit codes:",
             "    kvctl help exit-codes"
@@ -42,10 +42,10 @@ final class HelpCommand implements Callable<Integer> {
     @Parameters(
             paramLabel = "COMMAND",
             arity = "0..*",
-            description = "A command, a group of commands, exit-codes, prompt, or a word such as shard or leader.")
+            description = "A command, a command group, exit-codes, prompt, or a term such as shard or leader.")
     private List<String> topics;
 
-    @Option(names = "--all", description = "List all commands with what they do, and the options of all commands.")
+    @Option(names = "--all", description = "List all commands with their summaries, and the global options.")
     private boolean all;
 
     HelpCommand(Shell shell) {

@@ -23,7 +23,7 @@ final class HelpTopics {
                                 have a leader, and 1 node is down
             NO-QUORUM           a shard has no leader, so its writes wait
             faults:2            2 faults are active
-            ~demo               all this is older than 3 seconds""";
+            ~demo               this status is more than 3 seconds old""";
 
     private HelpTopics() {}
 

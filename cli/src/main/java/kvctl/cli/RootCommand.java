@@ -33,18 +33,17 @@ import picocli.CommandLine.TypeConversionException;
             "       kvctl [OPTIONS] {-e 'COMMAND' | -f FILE}...",
             "       kvctl [OPTIONS]"
         },
-        description =
-                "%nWithout a command kvctl opens a prompt on a terminal; elsewhere it runs the commands that it reads "
-                        + "from standard input. A key or value that begins with - goes after --.",
+        description = "%nWithout a command, kvctl opens an interactive shell on a terminal; otherwise it runs"
+                + " commands from standard input. A key or value that begins with - goes after --.",
         footer = {
-            "  Start a cluster, and a prompt:",
+            "  Start a cluster and open the interactive shell:",
             "    kvctl cluster up",
             "  Put a value and read it back:",
             "    kvctl put city Delhi",
             "    kvctl get city",
             "  Run several commands:",
             "    kvctl -e 'put a 1' -e 'append a 2' -e 'get a'",
-            "  Hand a result to another program:",
+            "  Pipe a result to another program:",
             "    kvctl scan user: -o json | jq '.rows[].key'"
         })
 final class RootCommand implements Callable<Integer> {
@@ -58,22 +57,21 @@ final class RootCommand implements Callable<Integer> {
             names = {"-c", "--cluster"},
             scope = ScopeType.INHERIT,
             paramLabel = "NAME",
-            description = "The cluster to talk to: its name, or host:port of one of its nodes (KVCTL_CLUSTER).")
+            description = "The cluster to connect to: its name, or host:port of one of its nodes (KVCTL_CLUSTER).")
     private String cluster;
 
     @Option(
             names = "--token-file",
             scope = ScopeType.INHERIT,
             paramLabel = "FILE",
-            description =
-                    "File with the cluster's token; without it KVCTL_TOKEN counts. Clusters of this machine need neither.")
+            description = "File with the cluster's token; overrides KVCTL_TOKEN. Local clusters need neither.")
     private String tokenFile;
 
     @Option(
             names = "--tls",
             scope = ScopeType.INHERIT,
             paramLabel = "DIR",
-            description = "Folder with the cluster's ca.pem, for -c host:port (KVCTL_TLS).")
+            description = "Directory with the cluster's ca.pem, for -c host:port (KVCTL_TLS).")
     private String tls;
 
     @Option(
@@ -84,7 +82,7 @@ final class RootCommand implements Callable<Integer> {
                     "auto, table, json, ndjson, csv, tsv or raw. auto is a table on a terminal, and tsv elsewhere (KVCTL_OUTPUT).")
     private Format format;
 
-    @Option(names = "--no-header", scope = ScopeType.INHERIT, description = "Leave out the header row of csv and tsv.")
+    @Option(names = "--no-header", scope = ScopeType.INHERIT, description = "Omit the header row of csv and tsv.")
     private boolean noHeader;
 
     @Option(
@@ -100,8 +98,8 @@ final class RootCommand implements Callable<Integer> {
             scope = ScopeType.INHERIT,
             paramLabel = "TIME",
             converter = DurationConverter.class,
-            description =
-                    "Time limit for one request, such as 500ms (default 2s); for 'wait', of the whole wait (KVCTL_TIMEOUT).")
+            description = "Timeout for one request, such as 500ms (default 2s); for 'wait', the total time to"
+                    + " wait (KVCTL_TIMEOUT).")
     private Long timeoutMs;
 
     @Option(names = "--debug", scope = ScopeType.INHERIT, description = "Show stack traces of errors.")
@@ -113,14 +111,14 @@ final class RootCommand implements Callable<Integer> {
     @Option(
             names = {"-q", "--quiet"},
             scope = ScopeType.INHERIT,
-            description = "Print results and errors only: no notes, and no line that only says what was done.")
+            description = "Print only results and errors, without notes or confirmations.")
     private boolean quiet;
 
     @Option(
             names = "-e",
             paramLabel = "COMMAND",
             converter = ScriptRunner.SourceArgument.Converter.class,
-            description = "Run this command. Several -e and -f run in their order.")
+            description = "Run this command. Multiple -e and -f options run in order.")
     private List<ScriptRunner.SourceArgument> lines;
 
     @Option(
@@ -132,13 +130,13 @@ final class RootCommand implements Callable<Integer> {
 
     @Option(
             names = "--keep-going",
-            description = "Go on after a command fails. The first failure decides the exit code.")
+            description = "Continue after a command fails. The first failure determines the exit code.")
     private boolean keepGoing;
 
     @Option(names = "--echo", description = "Show each command on standard error before it runs.")
     private boolean echo;
 
-    @Option(names = "--dry-run", description = "Check the words of all commands of the script, and run none.")
+    @Option(names = "--dry-run", description = "Check the syntax of all commands in the script without running them.")
     private boolean dryRun;
 
     @Option(

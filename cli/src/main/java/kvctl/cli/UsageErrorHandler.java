@@ -171,7 +171,7 @@ final class UsageErrorHandler
                     : UserException.usage(text.substring(0, hintStart), text.substring(hintStart + 7));
         }
         return UserException.usage(
-                "'" + error.getValue() + "' is not right for " + argName + ": it takes " + expected + ".", helpHint);
+                "'" + error.getValue() + "' is not valid for " + argName + ": it takes " + expected + ".", helpHint);
     }
 
     /**
@@ -216,9 +216,9 @@ final class UsageErrorHandler
                     suggestion.isEmpty() ? helpHint : null);
         }
         return UserException.usage(
-                "Too many words for '" + name + "': '" + arg + "'.",
+                "Too many arguments for '" + name + "': '" + arg + "'.",
                 looksLikeGlobExpansion(command, args)
-                        ? "a shell puts the names of files in place of *; keys are found by prefix: kvctl keys user:"
+                        ? "the shell expands * to file names; keys are found by prefix: kvctl keys user:"
                         : suggestQuotingValue(command.getCommandSpec(), args, helpHint));
     }
 

@@ -10,7 +10,7 @@ import picocli.CommandLine.Command;
 @Command(
         name = "version",
         header = "Show the version; the same as --version.",
-        footer = {"  Print a line for people, or JSON for programs:", "    kvctl version", "    kvctl version -o json"})
+        footer = {"  Print the version as text or as JSON:", "    kvctl version", "    kvctl version -o json"})
 final class VersionCommand implements Callable<Integer> {
     private final Shell shell;
 

@@ -256,7 +256,7 @@ public final class LocalCluster implements AutoCloseable {
                 () -> condition.apply(client.await(ClusterView.fetch(client, topology.shardMap()))),
                 Objects::nonNull);
         if (result == null) {
-            throw new UserException(ExitCode.UNREACHABLE, "There was not " + description + " in time.", null);
+            throw new UserException(ExitCode.UNREACHABLE, "Timed out waiting for " + description + ".", null);
         }
         return result;
     }

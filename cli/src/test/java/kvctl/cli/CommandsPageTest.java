@@ -39,8 +39,8 @@ final class CommandsPageTest {
             Files.writeString(PAGE, page);
         }
         assertThat(Files.readString(PAGE))
-                .as("cli/commands.md is written from the help texts of the commands. To write it again:\n"
-                        + "mvn -pl cli -am test -Dtest=CommandsPageTest -Dsurefire.failIfNoSpecifiedTests=false -D"
+                .as("cli/commands.md is generated from the help texts of the commands. To regenerate it:\nmvn"
+                        + " -pl cli -am test -Dtest=CommandsPageTest -Dsurefire.failIfNoSpecifiedTests=false -D"
                         + REGENERATE_PROPERTY + "=true\n")
                 .isEqualTo(page.toString());
     }

@@ -78,7 +78,7 @@ final class HelpExamplesTest {
                 file,
                 List.of(lines.get(0), lines.get(1), lines.get(2), lines.get(3).replaceFirst("1$", "2")));
         assertThat(kv.run("check", file.toString()))
-                .as("a value that nobody wrote")
+                .as("a read of a value that was never written")
                 .isEqualTo(11);
     }
 
@@ -100,13 +100,13 @@ final class HelpExamplesTest {
      */
     private static String findDescriptionProblem(String line) {
         return !line.endsWith(":")
-                ? "a line above a command ends with a colon"
-                : line.matches(".*['\"#`].*") ? "a shell would stumble over this character" : null;
+                ? "a description line must end with a colon"
+                : line.matches(".*['\"#`].*") ? "a description line must not contain quotes, backticks or #" : null;
     }
 
     private String findExampleProblem(String line, boolean hasDescription) {
         if (!hasDescription) {
-            return "the line above it has to say what it does";
+            return "an example must be preceded by a description";
         } else if (line.length() > MAX_EXAMPLE_WIDTH) {
             return "it has more than " + MAX_EXAMPLE_WIDTH + " characters";
         }
@@ -116,7 +116,7 @@ final class HelpExamplesTest {
             boolean startsWithKvctl = tokens.length > 0 && tokens[0].equals("kvctl");
             boolean isScriptCommand = part.equals(line.strip()) && SCRIPT_COMMANDS.contains(tokens[0]);
             if (startsWithKvctl && command.replaceAll("'[^']*'|\"[^\"]*\"", "x").matches(".*(  |#).*")) {
-                return "behind the command stands something else";
+                return "the command is followed by a comment or other text";
             }
             String[] args = startsWithKvctl ? Arrays.copyOfRange(tokens, 1, tokens.length) : tokens;
             if ((startsWithKvctl || isScriptCommand) && commands.validate(args) != 0) {

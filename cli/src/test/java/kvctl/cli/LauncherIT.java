@@ -266,7 +266,7 @@ final class LauncherIT {
         }
         Map<String, String> kvctlOptions = Map.of("KVCTL_JAVA", JAVA, "KVCTL_JAVA_OPTS", options.formatted("Z"));
         assertThat(run(kvctlOptions, COMMAND.toString(), "version").out)
-                .as("those for kvctl alone win")
+                .as("KVCTL_JAVA_OPTS overrides the launcher's defaults")
                 .startsWith("kvctl 0.");
     }
 
@@ -288,7 +288,7 @@ final class LauncherIT {
             run(Map.of(), line.toArray(String[]::new));
             try (Stream<String> lines = Files.lines(loaded)) {
                 assertThat(lines.map(LauncherIT::parseLoadedClassName).filter(LauncherIT::isInSlowLoadingPackage))
-                        .as("heavy classes loaded by %s", command)
+                        .as("slow-loading classes loaded by %s", command)
                         .isEmpty();
             }
         }
@@ -358,7 +358,9 @@ final class LauncherIT {
         builder.environment().putAll(env);
         Process process = builder.start();
         try {
-            assertThat(process.waitFor(120, SECONDS)).as("ends in time").isTrue();
+            assertThat(process.waitFor(120, SECONDS))
+                    .as("process exits in time")
+                    .isTrue();
         } finally {
             process.destroyForcibly();
         }

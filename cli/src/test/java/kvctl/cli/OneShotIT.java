@@ -72,7 +72,7 @@ final class OneShotIT {
             assertThat(loaded).as("classes of %s", args).hasSizeLessThan(MAX_LOADED_CLASSES);
             assertThat(loaded.stream()
                             .filter(name -> SLOW_LOADING_PREFIXES.stream().anyMatch(name::startsWith)))
-                    .as("heavy classes of %s", args)
+                    .as("slow-loading classes loaded by %s", args)
                     .isEmpty();
         }
         assertThat(readOutput("out")).isEqualTo("12");
@@ -192,7 +192,7 @@ final class OneShotIT {
 
     private static int awaitExit(Process process) throws InterruptedException {
         try {
-            assertThat(process.waitFor(90, SECONDS)).as("ends in time").isTrue();
+            assertThat(process.waitFor(90, SECONDS)).as("process exits in time").isTrue();
             return process.exitValue();
         } finally {
             process.destroyForcibly();

@@ -72,7 +72,7 @@ public final class SimulatedShell implements AutoCloseable {
 
     public CommandResult run(String line) {
         List<String> args = List.of(Tokenizer.tokenize(line).args());
-        assertThat(args).as("words that work on virtual time").doesNotContainAnyElementsOf(REAL_TIME_ARGUMENTS);
+        assertThat(args).as("arguments must work on virtual time").doesNotContainAnyElementsOf(REAL_TIME_ARGUMENTS);
         kv.outBytes.reset();
         kv.errBytes.reset();
         int code = 0;

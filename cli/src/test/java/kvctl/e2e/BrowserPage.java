@@ -143,7 +143,7 @@ public final class BrowserPage implements AutoCloseable {
         } catch (InterruptedException e) {
             throw new IllegalStateException(e);
         }
-        throw new AssertionError("the browser did not answer " + method + " " + parameters);
+        throw new AssertionError("the browser did not respond to " + method + " " + parameters);
     }
 
     private void send(int id, String method, String parameters) {

@@ -59,7 +59,7 @@ final class CheckIT {
         assertThat(result.out()).contains("\nok\t");
         assertThat(result.err()).startsWith("schedule of seed 1:").contains("  until ", "kvctl keys check:");
         assertThat(kvctl.run("faults", "--no-header").succeeds().out())
-                .as("a nemesis heals what it did")
+                .as("the nemesis heals the faults that it injected")
                 .isEmpty();
         kvctl.run("wait", "healthy", "--timeout", "60s").succeeds();
 
@@ -108,7 +108,7 @@ final class CheckIT {
                     .append('\n');
             done |= isRead;
         }
-        assertThat(done).as("a read of the history").isTrue();
+        assertThat(done).as("the history contains a read").isTrue();
         return out.toString();
     }
 
@@ -143,7 +143,7 @@ final class CheckIT {
         assertThat(result.out()).contains(" operations, ").contains("\nok\t");
         assertThat(result.err()).contains("faults made, all healed").contains("The report is in " + report);
         assertThat(Files.readString(report))
-                .as("what was broken by hand")
+                .as("the report lists manually injected faults")
                 .contains("[\"isolate n3 ")
                 .contains("[\"kill n2\",");
         Kvctl.CommandResult plan = kvctl.run(

@@ -99,7 +99,7 @@ final class CheckerMutationIT {
         long ms = (System.nanoTime() - startNs) / 1_000_000;
         assertThat(result.fails(EXIT_VIOLATED).out()).contains("\nviolated\t");
         System.out.printf("planted %s: round %d, %d ms%n", mutant, round, ms);
-        assertThat(result.err()).as("the operations that show it").contains("\n  p");
+        assertThat(result.err()).as("the operations that prove the violation").contains("\n  p");
         assertThat(Files.readString(report)).contains("not linearizable");
         if (FULL) {
             stopCluster();

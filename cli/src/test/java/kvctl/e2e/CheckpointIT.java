@@ -110,7 +110,9 @@ final class CheckpointIT {
             String log = get("log");
             assertMatchesCheckpoint(log, acknowledged);
             client.append("log".getBytes(UTF_8), "once;".getBytes(UTF_8));
-            assertThat(get("log")).as("by a client that was there all the time").isEqualTo(log + "once;");
+            assertThat(get("log"))
+                    .as("append by a client that was open across the restore")
+                    .isEqualTo(log + "once;");
         }
     }
 
@@ -156,7 +158,7 @@ final class CheckpointIT {
         assertWasLeader("g1", "n2");
         Survey survey = pollRunningNodes();
         assertThat(survey.replica("n1", "g1").lastLogIndex())
-                .as("what a node that is cut off had missed it still lacks")
+                .as("the isolated node is still missing the same log entries")
                 .isLessThan(survey.replica("n2", "g1").commitIndex() - acknowledged);
     }
 
@@ -193,7 +195,7 @@ final class CheckpointIT {
             Kvctl.CommandResult session =
                     kvctl.run("-e", "put city Rome", "-e", restore, "-e", "get city --read stale --from n2");
             assertThat(session.succeeds().out())
-                    .as("who saw what came later does not wait for it")
+                    .as("a session that saw later writes does not wait for them")
                     .endsWith("Delhi");
             awaitNodeCount(client, 3);
             for (int i = 0; i < 20; i++) {
@@ -235,7 +237,7 @@ final class CheckpointIT {
             before = runningPids();
             startRestoreAndKillWhen(() -> Checkpoint.stagingPath(dir).toFile().exists());
         }
-        assertThat(get("city")).as("nothing was decided yet").isEqualTo("Agra");
+        assertThat(get("city")).as("the restore had not been committed yet").isEqualTo("Agra");
         long lostVersion = readVersion("city");
         File restoring = dir.root().resolve("restoring").toFile();
         do {

@@ -162,7 +162,7 @@ final class ClusterIT {
     void detachedNodesSurviveTerminationOfLaunchingProcessGroup() throws Exception {
         String up = "$KVCTL " + String.join(" ", clusterUpArgs("-d", "--nodes", "1"));
         Path job = Files.writeString(temp.resolve("job.sh"), "setsid -w sh -c '" + up + " && kill -TERM 0'\n");
-        assertThat(kvctl.runScript(job).code()).as("the job was ended").isEqualTo(143);
+        assertThat(kvctl.runScript(job).code()).as("the job was terminated").isEqualTo(143);
         kvctl.run("put", "a", "1", "--timeout", "20s").succeeds();
         assertThat(nodeStates()).containsOnly(State.RUNNING);
     }
@@ -331,7 +331,9 @@ final class ClusterIT {
                 .doesNotContain("SharedArchiveFile");
         Matcher archive = Pattern.compile("-XX:SharedArchiveFile=(\\S+)")
                 .matcher(runClusterUp("--dry-run").succeeds().out());
-        assertThat(archive.find()).as("as the tests' setup has made it").isTrue();
+        assertThat(archive.find())
+                .as("the archive that the test setup created is used")
+                .isTrue();
         runClusterUp("-d", "--nodes", "1").succeeds();
         assertThat(Files.readString(Path.of("/proc", Long.toString(processes.pid("n1")), "maps")))
                 .contains(archive.group(1));

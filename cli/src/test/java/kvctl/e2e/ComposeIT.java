@@ -79,7 +79,7 @@ final class ComposeIT {
                         .toList());
         assertThat(engine.run(temp, INSPECT_COMMAND + "'{{range .State.Health.Log}}{{.Output}}{{end}}'")
                         .lines())
-                .as("the answer of /readyz, which curl prints")
+                .as("the /readyz response, as printed by curl")
                 .contains("ready");
         assertThat(runCompose("exec -T n2 sh -c 'echo /run/secrets/*-key.pem'")).isEqualTo("/run/secrets/n2-key.pem\n");
         assertThat(runCompose("exec -T n2 cat /proc/mounts").lines().filter(line -> line.contains(" /tmp ")))
@@ -101,7 +101,7 @@ final class ComposeIT {
     void containersPassTourAndStayLinearizableUnderPartitions() throws Exception {
         String missing = DockerEngine.unavailableReason();
         if (missing != null) {
-            System.out.println("ComposeIT is skipped, there is no Docker engine to start here: " + missing);
+            System.out.println("ComposeIT is skipped because a Docker engine cannot be started: " + missing);
         }
         assumeTrue(missing == null, "no Docker engine: " + missing);
         copyExampleFiles();
@@ -146,7 +146,7 @@ final class ComposeIT {
         runCompose("exec -T n1 kvctl put city Delhi --timeout 30s");
         assertThat(engine.run(temp, INSPECT_COMMAND + "'{{.State.OOMKilled}} {{.RestartCount}}'")
                         .lines())
-                .as("the limit for memory is enough")
+                .as("the memory limit is sufficient")
                 .containsOnly("false 0");
         runCompose("down");
         runCompose("up -d");

@@ -66,7 +66,7 @@ final class DockerEngine {
         String path = System.getenv("PATH") + ":/usr/sbin:/sbin";
         for (String program : List.of("dockerd", "docker", "docker-compose", "curl")) {
             if (Stream.of(path.split(":")).noneMatch(each -> Files.isExecutable(Path.of(each, program)))) {
-                return "there is no " + program;
+                return "missing program: " + program;
             }
         }
         return VirtualHosts.unavailableReason();

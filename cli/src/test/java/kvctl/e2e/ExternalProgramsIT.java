@@ -256,7 +256,7 @@ final class ExternalProgramsIT {
             assertThat(found.find()).as(output).isTrue();
             results = new long[] {5 * Long.parseLong(found.group(1)) / seconds, Long.parseLong(found.group(2))};
         }
-        System.out.printf("the stage: %d messages a second, %d us each at the median%n", results[0], results[1]);
+        System.out.printf("program host: %d messages per second, median latency %d us%n", results[0], results[1]);
         assertThat(results[0]).isGreaterThan(10_000);
         assertThat(results[1]).isLessThan(1_000);
     }

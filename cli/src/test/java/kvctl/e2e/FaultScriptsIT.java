@@ -46,7 +46,7 @@ final class FaultScriptsIT {
         assertThat(kvctl.run("-e", "faults --no-header", "-e", "wait healthy --timeout 60s")
                         .succeeds()
                         .out())
-                .as("a script heals what it made")
+                .as("a script heals the faults that it injected")
                 .isEmpty();
     }
 

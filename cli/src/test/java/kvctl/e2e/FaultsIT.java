@@ -47,17 +47,17 @@ final class FaultsIT {
         await().atMost(TIMEOUT)
                 .untilAsserted(() -> assertThat(
                                 kvctl.run("cluster", "status").succeeds().out())
-                        .as("it does not follow the new leader")
+                        .as("the isolated node does not follow the new leader")
                         .containsPattern("\t" + leader + "\trunning\t.*\\bg1:[a-z-]+:[0-9]+\n"));
         Kvctl.CommandResult colocated = kvctl.run("--timeout", "2s", "-e", "client at " + leader, "-e", "get k");
         assertThat(colocated.out())
-                .as("a client that reaches only the cut off node")
+                .as("a client that reaches only the isolated node")
                 .isEmpty();
         assertThat(colocated.code()).as(colocated.err()).isIn(4, 5);
 
         assertThat(kvctl.run("faults", "--no-header").succeeds().out()).startsWith("f1\tisolate " + leader);
         assertThat(kvctl.run("status", "-o", "json").succeeds().out()).contains("\"faults\":[\"f1\"]");
-        await("what concerns the whole cluster reaches it, wherever the client is")
+        await("cluster-wide commands reach all nodes regardless of the client's location")
                 .atMost(TIMEOUT)
                 .until(() -> kvctl.run("-e", "client at " + leader, "-e", "status")
                         .out()
@@ -128,7 +128,9 @@ final class FaultsIT {
 
         kvctl.run("cut", "all").succeeds();
         Kvctl.CommandResult put = kvctl.run("put", "a", "1", "--timeout", "2s");
-        assertThat(put.code()).as("an old leader may have taken it").isIn(5, 6);
+        assertThat(put.code())
+                .as("a deposed leader may have accepted the write")
+                .isIn(5, 6);
         assertThat(put.err()).contains("f2 (cut all", "'kvctl heal' ends ");
     }
 

@@ -233,7 +233,7 @@ final class FaultsUnderLoadIT {
             assertThat(stored).as("no acknowledged write is missing").containsAll(acknowledgedNumbers);
             TreeSet<Integer> possible = new TreeSet<>(acknowledgedNumbers);
             possible.addAll(unknownNumbers);
-            assertThat(possible).as("nothing that was refused").containsAll(stored);
+            assertThat(possible).as("no rejected write was applied").containsAll(stored);
         }
     }
 }

@@ -60,7 +60,7 @@ final class GatewayFailoverIT {
             kvctl.run("cluster", "restart").succeeds();
         });
         workloads.forEach(workload -> assertThat(sumStoredCounters(workload))
-                .as("%s, who has answers to all that was begun, and %s were unknown", workload.name, workload.unknown)
+                .as("%s, with a response to every request and %s unknown outcomes", workload.name, workload.unknown)
                 .isBetween(workload.acknowledged.get(), workload.acknowledged.get() + workload.unknown.get()));
         runUnderLoad(() -> {
             kvctl.run("kill", "leader:g1").succeeds();
@@ -74,7 +74,7 @@ final class GatewayFailoverIT {
         });
         workloads.forEach(workload -> assertThat(sumStoredCounters(workload))
                 .as(
-                        "%s, with %s unknown and %s without an answer",
+                        "%s, with %s unknown outcomes and %s unanswered requests",
                         workload.name, workload.unknown, workload.unanswered)
                 .isBetween(
                         workload.acknowledged.get(),

@@ -77,7 +77,7 @@ final class InteractiveShell implements AutoCloseable {
                 .failFast(
                         () -> assertThat(process.isAlive()).as(this::readOutput).isTrue())
                 .untilAsserted(() -> assertThat(readOutput().substring(readOffset))
-                        .as("the shell still waits behind:%n%s", text)
+                        .as("the shell has not finished running:%n%s", text)
                         .contains(markerLine));
         String all = readOutput();
         int markerIndex = all.indexOf(markerLine, readOffset);

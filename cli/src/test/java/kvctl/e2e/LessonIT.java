@@ -159,13 +159,13 @@ final class LessonIT {
             assertThat(Pattern.compile("\nThe answer is [123]: ")
                             .matcher(output)
                             .results())
-                    .as("one for each question")
+                    .as("one answer per question")
                     .hasSize(24);
             assertThat(countReceivedSnapshots(teacher.clusterDir("class")))
-                    .as("as 'behind' says")
+                    .as("snapshots sent in lesson 'behind'")
                     .isPositive();
             assertThat(teacher.run("faults", "--no-header").succeeds().out().lines())
-                    .as("the teacher's slow motion stays")
+                    .as("slow motion that was enabled before the lecture stays active")
                     .singleElement()
                     .asString()
                     .startsWith("slow\tslow 10\t");

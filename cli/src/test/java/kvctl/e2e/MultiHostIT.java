@@ -47,7 +47,7 @@ final class MultiHostIT {
     void createHosts() throws Exception {
         String missing = VirtualHosts.unavailableReason();
         if (missing != null) {
-            System.out.println("HostsIT is skipped, there can be no network namespaces here: " + missing);
+            System.out.println("MultiHostIT is skipped because network namespaces are not available: " + missing);
         }
         assumeTrue(missing == null, "no network namespaces: " + missing);
         hosts = new VirtualHosts(temp.resolve("etc"), NODES.size());

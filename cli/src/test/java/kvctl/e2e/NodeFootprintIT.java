@@ -69,13 +69,15 @@ final class NodeFootprintIT {
                         * 1000.0
                         / elapsedMs(startNs);
                 System.out.printf(
-                        "%s: start took %.2f s of processor; idle: %.0f MB resident, %.2f %% of a processor, "
-                                + "%.0f wake-ups/s%n",
+                        "%s: startup took %.2f s of CPU time; idle: %.0f MB resident, %.2f %% of a CPU,"
+                                + " %.0f wake-ups/s%n",
                         node.getKey(), before.get(node.getKey()), residentMb, percent, wakeUpsPerSecond);
                 assertThat(residentMb).isBetween(10.0, 250.0);
                 // Assert on the number of wake-ups, because unlike their CPU cost it does not depend on the machine or
                 // its load.
-                assertThat(wakeUpsPerSecond).as("a loop that turns for nothing").isLessThan(500);
+                assertThat(wakeUpsPerSecond)
+                        .as("wake-ups per second, high if a loop spins")
+                        .isLessThan(500);
             }
         } finally {
             kvctl.cleanUp();
@@ -97,7 +99,7 @@ final class NodeFootprintIT {
             double before = cpuSeconds(kvctl.clusterDir("demo"));
             kvctl.run(bench).succeeds();
             double perPutUs = (cpuSeconds(kvctl.clusterDir("demo")) - before) * 1e6 / PUT_COUNT;
-            System.out.printf("a put costs three nodes %.0f µs of processor time%n", perPutUs);
+            System.out.printf("a put costs three nodes %.0f µs of CPU time%n", perPutUs);
             assertThat(perPutUs).isBetween(1.0, 200.0);
         } finally {
             kvctl.cleanUp();

@@ -85,7 +85,7 @@ final class NodeRunIT {
             for (int node = 1; node <= 3; node++) {
                 if (node != leader) {
                     assertThat(client.await(client.sightAsync(node, 0, 60_000)).events())
-                            .as("nobody waits until it has heard nothing for " + ELECTION_TIMEOUT_MS + " ms")
+                            .as("no follower waits for the election timeout of " + ELECTION_TIMEOUT_MS + " ms")
                             .noneMatch(event -> event.kind().equals("silence") && event.term() == agreed.term());
                 }
             }
@@ -136,7 +136,7 @@ final class NodeRunIT {
         for (String program : List.of("perl", "systemd-notify")) {
             boolean isInstalled = Stream.of(System.getenv("PATH").split(":"))
                     .anyMatch(directory -> Files.isExecutable(Path.of(directory, program)));
-            assumeTrue(isInstalled, "not tested: there is no " + program + " here");
+            assumeTrue(isInstalled, program + " is not installed");
         }
         Path socket = temp.resolve("notify");
         Path notifications = temp.resolve("heard");

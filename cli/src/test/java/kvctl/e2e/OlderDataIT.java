@@ -54,7 +54,7 @@ final class OlderDataIT {
         assertThat(kvctl.run("get", "city1").succeeds().out()).isEqualTo("Delhi1!");
         kvctl.run("append", "city1", "!", "--request-id", APPEND_REQUEST_ID).succeeds();
         assertThat(kvctl.run("get", "city1").succeeds().out())
-                .as("a repeated write takes effect once, also over an upgrade")
+                .as("a retried write takes effect once, even across an upgrade")
                 .isEqualTo("Delhi1!");
         kvctl.run("get", "city5").fails(3);
         assertThat(kvctl.run("scan", "old:", "--count").succeeds().out().strip())

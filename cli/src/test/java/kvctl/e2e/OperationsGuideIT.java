@@ -145,7 +145,7 @@ final class OperationsGuideIT {
         }
         recoverFromLossOfOneDisk();
         recoverFromLossOfMostDisks();
-        assertThat(blocks).as("blocks that were not typed").isEmpty();
+        assertThat(blocks).as("blocks that were not run").isEmpty();
     }
 
     private void upgradeAndRollBack() throws Exception {

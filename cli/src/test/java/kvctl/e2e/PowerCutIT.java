@@ -58,7 +58,7 @@ final class PowerCutIT {
     void createDisk() throws Exception {
         assumeTrue(
                 "root".equals(System.getProperty("user.name")) && tryRun("mkfs.ext4", "-V") && tryRun("perl", "-v"),
-                "skipped: cutting the power needs root, mkfs.ext4 and perl");
+                "skipped: simulating a power failure needs root, mkfs.ext4 and perl");
         diskImage = temp.resolve("disk");
         mountPoint = Files.createDirectories(temp.resolve("home/clusters"));
         assertThat(tryRun("truncate", "-s", "4G", diskImage.toString())).isTrue();

@@ -89,7 +89,7 @@ final class ProgramExamplesIT {
         kvctl.run("checkpoint", "restore", "before", "--yes").succeeds();
         assertThat(kvctl.run("get", "city").succeeds().out()).isEqualTo("Delhi");
         assertThat(kvctl.run("status").succeeds().err())
-                .as("no rule of Raft is broken")
+                .as("no Raft rule is violated")
                 .isEmpty();
     }
 
@@ -113,7 +113,7 @@ final class ProgramExamplesIT {
             assertThat(kvctl.run("status").err()).contains(expectedReason);
             kvctl.run("restart", "all").succeeds();
             assertThat(kvctl.run("status").err())
-                    .as("of the program before the restart")
+                    .as("violations from before the restart are cleared")
                     .doesNotContain(expectedReason);
         }
     }

@@ -40,19 +40,19 @@ final class ReadmeIT {
 
     /** Prefixes of the command lines that this test never runs, each with the reason. */
     private static final Map<String, String> SKIPPED_COMMANDS = Map.ofEntries(
-            entry("./install.sh", "builds all of this again"),
+            entry("./install.sh", "rebuilds the whole project"),
             entry("mvn", "is part of the build, or takes long"),
             entry("examples/scale-out.sh", "ExamplesIT does it"),
             entry("kvctl cluster up -f examples/nine-nodes.yaml", "ExamplesIT does it"),
-            entry("kvctl cluster down nine-nodes", "was not started, see above"),
+            entry("kvctl cluster down nine-nodes", "that cluster was not started, see above"),
             entry("kvctl -f examples/tour.kv", "ExamplesIT does it"),
             entry("kvctl cluster up -f examples/class.yaml", "LessonIT does it"),
-            entry("kvctl -f examples/lecture.kv", "waits for answers; LessonIT gives them"),
+            entry("kvctl -f examples/lecture.kv", "waits for input; LessonIT covers it"),
             entry("kvctl -c db1:7101", "db1 is another machine"),
             entry("docker", "ComposeIT does it"),
             entry("kvctl -c localhost:7101 --tls compose/certs", "ComposeIT does it"),
-            entry("kvctl ui", "serves until Ctrl-C; PictureIT opens it"),
-            entry("kvctl top", "draws until somebody ends it; TopIT has one"));
+            entry("kvctl ui", "runs until Ctrl-C; VisualizationIT covers it"),
+            entry("kvctl top", "runs until the user quits; TopIT covers it"));
 
     /**
      * Prefixes of slow command lines, each with the tests that cover it. Except in a full run, this test only parses

@@ -98,7 +98,7 @@ final class VerifyIT {
                 .fails(10);
         assertThat(result.out().lines()).hasSize(2);
         assertThat(result.out())
-                .as("rows in a pipe")
+                .as("piped output is tab-separated")
                 .startsWith("name\tsuite\tverdict\t")
                 .contains("\nReElection\traft\tfail\t")
                 // The second message appears if the leader was elected between two polls.

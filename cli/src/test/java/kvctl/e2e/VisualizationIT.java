@@ -165,7 +165,7 @@ final class VisualizationIT {
             page.awaitValue("!!" + LEADER_NAME, "true");
             return await().atMost(TIMEOUT).until(() -> page.evaluate(LEADER_NAME), name -> name.matches("n\\d"));
         } catch (ConditionTimeoutException e) {
-            throw new AssertionError("no leader is drawn: " + page.describeState(), e);
+            throw new AssertionError("no leader is shown: " + page.describeState(), e);
         }
     }
 
@@ -272,7 +272,7 @@ final class VisualizationIT {
         } finally {
             ui.process().destroy();
         }
-        System.out.println("the page and status agreed " + compared + " times, and showed " + seen);
+        System.out.println("the web UI and status agreed " + compared + " times, and showed " + seen);
         assertThat(compared).isGreaterThan(10);
         assertThat(seen).contains("leader", "follower").containsAnyOf("killed", "paused");
     }

@@ -58,7 +58,7 @@ public final class FrameTarget {
             try {
                 return Frames.readBodyLength(bytes, offset, Integer.MAX_VALUE);
             } catch (ProtocolException e) {
-                throw new AssertionError("a frame was read whose length is none", e);
+                throw new AssertionError("the decoder accepted a frame with an invalid length", e);
             }
         }
     }
@@ -107,7 +107,7 @@ public final class FrameTarget {
         try {
             return decodeFrame(bytes);
         } catch (ProtocolException e) {
-            throw new AssertionError("what was written is refused", e);
+            throw new AssertionError("a re-encoded frame was rejected", e);
         }
     }
 

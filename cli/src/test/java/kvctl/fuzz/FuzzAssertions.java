@@ -45,13 +45,13 @@ final class FuzzAssertions {
     static void assertRoundTrip(byte[] expected, byte[] actual) {
         if (!Arrays.equals(expected, actual)) {
             HexFormat hex = HexFormat.of();
-            throw new AssertionError(hex.formatHex(expected) + " was written back as " + hex.formatHex(actual));
+            throw new AssertionError(hex.formatHex(expected) + " was re-encoded as " + hex.formatHex(actual));
         }
     }
 
     static void assertRoundTrip(Object expected, Object actual) {
         if (!expected.equals(actual)) {
-            throw new AssertionError(expected + " came back as " + actual);
+            throw new AssertionError(expected + " changed in a round trip to " + actual);
         }
     }
 }

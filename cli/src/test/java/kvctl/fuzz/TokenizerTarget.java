@@ -37,14 +37,15 @@ public final class TokenizerTarget {
         int end = 0;
         for (Tokenizer.Token token : line.tokens()) {
             if (token.start() < end || token.end() < token.start() || token.end() > length) {
-                throw new AssertionError(token + " is not behind " + end + " in a line of " + length);
+                throw new AssertionError(
+                        token + " is out of bounds or starts before offset " + end + " in a line of length " + length);
             }
             end = token.end();
         }
         boolean isInvalid = line.state() == Tokenizer.State.INVALID;
         if (isInvalid != (line.error() != null)
                 || isInvalid && (line.errorOffset() < 0 || line.errorOffset() > length)) {
-            throw new AssertionError(line + " has no place for its problem");
+            throw new AssertionError(line + " has an inconsistent error or error offset");
         }
     }
 

@@ -28,7 +28,7 @@ public final class TopologyTarget {
             topology = Topology.parse("fuzz.yaml", yaml);
         } catch (TopologyException e) {
             if (e.problems().isEmpty() || e.getMessage().isBlank()) {
-                throw new AssertionError("refused without a reason", e);
+                throw new AssertionError("rejected without a reason", e);
             }
             return;
         }

@@ -91,7 +91,8 @@ final class BootstrapRecord {
             throw new NodeException(
                     "the record of the votes of " + node + " is missing: " + dataDirectory.resolve(HARD_STATE_FILE)
                             + ". If the directory was moved, move it back; if it is lost, 'kvctl node replace " + node
-                            + "' makes the node copy everything from the others. For a node that kvctl did not start: delete "
+                            + "' makes the node copy all data from the other nodes. For a node that kvctl"
+                            + " did not start: delete "
                             + dataDirectory + " and " + file + ", and start it again");
         }
     }

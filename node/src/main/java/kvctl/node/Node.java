@@ -280,7 +280,7 @@ public final class Node {
         try {
             return directory.isEmpty() ? AccessPolicy.OPEN : AccessPolicy.read(Path.of(directory));
         } catch (NoSuchFileException e) {
-            throw new NodeException(node.name() + " has no administrator's token: " + e.getFile() + " is missing.");
+            throw new NodeException(node.name() + " has no admin token: " + e.getFile() + " is missing.");
         } catch (IOException e) {
             throw new NodeException(node.name() + " can't read its tokens: " + e.getMessage() + ".");
         }

@@ -60,7 +60,7 @@ public record NodeArguments(
         boolean isText = topology.indexOf('\n') >= 0 || topology.startsWith("{");
         Topology loaded = isText ? Topology.parse("topology", topology) : Topology.read(Path.of(topology));
         if (loaded.program() != null) {
-            throw new NodeException("This topology runs a program, which only 'kvctl cluster up' starts.");
+            throw new NodeException("This topology runs an external program, which only 'kvctl cluster up' can start.");
         }
         Topology.Node self = loaded.node(node);
         Topology.Node advertised = advertise == null ? self : withAddress(self, advertise);

@@ -54,7 +54,7 @@ public final class NodeMain {
             // second line.
             NodeLog.configure(args.log() == null ? null : Files.createDirectories(args.log()));
             notifier = SystemdNotifier.forCurrentThread();
-            notifier.notifyStarting(args.node() + " reads its data");
+            notifier.notifyStarting(args.node() + " is loading its data");
             node = Node.start(loadStartupConfig(args), args.data(), NodeMain::haltOnFatalError);
         } catch (TopologyException | NodeException | StorageException e) {
             return reportStartupFailure(args, e.getMessage(), e, EXIT_BAD_CONFIG);
@@ -62,7 +62,7 @@ public final class NodeMain {
             return reportStartupFailure(args, args.node() + " can't start: " + e, e, EXIT_FAILED);
         }
         Runtime.getRuntime().addShutdownHook(new Thread(() -> shutDownGracefully(node), "node-exit"));
-        notifier.notifyReady(args.node() + " listens");
+        notifier.notifyReady(args.node() + " is listening");
         awaitLauncherExit(args.launcher(), args.data());
         node.stop();
         return EXIT_OK;
@@ -140,7 +140,7 @@ public final class NodeMain {
                             "the files in " + dataDirectory + " were deleted or moved while the node was running"));
                 }
             } while (launcher == null || process.isPresent() && process.get().isAlive());
-            logger().info("the process that started this node, {}, has ended: stopping", launcher);
+            logger().info("the process that started this node, {}, has exited: stopping", launcher);
         } catch (InterruptedException e) {
             logger().info("interrupted: stopping");
         }

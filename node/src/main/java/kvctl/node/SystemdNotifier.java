@@ -111,9 +111,9 @@ final class SystemdNotifier {
                     .start();
             if (!process.waitFor(NOTIFY_TIMEOUT_S, TimeUnit.SECONDS)) {
                 process.destroyForcibly();
-                LOG.warn("{} does not respond: the service may never count as ready", NOTIFY_COMMAND);
+                LOG.warn("{} does not respond: the service may never be marked as ready", NOTIFY_COMMAND);
             } else if (process.exitValue() != 0) {
-                LOG.warn("{} failed: the service may never count as ready", NOTIFY_COMMAND);
+                LOG.warn("{} failed: the service may never be marked as ready", NOTIFY_COMMAND);
             }
         } catch (IOException e) {
             LOG.warn("can't run {} to report that {}: {}", NOTIFY_COMMAND, status, e.getMessage());

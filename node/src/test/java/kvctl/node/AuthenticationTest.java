@@ -71,7 +71,7 @@ class AuthenticationTest {
         Map<String, List<String>> all =
                 new TreeMap<>(Map.of("n1", LOCAL_HOSTS, "n2", LOCAL_HOSTS, "client", List.of()));
         assertThat(new Certificates(certs, now, 5).createMissing(all))
-                .as("by the same authority")
+                .as("new certificates reuse the existing CA")
                 .containsExactly("client", "n2");
         Files.writeString(certs.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "for administrators\n");
         Files.writeString(certs.resolve(AccessPolicy.DATA_TOKEN_FILE), "for data\n");
@@ -365,7 +365,7 @@ class AuthenticationTest {
         Tls node = Tls.ofNode(certs, "n2");
         for (String handshake : List.of("whole", "shortened")) {
             assertThat(helloRejectionMessage(node, hello.withToken("for administrators")))
-                    .as("%s handshake; its data directory is another one", handshake)
+                    .as("%s handshake: rejected only for having a different data directory", handshake)
                     .startsWith("n2 no longer has the data directory");
         }
     }

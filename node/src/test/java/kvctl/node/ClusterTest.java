@@ -204,7 +204,7 @@ class ClusterTest {
                 assertThat(KvClient.failure(e)).isNotNull();
             }
         }
-        assertThat(done).as("the others took over").isGreaterThan(400);
+        assertThat(done).as("writes completed after failover").isGreaterThan(400);
     }
 
     /** The transfer is retried because a leader aborts it if the target does not respond within an election timeout. */
@@ -310,7 +310,7 @@ class ClusterTest {
             assertThat(ownCluster.status(1).replicas().stream()
                             .mapToLong(NodeStatus.Replica::keys)
                             .sum())
-                    .as("keys that the node still has which kept its disk")
+                    .as("keys on the node that was not wiped")
                     .isOne();
             assertThat(ownCluster.fatalErrors).isEmpty();
         }

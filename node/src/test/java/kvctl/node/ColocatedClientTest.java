@@ -76,7 +76,7 @@ class ColocatedClientTest {
             assertThat(injector.hitCount(1, "f1")).isPositive();
             injector.heal("f1");
             assertThat(colocated.readToEnd())
-                    .as("closed when healed: what was lost breaks the stream")
+                    .as("closed after healing, because lost bytes corrupt the stream")
                     .isEmpty();
         } catch (SocketException reset) {
             assertThat(reset).hasMessageContaining("reset");
@@ -94,7 +94,7 @@ class ColocatedClientTest {
             assertThat(colocated.receivesNothing()).isTrue();
             try (RawClient late = connectColocated()) {
                 assertThat(late.receivesNothing())
-                        .as("not even an answer to a hello")
+                        .as("even the hello gets no response")
                         .isTrue();
             }
             injector.heal("f1");

@@ -212,7 +212,7 @@ class ConnectionFloodTest {
                             .repeat(2)
                             .getBytes(US_ASCII));
                     assertThat(other.readToEnd().split("HTTP/1.1"))
-                            .as("one answer, and then the end")
+                            .as("exactly one response before the connection closes")
                             .hasSize(2)
                             .satisfies(responses -> assertThat(responses[1]).startsWith(each[1]));
                 }
@@ -236,7 +236,9 @@ class ConnectionFloodTest {
                 try {
                     client.sendBytes(partialFrame);
                 } catch (IOException closed) {
-                    assertThat(i).as("there is room for some").isGreaterThan(1);
+                    assertThat(i)
+                            .as("the first frames fit in the memory budget")
+                            .isGreaterThan(1);
                 }
             }
             // The node may still be rejecting the last of the frames.

@@ -106,7 +106,7 @@ class ConsistencyTest {
             Request.Write other = new Request.Delete(new Request.Tag(1, 1, ++seq, 1), bytes("a"), 99);
             assertThat(call(leader, new Request.AckBy(other, Ack.LEADER))).isInstanceOf(Response.Unchanged.class);
             assertThat(value(get(follower, staleFreshness(1, 0))))
-                    .as("it has to ask")
+                    .as("the follower must contact the leader")
                     .isEqualTo("2");
             assertThat(errorCode(call(follower, new Request.AckBy(newPut("3"), Ack.LEADER))))
                     .isEqualTo(Code.NOT_LEADER);
@@ -126,7 +126,7 @@ class ConsistencyTest {
             cluster.stop(leader % 3 + 1);
             cluster.stop((leader + 1) % 3 + 1);
             assertThat(call(leader, new Request.AckBy(newPut("2"), Ack.LEADER)))
-                    .as("until it notices that nobody answers")
+                    .as("accepted until the leader notices that it has no quorum")
                     .isInstanceOf(Response.Accepted.class);
             assertThat(errorCode(get(leader, LOCAL_LINEARIZABLE))).isEqualTo(Code.TOO_OLD);
             assertThat(errorCode(call(leader, new Request.AckBy(newPut("3"), Ack.LEADER))))

@@ -63,7 +63,7 @@ final class CrossSiteRequestTest {
                 .redirectError(directory.resolve("errors").toFile())
                 .start();
         assertThat(process.waitFor(120, TimeUnit.SECONDS))
-                .as("the browser ends")
+                .as("the browser exits")
                 .isTrue();
         return Files.readString(out, UTF_8);
     }
@@ -92,12 +92,12 @@ final class CrossSiteRequestTest {
                 }
                 assertThat(client.await(
                                 client.scan(new byte[0], new byte[0], 100).rest()))
-                        .as("keys that there are")
+                        .as("existing keys")
                         .hasSize(1);
 
                 loadInBrowser("http://" + node + "/set?key=typed&value=1");
                 assertThat(client.get("typed"))
-                        .as("set by an address that was typed")
+                        .as("set by a URL that the user opened directly")
                         .isEqualTo("1");
             }
         } finally {

@@ -74,7 +74,9 @@ class DamagedFilesTest {
         cluster.start(3);
         putRandomValues(9);
         awaitNode3CaughtUp();
-        assertThat(data.resolve("founded")).as("the cluster began before it").doesNotExist();
+        assertThat(data.resolve("founded"))
+                .as("the cluster was bootstrapped before this disk existed")
+                .doesNotExist();
     }
 
     @AfterEach

@@ -98,7 +98,7 @@ final class GracefulShutdownTest {
         try {
             return client.readToEnd();
         } catch (IOException e) {
-            return "the answers were lost: " + e;
+            return "the responses were lost: " + e;
         }
     }
 

@@ -150,7 +150,7 @@ class HostileClientTest {
             // open.
             assertThat(idle.call(new Request.GetMap())).isInstanceOf(Response.MapReply.class);
             assertThat(silent.sendAndReadToEnd("PING\r\n"))
-                    .as("who took time to type")
+                    .as("a client that is slow to send its first byte is still served")
                     .isEqualTo("+PONG\r\n");
         }
     }
@@ -323,7 +323,7 @@ class HostileClientTest {
             for (long id = 1; id <= lastRequestId[0]; id++) {
                 values += slow.awaitResponse(id) instanceof Response.Value ? 1 : 0;
             }
-            assertThat(values).as("what is read is served").isPositive();
+            assertThat(values).as("values received once the client reads again").isPositive();
         }
     }
 

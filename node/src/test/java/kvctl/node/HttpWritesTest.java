@@ -128,9 +128,7 @@ final class HttpWritesTest {
             assertThat(runCurl("-X", "PUT", "-d", "x", url)).isZero();
             assertThat(get("typed")).isEqualTo("200 x");
             assertThat(runCurl("-T", file, url)).isZero();
-            assertThat(runCurl("-C", "6", "-T", file, url))
-                    .as("the rest of a file")
-                    .isEqualTo(22);
+            assertThat(runCurl("-C", "6", "-T", file, url)).as("resumed upload").isEqualTo(22);
             assertThat(get("typed")).isEqualTo("200 Hello World");
         }
     }

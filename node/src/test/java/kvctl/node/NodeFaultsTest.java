@@ -183,7 +183,7 @@ class NodeFaultsTest {
                     "cut n" + other + ">n" + third,
                     "cut n" + third + ">n" + other);
             assertThat(org.assertj.core.api.Assertions.catchThrowable(() -> minority.get("a")))
-                    .as("C2 R10: nothing linearizable")
+                    .as("C2 R10: no linearizable reads in a minority partition")
                     .isInstanceOf(kvctl.client.KvException.class);
             majority.put("a", "2");
             assertThat(majority.get("a")).isEqualTo("2");
@@ -204,7 +204,7 @@ class NodeFaultsTest {
         eventually().until(() -> injector.hitCount(leader, "f1") >= 1);
         long startNanos = System.nanoTime();
         assertThat(injector.listFaults(leader))
-                .as("it answers though its loop waits")
+                .as("the node responds although its event loop is blocked")
                 .hasSize(1);
         injector.heal("f1");
         assertThat(cluster.status(leader).faults()).isEmpty();

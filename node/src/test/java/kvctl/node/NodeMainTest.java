@@ -86,7 +86,9 @@ class NodeMainTest {
             client.put("a", "2");
             node.terminate();
             int exit = node.awaitExit();
-            assertThat(exit).as("143: the disk was slower than an end may take").isIn(0, 143);
+            assertThat(exit)
+                    .as("exit code 143 means that a slow disk exceeded the shutdown timeout")
+                    .isIn(0, 143);
             assertThat(node.stdoutFile())
                     .content()
                     .contains("ready: solo listens at 127.0.0.1:" + port)

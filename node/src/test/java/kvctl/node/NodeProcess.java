@@ -72,7 +72,7 @@ final class NodeProcess {
         if (!process.waitFor(30, TimeUnit.SECONDS)) {
             String threadDump = dumpThreads();
             process.destroyForcibly();
-            throw new AssertionError("the node did not end: " + stderrLines() + "\n" + threadDump);
+            throw new AssertionError("the node did not exit: " + stderrLines() + "\n" + threadDump);
         }
         return process.exitValue();
     }

@@ -134,7 +134,7 @@ final class PipelineConnection implements AutoCloseable {
             case 404 -> completedOperation(call, null);
             case 424 -> call.unknown();
             case 503 -> call.failed(System.nanoTime());
-            default -> throw new AssertionError(call + " was answered with " + status + " " + body);
+            default -> throw new AssertionError(call + " got the unexpected response " + status + " " + body);
         };
     }
 

@@ -182,7 +182,7 @@ final class RedisClusterTest {
                             .isEqualTo(100));
             eventually()
                     .untilAsserted(() -> assertThat(countKeysAt(cluster, follower))
-                            .as("of which it has copies")
+                            .as("keys replicated on the follower")
                             .isEqualTo(100));
             assertThat(replicationInfo(cluster, first)).contains("role:master\r\n", "connected_slaves:2\r\n");
             assertThat(replicationInfo(cluster, follower)).contains("role:slave\r\n", "master_link_status:up\r\n");
@@ -236,7 +236,7 @@ final class RedisClusterTest {
                 assertThatThrownBy(before::flushAll).hasMessageStartingWith("ERR the masters have changed");
                 assertThat(countAllKeys(client)).isEqualTo(100);
                 before.clusterShards();
-                assertThat(before.keys("*")).as("once it has asked").hasSize(countKeysAt(cluster, 1));
+                assertThat(before.keys("*")).as("after refreshing the topology").hasSize(countKeysAt(cluster, 1));
             }
         }
     }
@@ -429,7 +429,7 @@ final class RedisClusterTest {
                         });
             }
             assertThat(jedis.readonly()).isEqualTo("OK");
-            assertThat(jedis.get(keys[0])).as("of the replica here").isNull();
+            assertThat(jedis.get(keys[0])).as("read from the local replica").isNull();
             assertThat(jedis.clusterNodes().lines()).hasSize(4).anyMatch(line -> line.endsWith(" 0-8191"));
         }
     }

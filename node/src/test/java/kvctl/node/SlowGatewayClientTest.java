@@ -66,7 +66,7 @@ final class SlowGatewayClientTest {
                         remaining[0] -= count;
                         return count == 0 || remaining[0] == 0;
                     });
-            assertThat(remaining[0]).as("bytes that did not come").isZero();
+            assertThat(remaining[0]).as("bytes not received").isZero();
         }
     }
 
@@ -108,7 +108,7 @@ final class SlowGatewayClientTest {
                 if (partialRequest.equals(http)) {
                     byte[] response = socket.getInputStream().readNBytes(12);
                     assertThat(new String(response, ISO_8859_1))
-                            .as("it has room")
+                            .as("memory is reserved")
                             .isEqualTo("HTTP/1.1 100");
                 }
             }

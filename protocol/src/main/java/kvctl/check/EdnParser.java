@@ -58,13 +58,13 @@ final class EdnParser {
             throw text.error("more than " + MAX_DEPTH + " nested forms");
         }
         Object form = switch (c) {
-            case SourceReader.EOF -> throw text.error("the text ends within a form");
+            case SourceReader.EOF -> throw text.error("unexpected end of input inside a form");
             case '"' -> text.readQuotedString();
             case '[' -> readList(']');
             case '(' -> readList(')');
             case '{' -> readMap();
             case '#' -> readTaggedForm();
-            case ']', ')', '}' -> throw text.error("'" + (char) c + "' closes nothing here");
+            case ']', ')', '}' -> throw text.error("'" + (char) c + "' has no matching opening bracket");
             default -> readAtom();
         };
         depth--;

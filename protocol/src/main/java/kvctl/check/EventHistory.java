@@ -110,13 +110,13 @@ final class EventHistory {
                     pending.put(process, new PendingInvocation(event, parseInvocation(event, process, nowNs)));
             if (previous != null) {
                 throw event.error("process " + event.get("process") + " starts a new call before its call in line "
-                        + previous.event().line() + " is answered");
+                        + previous.event().line() + " has completed");
             }
             return;
         }
         PendingInvocation invocation = pending.remove(process);
         if (invocation == null) {
-            throw event.error("process " + event.get("process") + " has an answer, but made no call");
+            throw event.error("process " + event.get("process") + " has a response without a matching call");
         }
         operations.add(
                 switch (type) {

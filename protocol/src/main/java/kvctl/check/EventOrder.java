@@ -48,7 +48,7 @@ record EventOrder(List<Event> events, long[] timesNs, String warning) {
      */
     private static EventOrder ofMultipleFiles(List<Event> events, long[] timesNs) throws HistoryFormatException {
         if (timesNs == null) {
-            throw events.get(0).error("several files can be judged together only if each event has a time");
+            throw events.get(0).error("several files can be checked together only if each event has a time");
         }
         String warning = "The events were sorted by time.";
         EventOrder order = sortByTime(events, timesNs, warning);
@@ -86,9 +86,9 @@ record EventOrder(List<Event> events, long[] timesNs, String warning) {
         String warningPrefix = "The time goes back in line " + line;
         EventOrder byTime = sortByTime(events, timesNs, warningPrefix + ": the events were sorted by time.");
         if (!hasSequentialProcesses(byTime.events)) {
-            String overlapWarning =
-                    ", but sorted by time a process would have two calls at once, so the order of the lines was kept. Are these"
-                            + " the files of several clients? Then name them one by one: kvctl check FILE FILE ...";
+            String overlapWarning = ", but sorted by time a process would have two calls at once, so the order of the"
+                    + " lines was kept. If this file combines the histories of several clients, pass them"
+                    + " as separate files: kvctl check FILE FILE ...";
             return new EventOrder(events, null, warningPrefix + overlapWarning);
         }
         return byTime;

@@ -118,8 +118,8 @@ final class GoStructParser {
         return new HistoryFormatException(
                         line,
                         offset + 1,
-                        "this output of Go does not show where a key ends and its value begins: write the operations "
-                                + "as JSON, with json.Marshal, or print them with %+v")
+                        "this Go output does not show where a key ends and its value begins: write the"
+                                + " operations as JSON, with json.Marshal, or print them with %+v")
                 .inFile(source);
     }
 }

@@ -34,8 +34,6 @@ public final class HistoryFormatException extends IOException {
     private static String confusableCharHint(String message) {
         int confusableIndex = Confusables.indexOfConfusable(message);
         boolean needsNoHint = confusableIndex < 0 || message.contains("U+");
-        return needsNoHint
-                ? ""
-                : "; there is " + Confusables.describeCharacter(message.charAt(confusableIndex)) + " in it";
+        return needsNoHint ? "" : "; it contains " + Confusables.describeCharacter(message.charAt(confusableIndex));
     }
 }

@@ -131,7 +131,7 @@ final class JsonHistory {
                 throw new HistoryFormatException(
                         field.line(),
                         field.column(),
-                        "unknown field '" + entry.getKey() + "'; allowed are " + String.join(", ", FIELDS));
+                        "unknown field '" + entry.getKey() + "'; allowed fields are " + String.join(", ", FIELDS));
             }
             Object value = field.value();
             if (value != null && !(value instanceof String || value instanceof Long || value instanceof Boolean)) {
@@ -186,7 +186,7 @@ final class JsonHistory {
                             : "only a get can have a 'value'; what is written is its " + "'argument'");
         }
         if (!read && !effective && call.kind() != Operation.Kind.CAS && call.kind() != Operation.Kind.DELETE) {
-            throw error("a put or append that was answered took effect; otherwise its 'outcome' must be 'failed'");
+            throw error("a put or append that completed always takes effect; otherwise its 'outcome' must be 'failed'");
         }
         Operation operation = read
                 ? call.read(endNs, value, version)

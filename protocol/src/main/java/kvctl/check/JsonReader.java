@@ -71,7 +71,7 @@ final class JsonReader {
 
     private Object readValue() throws IOException {
         if (++depth > MAX_DEPTH) {
-            throw text.error("values in values, more than " + MAX_DEPTH + " deep");
+            throw text.error("values are nested more than " + MAX_DEPTH + " levels deep");
         }
         Object value = switch (skipWhitespace()) {
             case '"' -> text.readQuotedString();

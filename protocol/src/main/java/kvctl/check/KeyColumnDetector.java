@@ -41,9 +41,8 @@ final class KeyColumnDetector {
             throw new HistoryFormatException(
                             ambiguousRow.line(),
                             ambiguousRow.column(),
-                            "it is unclear where the key ends if there are only blanks: put tabs between the columns, "
-                                    + "or"
-                                    + TableHistory.HEADER_HINT)
+                            "it is unclear where the key ends if the columns are separated only by"
+                                    + " spaces: put tabs between them, or" + TableHistory.HEADER_HINT)
                     .inFile(ambiguousRow.source());
         }
         return true;

@@ -174,13 +174,14 @@ final class LinearizationSearch {
     /** Returns the reason for giving up if the search budget is exhausted, or null if the search may continue. */
     private String checkBudget(long steps) {
         if (steps > budget.stepsMax()) {
-            return "gave up '" + key + "' after " + budget.stepsMax() + " steps";
+            return "gave up on '" + key + "' after " + budget.stepsMax() + " steps";
         }
         if (visitedBytes > budget.bytesMax()) {
-            return "gave up '" + key + "' after " + visited.size() + " states, about " + (visitedBytes >> 20) + " MiB";
+            return "gave up on '" + key + "' after " + visited.size() + " states, about " + (visitedBytes >> 20)
+                    + " MiB";
         }
         return steps % STEPS_PER_DEADLINE_CHECK == 0 && budget.expired().getAsBoolean()
-                ? "gave up '" + key + "', because its time limit had passed"
+                ? "gave up on '" + key + "' because the time limit was reached"
                 : null;
     }
 
@@ -271,6 +272,6 @@ final class LinearizationSearch {
         int last = counterexample.size() - 1;
         String after = last == 0 ? "" : last == 1 ? "after the first, " : "after " + last + " of them, ";
         return "the " + operationCount + " operations on '" + key + "' fit in no order: " + after
-                + "this answer is impossible: " + counterexample.get(last);
+                + "this response is impossible: " + counterexample.get(last);
     }
 }

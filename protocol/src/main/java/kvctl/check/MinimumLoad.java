@@ -35,7 +35,7 @@ public record MinimumLoad(long readsMin, long writesMin, long troubledMin, List<
             failedOrUnknown += operation.isDone() ? 0 : 1;
         }
         if (reads < readsMin) {
-            return describeShortfall(reads + " answered reads", readsMin);
+            return describeShortfall(reads + " completed reads", readsMin);
         }
         if (writes < writesMin) {
             return describeShortfall(writes + " writes that took effect", writesMin);

@@ -112,9 +112,9 @@ final class PorcupineHistory {
         boolean isSupported = allowedFields.containsAll(struct.keySet())
                 && struct.values().stream().noneMatch(value -> value instanceof Map || value instanceof List);
         if (!isSupported || struct.isEmpty() && name.equals("input")) {
-            throw operation.error(
-                    "its " + name + " can't be read: expected are Input {Op, Key, Value, Version} and Output"
-                            + " {Value, Version, Err}; Go writes only fields to JSON whose names begin with a capital letter");
+            throw operation.error("its " + name
+                    + " can't be read: expected Input {Op, Key, Value, Version} and Output {Value, Version,"
+                    + " Err}; Go writes a field to JSON only if its name begins with a capital letter");
         }
         return Event.of(struct, operation.line(), operation.column(), operation.source());
     }

@@ -237,7 +237,7 @@ final class SourceReader {
     }
 
     static String describeChar(int c) {
-        return c == EOF ? "the end" : "'" + (char) c + "'";
+        return c == EOF ? "the end of the input" : "'" + (char) c + "'";
     }
 
     /**

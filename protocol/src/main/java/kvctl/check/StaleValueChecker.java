@@ -183,7 +183,7 @@ final class StaleValueChecker {
                 intervening == null ? List.of(observation.observer) : List.of(intervening, observation.observer);
         String reason = observation.value == null
                 ? "the key does not exist, but nobody deleted it"
-                : "no write can have left the value that was read";
+                : "no write can have produced the value that was read";
         return Verdict.violated(key, reason + ": " + observation.observer, counterexample);
     }
 

@@ -86,7 +86,7 @@ public final class Staleness {
 
     private Verdict checkKey(List<Operation> operations) {
         if (operations.stream().anyMatch(op -> op.isDone() && op.version() == Operation.NOT_TOLD)) {
-            return Verdict.unknown(key, "stale reads can't be judged, because the answers have no versions");
+            return Verdict.unknown(key, "stale reads can't be checked, because the responses have no versions");
         }
         Verdict valuesVerdict = VersionOrderChecker.checkValuesExisted(key, operations);
         if (valuesVerdict.kind() != Verdict.Kind.OK) {
@@ -127,7 +127,7 @@ public final class Staleness {
                 continue;
             }
             if (findObservedVersion(op, requiredWrite) == null) {
-                return violation("a write that is older than the limit is missing in what was read", requiredWrite, op);
+                return violation("a read missed a write that is older than the staleness limit", requiredWrite, op);
             }
             if (findObservedVersion(op, sessionNewest) == null) {
                 return violation("a client read an older version after a newer one", sessionNewest, op);

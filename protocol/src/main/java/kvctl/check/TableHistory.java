@@ -19,7 +19,7 @@ final class TableHistory {
     private static final String APPARENT_SEPARATORS = "[\\h\uff0c\uff1b]+";
     private static final List<String> DEFAULT_COLUMNS = List.of("process", "type", "f", "value", "error");
     private static final List<String> COLUMNS_WITH_KEY = List.of("process", "type", "f", "key", "value");
-    static final String HEADER_HINT = " name them in the first line, 'process type f key value' or the like";
+    static final String HEADER_HINT = " name them in a header line, such as 'process type f key value'";
 
     /** The columns that may contain spaces when they are the last column of a space-separated table. */
     private static final Set<String> FREE_TEXT_COLUMNS = Set.of("value", "error");

@@ -32,7 +32,7 @@ final class TxnJson {
         fields = new JsonReader(text).readObject();
         for (String name : fields.keySet()) {
             if (!allowed.contains(name)) {
-                throw error("unknown field '" + name + "'; allowed are " + String.join(", ", allowed));
+                throw error("unknown field '" + name + "'; allowed fields are " + String.join(", ", allowed));
             }
         }
     }

@@ -153,7 +153,7 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
             case UNMET ->
                 "condition " + (answer.number() + 1) + " fails at "
                         + (answer.version() == 0 ? "a missing key" : "v" + answer.version());
-            case REFUSED -> "refused: no integer";
+            case REFUSED -> "rejected: not an integer";
             case FAILED -> "failed";
             case UNKNOWN -> "unknown";
         };

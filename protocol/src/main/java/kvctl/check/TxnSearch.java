@@ -111,7 +111,7 @@ final class TxnSearch {
                     || (long) visited.size() * BYTES_PER_STATE > budget.bytesMax()
                     || steps % STEPS_PER_DEADLINE_CHECK == 0 && budget.expired().getAsBoolean();
             if (isBudgetExhausted) {
-                String reason = "gave up '" + tag + "' after " + steps + " steps";
+                String reason = "gave up on '" + tag + "' after " + steps + " steps";
                 return new TxnCheck.Finding(Verdict.unknown(tag, reason), List.of());
             }
             if (markVisited(prefix)) {
@@ -229,8 +229,8 @@ final class TxnSearch {
                 .distinct()
                 .map(key -> describeKeyState(key, blocked))
                 .collect(Collectors.joining(", "));
-        String reason = "the " + completed.size() + " answers on '" + tag + "' fit in no order: after " + longest.length
-                + " of them, " + keyStates + ", and this answer is impossible: " + blocked;
+        String reason = "the " + completed.size() + " responses on '" + tag + "' fit in no order: after "
+                + longest.length + " of them, " + keyStates + ", and this response is impossible: " + blocked;
         return new TxnCheck.Finding(
                 Verdict.violated(tag, reason, List.of()),
                 counterexample.stream()
@@ -272,7 +272,7 @@ final class TxnSearch {
                 ? ""
                 : keyState.earliestExpiryNs() > blocked.endNs()
                         ? " for at least " + remainingMs + " ms more"
-                        : " or has ended";
+                        : " or has expired";
         String version = keyState.version() == Operation.NOT_TOLD ? "" : " v" + keyState.version();
         return TxnOperation.stripTag(key) + " is \"" + keyState.value() + "\"" + version + ttlText;
     }

@@ -90,7 +90,9 @@ public record Verdict(
         if (stale && !window.isEmpty()) {
             out.append("; ").append(window);
         } else if (!window.isEmpty()) {
-            out.append("; ").append(anyStart ? "whatever was before, " : "").append("no order explains {");
+            out.append("; ")
+                    .append(anyStart ? "whatever the initial value, " : "")
+                    .append("no order explains {");
             out.append(window.stream().map(Operation::toString).collect(Collectors.joining("; ")));
             out.append('}');
         }

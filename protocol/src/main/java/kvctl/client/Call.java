@@ -185,9 +185,9 @@ final class Call implements Runnable {
 
     static String operationName(Change isConfigChange) {
         if (isConfigChange instanceof Change.Place || isConfigChange instanceof Change.Spread) {
-            return "change of replicas";
+            return "replica change";
         } else if (isConfigChange instanceof Change.AddNode || isConfigChange instanceof Change.RemoveNode) {
-            return "change of nodes";
+            return "node change";
         }
         return isConfigChange instanceof Change.Join
                 ? "join"

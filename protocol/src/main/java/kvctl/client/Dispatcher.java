@@ -513,7 +513,7 @@ final class Dispatcher implements ConnectionManager.EventListener {
             if (node.state == NodeLink.State.CONNECTING) {
                 long untilMs = node.connectStartedMs + config.requestTimeoutMs();
                 if (untilMs <= nowMs) {
-                    connections.closeUnresponsive(node, "did not answer the greeting");
+                    connections.closeUnresponsive(node, "did not respond to the handshake");
                 } else {
                     scheduleTimerBy(untilMs);
                 }

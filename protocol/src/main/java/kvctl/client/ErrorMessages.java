@@ -92,7 +92,7 @@ final class ErrorMessages {
 
     static KvException sessionExpiredError(Call call) {
         String detail = call.hasCallerRequestId
-                ? " can't be repeated, because the nodes no longer know its request id; it may have been applied."
+                ? " can't be retried, because the nodes no longer know its request id; it may have been" + " applied."
                 : " was sent again after its session had expired; it may have been applied.";
         return new KvException(
                 KvException.Code.UNKNOWN,
@@ -246,7 +246,7 @@ final class ErrorMessages {
 
     private static KvException unknownWriteError(Call call, String message) {
         if (call.tag == null) {
-            throw new IllegalStateException("exposed without a tag");
+            throw new IllegalStateException("in-doubt write has no tag");
         }
         if (call.targetsExternalProgram) {
             return new KvException(
@@ -346,7 +346,7 @@ final class ErrorMessages {
         if (call.lastRejectionCode == Response.Code.BUSY) {
             return KvException.notApplied(
                     KvException.Code.BUSY,
-                    subject + " accepts no more requests now (" + call.lastRejection.replaceAll("\\.$", "") + "). "
+                    subject + " is too busy to accept requests (" + call.lastRejection.replaceAll("\\.$", "") + "). "
                             + waited);
         }
         if (!call.pendingAttempts.isEmpty()) {

@@ -157,7 +157,7 @@ public final class KvClient implements AutoCloseable {
 
     private CompletableFuture<Result> startWrite(Op op, byte[] key, long expectedVersion, byte[] value, RequestId id) {
         if (!op.writes()) {
-            throw new IllegalArgumentException(op.word() + " writes nothing");
+            throw new IllegalArgumentException(op.word() + " is not a write operation");
         }
         Call.Builder builder =
                 new Call.Builder(op.word(), tag -> Request.Write.of(op, tag, key, expectedVersion, value));
@@ -235,7 +235,7 @@ public final class KvClient implements AutoCloseable {
     /** Writes a key with a TTL. The key expires once {@code ttl} has elapsed, and never earlier. */
     public Result put(String key, String value, Duration ttl) {
         if (ttl.toMillis() < 1) {
-            throw KvException.notApplied(KvException.Code.BAD_REQUEST, "A key lives for at least 1 ms.");
+            throw KvException.notApplied(KvException.Code.BAD_REQUEST, "The TTL must be at least 1 ms.");
         }
         return await(startTxn(Txn.of(Txn.Write.put(utf8(key), utf8(value), ttl.toMillis())), null));
     }
@@ -427,7 +427,7 @@ public final class KvClient implements AutoCloseable {
      */
     public <T> T await(CompletableFuture<T> future) {
         if (transport.inLoop()) {
-            throw new IllegalStateException("waiting for an answer on the thread that has to receive it");
+            throw new IllegalStateException("a blocking method cannot be called on the client's I/O thread");
         }
         try {
             return future.get();

@@ -46,7 +46,8 @@ public record RequestId(long sessionMs, long sessionRandom, long seq) {
         }
         throw KvException.notApplied(
                 KvException.Code.BAD_REQUEST,
-                "Request id '" + text + "' was not printed by kvctl; it looks like 19a2b3c4d5e-7c1e9a0b12345678-1.");
+                "Request id '" + text
+                        + "' is invalid; use one that kvctl printed, such as 19a2b3c4d5e-7c1e9a0b12345678-1.");
     }
 
     /**

@@ -298,7 +298,8 @@ public final class Scan {
         Response.Page page = (Response.Page) result.response();
         if (page.more() && page.rows().isEmpty()) {
             throw KvException.notApplied(
-                    KvException.Code.INTERNAL, "Node " + result.node() + " gave an empty page and says there is more.");
+                    KvException.Code.INTERNAL,
+                    "Node " + result.node() + " returned an empty page but reported more rows.");
         }
         cursor.rows.addAll(page.rows());
         cursor.hasMore = page.more();

@@ -234,7 +234,7 @@ final class SocketLink implements Transport.Link {
         try {
             parseFrames();
         } catch (ProtocolException e) {
-            closeAndNotify(Transport.Closed.LOST, "sent an invalid answer: " + e.getMessage());
+            closeAndNotify(Transport.Closed.LOST, "sent an invalid response: " + e.getMessage());
         }
     }
 
@@ -269,11 +269,11 @@ final class SocketLink implements Transport.Link {
                 case FORBIDDEN -> Transport.Closed.FORBIDDEN;
                 default -> Transport.Closed.UNWANTED;
             };
-            closeAndNotify(kind, "refused the hello: " + refused.message());
+            closeAndNotify(kind, "rejected the handshake: " + refused.message());
         } else if (frame instanceof Frame.Failure failure) {
             closeAndNotify(Transport.Closed.LOST, "closed the connection: " + failure.message());
         } else {
-            throw new ProtocolException("out of turn");
+            throw new ProtocolException("unexpected frame type");
         }
     }
 
@@ -285,7 +285,7 @@ final class SocketLink implements Transport.Link {
         } else if (cause instanceof UnresolvedAddressException) {
             closeAndNotify(Transport.Closed.REFUSED, "has an unknown host name");
         } else if (cause instanceof NoRouteToHostException) {
-            closeAndNotify(Transport.Closed.REFUSED, "has no route to it");
+            closeAndNotify(Transport.Closed.REFUSED, "is unreachable (no route to host)");
         } else if (connected) {
             closeAndNotify(Transport.Closed.LOST, "lost the connection (" + cause.getMessage() + ")");
         } else {

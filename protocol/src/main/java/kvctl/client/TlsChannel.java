@@ -60,7 +60,8 @@ final class TlsChannel implements ByteChannel {
         }
         boolean closed = endOfStream || result.getStatus() == SSLEngineResult.Status.CLOSED;
         if (closed && !isHandshakeComplete()) {
-            throw new SSLException("it ended the handshake: does it have tls: in its topology?");
+            throw new SSLException(
+                    "connection closed during the handshake: does the node's topology have a tls: setting?");
         }
         return closed ? -1 : 0;
     }

@@ -123,11 +123,12 @@ public final class Watch implements AutoCloseable {
         String[] parts = position.split("\\.", -1);
         if (parts.length != shards || !Arrays.stream(parts).allMatch(part -> part.matches("\\d{1,18}"))) {
             String expected = shards == 1
-                    ? "the version after which it begins, such as 17"
-                    : "a version for each of its " + shards + " shards, joined by dots, as an earlier watch told them";
+                    ? "the version to start after, such as 17"
+                    : "a version for each of its " + shards
+                            + " shards, joined by dots, as reported by an earlier watch";
             throw KvException.notApplied(
                     KvException.Code.BAD_REQUEST,
-                    "'" + position + "' is no position of this watch: give " + expected + ".");
+                    "'" + position + "' is not a valid position for this watch: give " + expected + ".");
         }
         Arrays.setAll(versions, shardIndex -> Long.parseLong(parts[shardIndex]));
         return versions;

@@ -27,7 +27,7 @@ public final class BytesReader {
      */
     public BytesReader(byte[] bytes, int from, int limit) {
         if (from < 0 || limit < from || limit > bytes.length) {
-            throw new IllegalArgumentException("no such part: " + from + ".." + limit + " of " + bytes.length);
+            throw new IllegalArgumentException("invalid range: " + from + ".." + limit + " of " + bytes.length);
         }
         this.bytes = bytes;
         this.position = from;
@@ -41,7 +41,7 @@ public final class BytesReader {
     /** Checks that all input has been consumed, and throws if there are trailing bytes after the last field. */
     public void end() throws ProtocolException {
         if (position != limit) {
-            throw new ProtocolException((limit - position) + " bytes too many at the end of a message");
+            throw new ProtocolException((limit - position) + " trailing bytes at the end of a message");
         }
     }
 
@@ -53,7 +53,7 @@ public final class BytesReader {
     public boolean bool() throws ProtocolException {
         int value = u8();
         if (value > 1) {
-            throw new ProtocolException("neither true nor false: " + value);
+            throw new ProtocolException("invalid boolean value: " + value);
         }
         return value == 1;
     }
@@ -79,12 +79,12 @@ public final class BytesReader {
             value |= (long) (next & 0x7f) << shift;
             if (next < 0x80) {
                 if (next == 0 && shift > 0 || shift == 63 && next > 1) {
-                    throw new ProtocolException("a number is written longer than it is");
+                    throw new ProtocolException("a varint has an overlong encoding");
                 }
                 return value;
             }
             if (shift == 63) {
-                throw new ProtocolException("a number has more than 64 bits");
+                throw new ProtocolException("a varint has more than 64 bits");
             }
         }
     }
@@ -93,7 +93,7 @@ public final class BytesReader {
     public int varint(int max) throws ProtocolException {
         long value = varint();
         if (value < 0 || value > max) {
-            throw new ProtocolException("number " + Long.toUnsignedString(value) + " is over " + max);
+            throw new ProtocolException("number " + Long.toUnsignedString(value) + " exceeds the limit of " + max);
         }
         return (int) value;
     }
@@ -169,7 +169,7 @@ public final class BytesReader {
                     .decode(ByteBuffer.wrap(bytes, position - length, length))
                     .toString();
         } catch (CharacterCodingException e) {
-            throw new ProtocolException("a text is not UTF-8");
+            throw new ProtocolException("a string is not valid UTF-8");
         }
     }
 

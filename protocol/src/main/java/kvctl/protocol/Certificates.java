@@ -270,7 +270,7 @@ public final class Certificates {
         try {
             return task.run(store);
         } catch (GeneralSecurityException e) {
-            throw new IOException("can't make certificates: " + e.getMessage(), e);
+            throw new IOException("can't create certificates: " + e.getMessage(), e);
         } finally {
             Files.deleteIfExists(store);
             Files.delete(temp);
@@ -337,7 +337,7 @@ public final class Certificates {
         String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         try {
             if (process.waitFor() != 0) {
-                throw new IOException("keytool made no certificate for " + name + ": " + output.strip());
+                throw new IOException("keytool failed to create a certificate for " + name + ": " + output.strip());
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -116,7 +116,7 @@ public final class ConfigurationCodec {
     static int readShardCount(BytesReader in, int minBytesPerShard) throws ProtocolException {
         int shards = in.count(minBytesPerShard);
         if (shards < 1 || shards > Limits.MAX_SHARDS) {
-            throw new ProtocolException(shards + " shards; allowed are 1 to " + Limits.MAX_SHARDS);
+            throw new ProtocolException(shards + " shards; the allowed range is 1 to " + Limits.MAX_SHARDS);
         }
         return shards;
     }

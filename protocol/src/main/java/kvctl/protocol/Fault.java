@@ -57,7 +57,7 @@ public sealed interface Fault {
         public Delay {
             FaultText.checkLink(from, to);
             FaultText.checkRange("A delay in ms", delayMs, 1, MS_MAX);
-            FaultText.checkRange("The jitter of " + delayMs + " ms", jitterMs, 0, delayMs);
+            FaultText.checkRange("The jitter for a delay of " + delayMs + " ms", jitterMs, 0, delayMs);
         }
     }
 
@@ -111,7 +111,7 @@ public sealed interface Fault {
     record SlowDisk(int node, int syncMs) implements OfNode {
         public SlowDisk {
             FaultText.checkNode(node);
-            FaultText.checkRange("The wait of a sync in ms", syncMs, 1, SYNC_MS_MAX);
+            FaultText.checkRange("A sync delay in ms", syncMs, 1, SYNC_MS_MAX);
         }
     }
 
@@ -136,7 +136,7 @@ public sealed interface Fault {
     record ClockJump(int node, int offsetMs) implements OfNode {
         public ClockJump {
             FaultText.checkNode(node);
-            FaultText.checkRange("The jump of a clock in ms", offsetMs, -MS_MAX, MS_MAX);
+            FaultText.checkRange("A clock jump in ms", offsetMs, -MS_MAX, MS_MAX);
         }
     }
 
@@ -147,7 +147,7 @@ public sealed interface Fault {
     record ClockRate(int node, int permille) implements OfNode {
         public ClockRate {
             FaultText.checkNode(node);
-            FaultText.checkRange("The rate of a clock in thousandths", permille, RATE_MIN, RATE_MAX);
+            FaultText.checkRange("A clock rate in thousandths", permille, RATE_MIN, RATE_MAX);
         }
     }
 

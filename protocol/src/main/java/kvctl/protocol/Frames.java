@@ -133,7 +133,7 @@ public final class Frames {
     static int checkLength(int lengthField, int maxBytes) throws ProtocolException {
         int length = lengthField < 0 ? lengthField & (1 << LENGTH_CHECK_SHIFT) - 1 : lengthField;
         if (lengthField < 0 && lengthField != withLengthCheck(length)) {
-            throw new ProtocolException("the length of a frame is damaged");
+            throw new ProtocolException("the length of a frame is corrupt");
         }
         if (length < 1 || length > maxBytes) {
             throw new ProtocolException(invalidLengthMessage(Integer.toUnsignedLong(length), maxBytes));
@@ -142,7 +142,7 @@ public final class Frames {
     }
 
     private static String invalidLengthMessage(long length, int maxBytes) {
-        return "frame of " + length + " bytes; allowed are 1 to " + maxBytes;
+        return "frame of " + length + " bytes; the allowed range is 1 to " + maxBytes;
     }
 
     /**

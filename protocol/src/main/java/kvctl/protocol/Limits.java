@@ -104,7 +104,7 @@ public final class Limits {
      * valid.
      */
     public static String validateTtl(long ttlMs) {
-        return ttlMs >= 0 && ttlMs <= MAX_TTL_MS ? null : "A key cannot live for " + ttlMs + " ms.";
+        return ttlMs >= 0 && ttlMs <= MAX_TTL_MS ? null : "A TTL of " + ttlMs + " ms is out of range.";
     }
 
     /** Validates the size of a value. Returns the error as a sentence, or null if the size is within the limit. */

@@ -60,7 +60,7 @@ public sealed interface Request {
                 case APPEND -> new Append(tag, key, value);
                 case DELETE -> new Delete(tag, key, expectedVersion);
                 case CAS -> new Cas(tag, key, expectedVersion, value);
-                default -> throw new IllegalArgumentException(op.word() + " writes nothing");
+                default -> throw new IllegalArgumentException(op.word() + " is not a write operation");
             };
         }
     }

@@ -281,7 +281,7 @@ final class RequestCodec {
         int kind = in.u8();
         Op op = Op.fromWireCode(kind);
         if (kind != READ_SNAPSHOT && (op == null || op.writes())) {
-            throw new ProtocolException("a request of kind " + kind + " is no read");
+            throw new ProtocolException("a request of kind " + kind + " is not a read");
         }
         return new Request.ReadAs(read(kind, in), freshness);
     }
@@ -291,7 +291,7 @@ final class RequestCodec {
         int kind = in.u8();
         Op op = Op.fromWireCode(kind);
         if (op == null || !op.writes() || op == Op.CAS) {
-            throw new ProtocolException("a request of kind " + kind + " has one way to be acknowledged");
+            throw new ProtocolException("a request of kind " + kind + " does not support an acknowledgement level");
         }
         return new Request.AckBy(readMutation(op, in), ack);
     }
@@ -301,7 +301,7 @@ final class RequestCodec {
         int kind = in.u8();
         Op op = Op.fromWireCode(kind);
         if (op != Op.GET && op != Op.PUT && op != Op.APPEND) {
-            throw new ProtocolException("a request of kind " + kind + " can't be explained");
+            throw new ProtocolException("a request of kind " + kind + " cannot be traced");
         }
         return new Request.Explain(traceId, read(kind, in));
     }
@@ -312,7 +312,7 @@ final class RequestCodec {
             case KEEP_PAUSE_STATE -> null;
             case PAUSE -> true;
             case RESUME -> false;
-            default -> throw new ProtocolException("moves can't be steered by " + code);
+            default -> throw new ProtocolException("unknown pause setting for migrations: " + code);
         };
     }
 

@@ -229,7 +229,7 @@ final class ResponseCodec {
         int kind = in.u8();
         boolean hasTtl = kind == VALUE_WITH_TTL || kind == PAGE_WITH_TTLS;
         if (kind != VALUE && kind != NOT_FOUND && kind != PAGE && kind != COUNTED && !hasTtl) {
-            throw new ProtocolException("a response of kind " + kind + " is no answer to a read");
+            throw new ProtocolException("a response of kind " + kind + " is not a read response");
         }
         return new Response.Relaxed(level, read(kind, in), term, sinceContactMs, shardVersion);
     }
@@ -265,7 +265,7 @@ final class ResponseCodec {
     private static long readTtl(BytesReader in, long minMs) throws ProtocolException {
         long ttlMs = in.varint();
         if (ttlMs < minMs) {
-            throw new ProtocolException("no key lives for " + ttlMs + " ms");
+            throw new ProtocolException("invalid TTL: " + ttlMs + " ms");
         }
         return ttlMs;
     }
@@ -280,14 +280,14 @@ final class ResponseCodec {
     static List<Response.Row> readRows(BytesReader in, boolean withTtls) throws ProtocolException {
         int count = in.count(3);
         if (count > MAX_DECODED_ROWS) {
-            throw new ProtocolException(count + " rows at once; the limit is " + MAX_DECODED_ROWS);
+            throw new ProtocolException(count + " rows in one message; the limit is " + MAX_DECODED_ROWS);
         }
         List<Response.Row> rows = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
             rows.add(new Response.Row(in.bytes(), in.bytes(), in.varint(), withTtls ? readTtl(in, 0) : 0));
         }
         if (withTtls && !Response.Row.anyEnds(rows)) {
-            throw new ProtocolException("rows are said to have times to live, and none has one");
+            throw new ProtocolException("rows are marked as having TTLs, but none has one");
         }
         return rows;
     }
@@ -299,7 +299,7 @@ final class ResponseCodec {
                 return code;
             }
         }
-        throw new ProtocolException("unknown code of a refusal: " + number);
+        throw new ProtocolException("unknown error code: " + number);
     }
 
     private static void writeShardStatuses(BytesWriter out, Response.ShardsReply reply) {

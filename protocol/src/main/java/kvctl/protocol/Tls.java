@@ -143,8 +143,9 @@ public final class Tls {
         try {
             List<String> keyUsages = readCertificates(file).get(0).getExtendedKeyUsage();
             if (keyUsages != null && !keyUsages.contains(CLIENT_AUTH_OID) && !keyUsages.contains(ANY_KEY_USAGE_OID)) {
-                throw new IOException(file + " is for servers only, but nodes are clients of each other too:"
-                        + " have it made with the extended key usages serverAuth and clientAuth");
+                throw new IOException(
+                        file + " is for servers only, but nodes also connect to each other as clients: reissue it with"
+                                + " the extended key usages serverAuth and clientAuth");
             }
         } catch (GeneralSecurityException e) {
             throw new IOException(file + " can't be used: " + e.getMessage(), e);
@@ -211,7 +212,7 @@ public final class Tls {
                     .map(X509Certificate.class::cast)
                     .toList();
             if (all.isEmpty()) {
-                throw new IOException(file + " holds no certificate");
+                throw new IOException(file + " contains no certificate");
             }
             return all;
         }
@@ -228,7 +229,7 @@ public final class Tls {
             byte[] der = Base64.getDecoder().decode(text);
             return KeyFactory.getInstance(algorithm).generatePrivate(new PKCS8EncodedKeySpec(der));
         } catch (IllegalArgumentException | GeneralSecurityException e) {
-            throw new IOException(file + " has no PKCS #8 key that fits its certificate and needs no password", e);
+            throw new IOException(file + " contains no unencrypted PKCS #8 key that matches its certificate", e);
         }
     }
 
@@ -325,7 +326,7 @@ public final class Tls {
                     + lastMessage.substring(lastMessage.indexOf(':') + 2).replace('_', ' ') + ")";
         }
         return lastMessage.isEmpty()
-                ? "ended the handshake"
+                ? "aborted the TLS handshake"
                 : "has no version of TLS in common with this program (" + lastMessage + ")";
     }
 }

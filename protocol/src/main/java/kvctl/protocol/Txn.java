@@ -242,12 +242,13 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
     public String problem() {
         int stepCount = Math.max(conditions.size(), writes.size());
         if (stepCount == 0 || stepCount > Limits.MAX_TXN_STEPS) {
-            return "A transaction has 1 to " + Limits.MAX_TXN_STEPS + " conditions or writes, not " + stepCount + ".";
+            return "A transaction must have 1 to " + Limits.MAX_TXN_STEPS + " conditions or writes, not " + stepCount
+                    + ".";
         }
         for (Condition condition : conditions) {
             String problem = Limits.validateWrite(condition.key(), condition.value());
             if (problem != null || condition.number() < 0) {
-                return problem == null ? "A version or a time to live cannot be negative." : problem;
+                return problem == null ? "A version or a TTL cannot be negative." : problem;
             }
         }
         for (Write write : writes) {

@@ -105,7 +105,7 @@ public final class Confusables {
     public static String formatAdvice(int character) {
         String replacement = asciiReplacement(character);
         String replacementName =
-                " ".equals(replacement) ? "a blank" : "\n".equals(replacement) ? "a line end" : replacement;
+                " ".equals(replacement) ? "a space" : "\n".equals(replacement) ? "a line break" : replacement;
         return describeCharacter(character) + " has no meaning here: "
                 + (replacement == null || replacement.isEmpty() ? "delete it" : "type " + replacementName + " instead");
     }

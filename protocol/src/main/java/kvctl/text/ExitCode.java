@@ -6,11 +6,11 @@ package kvctl.text;
  */
 public enum ExitCode {
     /** The command succeeded. A scan that finds no keys is also a success. */
-    OK(0, "success; also an empty scan"),
+    OK(0, "success, including an empty scan"),
     /** The command hit a bug in kvctl. The error message names a report file. */
     INTERNAL(1, "a bug in kvctl; the message names the report file"),
     /** The command line is invalid. */
-    USAGE(2, "a wrong command, option, quote, format or size"),
+    USAGE(2, "invalid command, option, quoting, format or size"),
     /** The key does not exist. */
     NOT_FOUND(3, "the key does not exist (get, delete --must-exist)"),
     /** No node responded. */
@@ -18,30 +18,31 @@ public enum ExitCode {
     /** No leader was available before the timeout, and it is certain that nothing was changed. */
     NO_QUORUM(5, "no leader or majority in time; nothing was applied"),
     /** A write was sent but received no response, so it may or may not have been applied. */
-    UNKNOWN_OUTCOME(6, "a write got no answer; it may or may not be applied"),
+    UNKNOWN_OUTCOME(6, "a write got no response; it may or may not be applied"),
     /** The current state does not meet a precondition of the command. */
-    CONFLICT(7, "another version, a name in use, another change under way"),
+    CONFLICT(7, "version mismatch, name in use, or another change in progress"),
     /** The topology, a port or a data directory cannot be used. */
-    CONFIG(8, "invalid topology, port in use, file or folder unusable"),
+    CONFIG(8, "invalid topology, port in use, unusable file or directory"),
     /** The command was rejected because the user did not confirm it or does not have the required token. */
     UNSAFE(
             9,
-            "refused: neither confirmed nor with --yes (which 'delete --prefix' needs on a terminal only), or the token or"
-                    + " certificate is not accepted"),
+            "refused: not confirmed and no --yes (which 'delete --prefix' needs only on a terminal), or"
+                    + " the token or certificate is not accepted"),
     /** An expectation was not met, such as an assertion in a script. */
-    EXPECTATION(10, "something else was expected, a case of verify failed, or doctor found a problem"),
+    EXPECTATION(10, "an expectation or a verify case failed, or doctor found a problem"),
     /** A consistency check found that the recorded history violates a guarantee. */
-    VIOLATED(11, "what clients saw breaks a promise (check, verify)"),
+    VIOLATED(11, "the client history violates a guarantee (check, verify)"),
     /** A consistency check was inconclusive. */
-    UNDECIDED(12, "no verdict: too little load, or the search was given up"),
+    UNDECIDED(12, "no verdict: too little load, or the search was abandoned"),
     /** All or part of the command's output could not be written. */
     OUTPUT(
             13,
-            "incomplete output: the disk is full, a key has a line feed (keys), or a script's output has lost its reader"),
+            "incomplete output: the disk is full, a key contains a line feed (keys), or a script's output"
+                    + " pipe was closed"),
     /** The command was interrupted by Ctrl-C (SIGINT). */
     INTERRUPTED(130, "interrupted by Ctrl-C (SIGINT)"),
     /** The command was terminated by SIGTERM. */
-    TERMINATED(143, "ended by SIGTERM");
+    TERMINATED(143, "terminated by SIGTERM");
 
     private final int code;
     private final String meaning;

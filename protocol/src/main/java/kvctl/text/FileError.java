@@ -23,22 +23,22 @@ public final class FileError {
     /** Returns the reason for the error as a clause that can end a sentence, without a final period. */
     public static String reason(IOException e) {
         if (e instanceof NoSuchFileException) {
-            return "there is no such file or folder";
+            return "no such file or directory";
         }
         if (e instanceof AccessDeniedException) {
             return "permission denied";
         }
         if (e instanceof FileAlreadyExistsException) {
-            return "there is a file where a folder should be";
+            return "a file exists where a directory is expected";
         }
         if (e instanceof NotDirectoryException) {
-            return "it is not a folder";
+            return "it is not a directory";
         }
         String reason = e instanceof FileSystemException fileException && fileException.getReason() != null
                 ? fileException.getReason()
                 : e.getMessage();
         if ("Is a directory".equals(reason)) {
-            return "it is a folder";
+            return "it is a directory";
         }
         return reason == null
                 ? e.getClass().getSimpleName()

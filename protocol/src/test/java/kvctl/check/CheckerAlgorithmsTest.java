@@ -33,11 +33,11 @@ class CheckerAlgorithmsTest {
                     .as("search, %s", description)
                     .isEqualTo(expected);
             assertThat(Linearizability.checkBySearch("k", history, BUDGET).kind())
-                    .as("search that looks who was seen, %s", description)
+                    .as("search with observed writes, %s", description)
                     .isEqualTo(expected);
             Verdict byStaleValue = StaleValueChecker.check("k", ObservedWrites.inferEndTimes(history));
             if (byStaleValue != null) {
-                assertThat(expected).as("last write, %s", description).isEqualTo(Verdict.Kind.VIOLATED);
+                assertThat(expected).as("stale value check, %s", description).isEqualTo(Verdict.Kind.VIOLATED);
                 foundWithoutSearch++;
             }
             Verdict byVersions = VersionOrderChecker.check("k", history);
@@ -46,7 +46,7 @@ class CheckerAlgorithmsTest {
                 decidedByVersions++;
             }
             if (LogOrderChecker.isValidLinearization(history)) {
-                assertThat(expected).as("witness, %s", description).isEqualTo(Verdict.Kind.OK);
+                assertThat(expected).as("log order check, %s", description).isEqualTo(Verdict.Kind.OK);
                 decidedByLog++;
             }
             assertThat(Linearizability.check(new History(history)).kind())
@@ -56,10 +56,12 @@ class CheckerAlgorithmsTest {
         }
         boolean versions = form == ResponseMetadata.ALL || form == ResponseMetadata.VERSIONS;
         assertThat(violations).as("violated").isBetween(versions ? 1_000 : 300, 9_000);
-        assertThat(foundWithoutSearch).as("convicted without a search").isGreaterThan(versions ? 400 : violations / 2);
+        assertThat(foundWithoutSearch)
+                .as("violations found without a search")
+                .isGreaterThan(versions ? 400 : violations / 2);
         assertThat(decidedByVersions).as("decided by versions").isGreaterThanOrEqualTo(versions ? 9_000 : 0);
         assertThat(decidedByLog)
-                .as("decided by the log")
+                .as("decided by log order")
                 .isGreaterThanOrEqualTo(form == ResponseMetadata.ALL ? 3_000 : 0);
     }
 
@@ -124,7 +126,7 @@ class CheckerAlgorithmsTest {
         assertThat(ObservedWrites.inferEndTimes(List.of(put, indeterminate, end, read, other))
                         .get(1)
                         .endNs())
-                .as("another may have written the same")
+                .as("another append may have produced the same value")
                 .isEqualTo(Operation.OPEN);
     }
 

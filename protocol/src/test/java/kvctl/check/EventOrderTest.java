@@ -81,7 +81,7 @@ class EventOrderTest {
         String overtaken = readEvents.replaceFirst("(?s)\n.*", "\n") + lines[0] + lines[1] + lines[2];
         reading = read((overtaken + readEvents.replaceFirst("(?s).*?\n", "") + lines[3]).replace("MS", ""));
         assertThat(reading.remark())
-                .as("an answer and the next call are close together")
+                .as("a response and the next invocation are close together")
                 .contains("slightly");
         assertThat(read(WRITER_EVENTS.replace("MS", "")).remark()).isNull();
     }
@@ -94,9 +94,7 @@ class EventOrderTest {
         String reader = operationEvents(2, "read", "null", 2_000, 3_000).replace("MS", unitSuffix);
         assertThat(verdictKind(read(writer, reader))).isEqualTo(Verdict.Kind.OK);
         assertThat(verdictKind(read(reader, writer))).isEqualTo(Verdict.Kind.OK);
-        assertThat(verdictKind(read(writer + reader)))
-                .as("one behind the other")
-                .isEqualTo(Verdict.Kind.OK);
+        assertThat(verdictKind(read(writer + reader))).as("concatenated").isEqualTo(Verdict.Kind.OK);
         String before = operationEvents(1, "write", "5", 1_000, 2_000).replace("MS", unitSuffix);
         assertThat(verdictKind(read(before, reader))).as("at the same time").isEqualTo(Verdict.Kind.OK);
         assertThat(verdictKind(read(reader, before))).isEqualTo(Verdict.Kind.OK);

@@ -171,7 +171,7 @@ class LinearizabilityTest {
         assertThat(verdictKind(unknown, none, some)).isEqualTo(Verdict.Kind.OK);
         assertThat(verdictKind(unknown, some, noneAgain)).isEqualTo(Verdict.Kind.VIOLATED);
         assertThat(verdictKind(unknown, Call.get(3, "k", 0).read(9, "a", versionIfEnabled(withVersions, 1))))
-                .as("seen before it was asked for")
+                .as("observed before it was invoked")
                 .isEqualTo(Verdict.Kind.VIOLATED);
     }
 

@@ -40,7 +40,7 @@ class ConsistencyLevelsTest {
             Result plain = net.awaitResult(client.getAsync(utf8("k")));
             assertThat(plain.relaxed()).isNull();
             assertThat(plain.attempts())
-                    .as("who answers a stale read is not taken for the leader")
+                    .as("a replica that serves a stale read is not cached as the leader")
                     .isEqualTo(1);
         }
         assertThat(nodes).containsExactly("n1", "n2", "n3");

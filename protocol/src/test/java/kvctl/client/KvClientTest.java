@@ -354,7 +354,7 @@ class KvClientTest {
         net.schedule(300, () -> rejectWrites(Response.Code.CONFLICT));
         assertThat(net.awaitFailure(client.appendAsync(utf8("k"), utf8("1"), id))
                         .outcome())
-                .as("after a try that may have been applied")
+                .as("after an attempt that may have been applied")
                 .isEqualTo(Outcome.UNKNOWN);
     }
 

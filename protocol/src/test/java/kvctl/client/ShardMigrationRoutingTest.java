@@ -74,7 +74,9 @@ class ShardMigrationRoutingTest {
         // No group serves the shard for 20 ms of every 50 ms, and a node's shard map may lag by a whole migration.
         assertThat(latenciesMs.get(750)).isLessThan(20);
         assertThat(latenciesMs.get(1350)).isLessThan(150);
-        assertThat(net.sentRequests - before).as("sendings of 18,000 calls").isBetween(18_000, 60_000);
+        assertThat(net.sentRequests - before)
+                .as("requests sent for 18,000 calls")
+                .isBetween(18_000, 60_000);
     }
 
     /** Only the node's address changes, so the shard map keeps its revision. */

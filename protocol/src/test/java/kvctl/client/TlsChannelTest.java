@@ -82,7 +82,7 @@ class TlsChannelTest {
             server.write(ByteBuffer.allocate(5));
             server.close();
             int read = await().until(() -> client.read(allocateBuffer()), bytes -> bytes != 0);
-            assertThat(read).as("with the good-bye behind it").isEqualTo(5);
+            assertThat(read).as("data followed by close_notify").isEqualTo(5);
             ByteBuffer late = ByteBuffer.allocate(1);
             assertTimeoutPreemptively(Duration.ofSeconds(5), () -> client.write(late));
             await().until(() -> client.read(allocateBuffer()) < 0);

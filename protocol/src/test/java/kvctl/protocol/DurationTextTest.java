@@ -28,7 +28,7 @@ class DurationTextTest {
             assertThat(DurationText.parseMsDefaultSeconds(text)).as(text).isEqualTo(-1);
         }
         assertThat(DurationText.parseMs("2"))
-                .as("only some places mean seconds")
+                .as("only some callers default to seconds")
                 .isEqualTo(-1);
     }
 

@@ -28,7 +28,7 @@ final class FileFlawTest {
         Path token = setPermissions("rw-r--r--", Files.createFile(directory.resolve("admin.token")));
         setPermissions("rwx------", directory);
         assertThat(FileFlaw.ofSecret(token)).isEmpty();
-        assumeFalse(FileFlaw.ofSecret(directory.getParent()).isEmpty(), "the temporary folders are private");
+        assumeFalse(FileFlaw.ofSecret(directory.getParent()).isEmpty(), "the temporary directory is private");
         setPermissions("rwx--x--x", directory);
         assertThat(FileFlaw.ofSecret(token)).singleElement().matches(FileFlaw::isOpen);
         assertThat(FileFlaw.ofSecret(setPermissions("rw-r-----", token))).isEmpty();
@@ -41,7 +41,7 @@ final class FileFlawTest {
         assertThat(FileFlaw.ofData(directory)).isEmpty();
         assertThat(FileFlaw.ofData(directory.resolve("none"))).isEmpty();
         Path mark = setPermissions("r--------", Files.createFile(env.resolve("mark")));
-        assumeTrue(!Files.isWritable(mark), "root may write everything");
+        assumeTrue(!Files.isWritable(mark), "root can write to any file");
         assertThat(FileFlaw.ofData(directory)).extracting(FileFlaw::path).containsExactly(mark.toString());
     }
 }

@@ -211,7 +211,10 @@ class FramesTest {
         } catch (ProtocolException expected) {
             return false;
         } catch (RuntimeException | OutOfMemoryError e) {
-            return fail("not refused but failed: " + java.util.HexFormat.of().formatHex(bytes), e);
+            return fail(
+                    "unexpected exception instead of a ProtocolException: "
+                            + java.util.HexFormat.of().formatHex(bytes),
+                    e);
         }
     }
 

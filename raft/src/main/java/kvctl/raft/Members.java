@@ -52,7 +52,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      * @throws IllegalArgumentException if the node is already a member; a lost replica must be removed first
      */
     public Members withLearner(int nodeId, long replicaId) {
-        checkChange(!nodeIds().contains(nodeId), nodeId, "is a member already");
+        checkChange(!nodeIds().contains(nodeId), nodeId, "is already a member");
         return new Members(voters, outgoing, with(learners, new Member(nodeId, replicaId)));
     }
 
@@ -63,7 +63,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      */
     public Members withPromoted(int nodeId) {
         Member learner = findByNodeId(learners, nodeId);
-        checkChange(learner != null, nodeId, "is no learner");
+        checkChange(learner != null, nodeId, "is not a learner");
         return new Members(with(voters, learner), outgoing, without(learners, nodeId));
     }
 
@@ -74,7 +74,9 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      */
     public Members withoutMember(int nodeId) {
         checkChange(
-                findByNodeId(voters, nodeId) != null || findByNodeId(learners, nodeId) != null, nodeId, "is no member");
+                findByNodeId(voters, nodeId) != null || findByNodeId(learners, nodeId) != null,
+                nodeId,
+                "is not a member");
         checkChange(!without(voters, nodeId).isEmpty(), nodeId, "is the last voter");
         return new Members(without(voters, nodeId), outgoing, without(learners, nodeId));
     }
@@ -137,7 +139,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         Members step = next.voters.equals(voters) ? next : new Members(next.voters, voters, next.learners);
         for (Member old : step.outgoing) {
             boolean isReplaced = !next.contains(old) && next.nodeIds().contains(old.nodeId());
-            checkChange(!isReplaced, old.nodeId(), "has to be removed first, and added when that is done");
+            checkChange(!isReplaced, old.nodeId(), "must be removed before it can be added again");
         }
         return step;
     }
@@ -221,7 +223,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         } catch (BufferUnderflowException e) {
             // The input is truncated, which is reported below.
         }
-        throw new IllegalArgumentException("not the members of a group: " + bytes.length + " bytes");
+        throw new IllegalArgumentException("invalid membership configuration: " + bytes.length + " bytes");
     }
 
     private static List<Member> readMemberList(ByteBuffer in) {

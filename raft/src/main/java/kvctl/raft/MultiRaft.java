@@ -59,14 +59,11 @@ public final class MultiRaft {
             RandomGenerator random,
             ElectionJitter jitter,
             long nowMs) {
-        Invariant.check(config.nodeId() == nodeId, "a replica of this node", config.nodeId(), nodeId);
+        Invariant.check(config.nodeId() == nodeId, "replica belongs to this node", config.nodeId(), nodeId);
         Store.RestoredState restored = store.restore(groupId);
         boolean isInitialMember = config.voters().contains(nodeId);
         Invariant.check(
-                isInitialMember || restored.replicaId() != 0,
-                "a replica that joins a group has a number",
-                groupId,
-                nodeId);
+                isInitialMember || restored.replicaId() != 0, "a joining replica has a replica id", groupId, nodeId);
         Raft raft = new Raft(groupId, config, restored, machine.lastApplied(), jitter, nowMs);
         ReadCoordinator reads = new ReadCoordinator(raft, config, machine, random);
         replicas.put(groupId, new Replica(groupId, config, raft, machine, store, reads));

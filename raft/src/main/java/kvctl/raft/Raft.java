@@ -96,8 +96,12 @@ final class Raft {
         Members.Member self = new Members.Member(config.nodeId(), restored.replicaId());
         this.eligibility = new VoterEligibility(log, self, restored.recovering());
         Invariant.check(
-                lastApplied >= log.start().index(), "state covers the dropped log", lastApplied, log.firstIndex());
-        Invariant.check(lastApplied <= log.lastIndex(), "state is not ahead of the log", lastApplied, log.lastIndex());
+                lastApplied >= log.start().index(),
+                "applied state covers all compacted entries",
+                lastApplied,
+                log.firstIndex());
+        Invariant.check(
+                lastApplied <= log.lastIndex(), "applied state is not ahead of the log", lastApplied, log.lastIndex());
         this.commitIndex = Math.max(lastApplied, Math.min(restored.commitIndex(), log.lastIndex()));
         // The replica may have heard from a leader just before it restarted, so it refuses to vote at first, unless it
         // is still in term 0.
@@ -299,7 +303,7 @@ final class Raft {
     // --- role transitions ---
 
     private void becomeFollower(long term, long nowMs) {
-        Invariant.check(term >= currentTerm, "currentTerm never falls", term, currentTerm);
+        Invariant.check(term >= currentTerm, "currentTerm never decreases", term, currentTerm);
         if (term > currentTerm) {
             enterTerm(term, HardState.NO_NODE);
         }

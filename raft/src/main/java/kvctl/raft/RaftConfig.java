@@ -70,8 +70,8 @@ public record RaftConfig(
                 new Limits(1 << 20, 64, 8 << 20, 32 << 20, 65_536, 8 << 20, 10_000, 16 << 20, 2_000, 256 << 10);
 
         public Limits {
-            Invariant.check(retainedEntries < snapshotEntries, "fewer entries are kept than make a snapshot");
-            Invariant.check(maxInflightMessages > 0 && chunkBytes > 0, "limits leave room for progress");
+            Invariant.check(retainedEntries < snapshotEntries, "retained entries are below the snapshot threshold");
+            Invariant.check(maxInflightMessages > 0 && chunkBytes > 0, "in-flight limit and chunk size are positive");
         }
 
         /** Returns a copy of these limits with different log compaction thresholds. */

@@ -170,7 +170,7 @@ final class RaftLog {
 
     void append(Entry entry) {
         Invariant.check(entry.index() == lastIndex() + 1, "append follows the last entry", entry.index(), lastIndex());
-        Invariant.check(entry.term() >= lastTerm(), "terms never fall", entry.term(), lastTerm());
+        Invariant.check(entry.term() >= lastTerm(), "log terms never decrease", entry.term(), lastTerm());
         entries.add(entry);
         memberHistory.append(entry);
         bytes += entry.sizeBytes();

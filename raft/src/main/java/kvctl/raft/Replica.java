@@ -161,7 +161,7 @@ final class Replica {
             Entry entry = entries.get(i);
             PendingProposal pending = proposals.peek();
             boolean skipped = pending != null && pending.index() < entry.index();
-            Invariant.check(!skipped || !raft.isLeader(), "a leader answers every waiter in turn");
+            Invariant.check(!skipped || !raft.isLeader(), "a leader completes all proposals in log order");
             if (pending != null && pending.index() == entry.index()) {
                 proposals.remove();
                 Object reply = replies.get(i);

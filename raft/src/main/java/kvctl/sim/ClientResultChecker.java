@@ -81,14 +81,14 @@ final class ClientResultChecker {
         InvariantChecker.require(
                 previousIndex == null,
                 RaftProperty.ANSWER_IS_TRUE,
-                "command %d is at %d and at %d",
+                "command %d was applied at both index %d and index %d",
                 id,
                 previousIndex,
                 entry.index());
         InvariantChecker.require(
                 !rejectedIds.contains(id),
                 RaftProperty.ANSWER_IS_TRUE,
-                "command %d at %d was said never to be applied",
+                "command %d was applied at index %d, but had been reported as definitely failed",
                 id,
                 entry.index());
     }
@@ -106,7 +106,7 @@ final class ClientResultChecker {
                         && appliedIndex == index
                         && SimStateMachine.replyFor(command).equals(reply),
                 RaftProperty.ANSWER_IS_TRUE,
-                "command %d is answered for index %d with %s, but was applied at %s",
+                "command %d was acknowledged at index %d with reply %s, but was applied at %s",
                 commandId(command),
                 index,
                 reply,
@@ -137,7 +137,7 @@ final class ClientResultChecker {
         InvariantChecker.require(
                 index >= acknowledgedAtStart && lastApplied >= index,
                 RaftProperty.LINEARIZABLE_READ,
-                "read at index %d, applied %d, began when %d was acknowledged",
+                "read granted at index %d with applied index %d, but index %d was acknowledged before it" + " started",
                 index,
                 lastApplied,
                 acknowledgedAtStart);
@@ -153,7 +153,7 @@ final class ClientResultChecker {
             InvariantChecker.require(
                     previousIndex == null || previousIndex <= lastApplied,
                     RaftProperty.AS_OLD_AS_SAID,
-                    "S%d showed what it had applied up to %d, and now up to %d",
+                    "the readable state of S%d went back from index %d to index %d",
                     nodeId,
                     previousIndex,
                     lastApplied);
@@ -163,7 +163,8 @@ final class ClientResultChecker {
             InvariantChecker.require(
                     required == null || required.getValue() <= lastApplied,
                     RaftProperty.AS_OLD_AS_SAID,
-                    "S%d has applied %d and says that this is no older than %d ms, when %d was acknowledged",
+                    "S%d has applied index %d and reports an age of at most %d ms, but index %d was"
+                            + " acknowledged by then",
                     nodeId,
                     lastApplied,
                     freshness.ageMs(),

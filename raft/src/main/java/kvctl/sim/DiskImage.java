@@ -128,7 +128,7 @@ final class DiskImage {
             long first = appended.get(0).index();
             Invariant.check(
                     first > start.index() && first <= lastIndex() + 1,
-                    "saved entries leave no gap",
+                    "saved entries are contiguous with the log",
                     first,
                     lastIndex());
             entries.subList((int) (first - start.index() - 1), entries.size()).clear();

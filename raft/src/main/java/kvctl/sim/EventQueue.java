@@ -26,7 +26,7 @@ final class EventQueue {
 
     void add(long timeUs, Runnable action) {
         if (timeUs >>> (Long.SIZE - 1 - SEQUENCE_BITS) != 0 || sequence >>> SEQUENCE_BITS != 0) {
-            throw new IllegalStateException("a run is too long: event " + sequence + " at " + timeUs + " us");
+            throw new IllegalStateException("simulation run is too long: event " + sequence + " at " + timeUs + " us");
         }
         if (size == keys.length) {
             keys = Arrays.copyOf(keys, 2 * size);

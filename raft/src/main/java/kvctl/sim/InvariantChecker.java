@@ -138,7 +138,7 @@ final class InvariantChecker {
                 require(
                         first.prevTerm == previous && MessageInfo.digest(first.entry) == MessageInfo.digest(entry),
                         RaftProperty.LOG_MATCHING,
-                        "entry %s behind term %d, and elsewhere %s behind term %d",
+                        "entry %s follows term %d, but elsewhere entry %s follows term %d",
                         entry,
                         previous,
                         first.entry,
@@ -165,7 +165,7 @@ final class InvariantChecker {
                     change.state() == null
                             && (entries.isEmpty() || entries.get(0).index() == log.lastIndex() + 1),
                     RaftProperty.LEADER_APPEND_ONLY,
-                    "S%d leads term %d with a log up to %d and saves from %s on",
+                    "S%d is leader of term %d with a log up to index %d, but overwrites it starting with" + " %s",
                     nodeId,
                     replica.currentTerm,
                     log.lastIndex(),
@@ -291,7 +291,7 @@ final class InvariantChecker {
                     status);
         }
         if (status.logBytes() > maxLogBytes) {
-            throw newViolation(RaftProperty.BOUNDED, "log of S%d has %d bytes", nodeId, status.logBytes());
+            throw newViolation(RaftProperty.BOUNDED, "the log of S%d has %d bytes", nodeId, status.logBytes());
         }
         boolean isLeader = status.role() == RaftStatus.Role.LEADER;
         if (isLeader) {
@@ -326,10 +326,11 @@ final class InvariantChecker {
         boolean isElected = disks.get(nodeId).durableState(groupId).hardState.currentTerm() == term;
         Integer leader = isElected ? leaders.putIfAbsent(term, nodeId) : leaders.get(term);
         if (leader != null && leader != nodeId) {
-            throw newViolation(RaftProperty.ELECTION_SAFETY, "S%d and S%d both lead term %d", leader, nodeId, term);
+            throw newViolation(
+                    RaftProperty.ELECTION_SAFETY, "S%d and S%d are both leaders of term %d", leader, nodeId, term);
         }
         if (disks.get(nodeId).isRecovering(groupId)) {
-            throw newViolation(RaftProperty.FORGETFUL_ABSTAINS, "S%d leads term %d", nodeId, term);
+            throw newViolation(RaftProperty.FORGETFUL_ABSTAINS, "S%d is leader of term %d", nodeId, term);
         }
     }
 
@@ -347,7 +348,7 @@ final class InvariantChecker {
         require(
                 index <= log.start.index() || log.term(index) == committedTerms[(int) index],
                 RaftProperty.LEADER_COMPLETENESS,
-                "S%d leads term %d and its log of %d..%d lacks the committed entry %d:%d",
+                "S%d is leader of term %d, but its log %d..%d is missing the committed entry %d:%d",
                 nodeId,
                 term,
                 log.start.index() + 1,
@@ -361,7 +362,7 @@ final class InvariantChecker {
         if (term != status.currentTerm()) {
             throw newViolation(
                     RaftProperty.COUNTED_IN_OWN_TERM,
-                    "S%d leads term %d and commits %d:%d",
+                    "S%d is leader of term %d and commits %d:%d",
                     nodeId,
                     status.currentTerm(),
                     status.commitIndex(),
@@ -374,7 +375,7 @@ final class InvariantChecker {
         require(
                 logMembers == null || logMembers.equals(activeMembers),
                 RaftProperty.MEMBERS_OF_LOG,
-                "S%d leads with members %s, but its log names %s",
+                "S%d is leader with members %s, but its log specifies %s",
                 nodeId,
                 activeMembers,
                 logMembers);
@@ -390,7 +391,7 @@ final class InvariantChecker {
             require(
                     MembershipChecker.isQuorum(voters, voteMask),
                     RaftProperty.ELECTED_BY_QUORUM,
-                    "S%d leads term %d without a majority of the votes of %s",
+                    "S%d is leader of term %d without votes from a majority of %s",
                     nodeId,
                     term,
                     voters);
@@ -406,7 +407,7 @@ final class InvariantChecker {
                 require(
                         committedTerms[(int) index] == term,
                         RaftProperty.STATE_MACHINE_SAFETY,
-                        "S%d takes %d:%d for committed, which is %d:%d",
+                        "S%d considers %d:%d committed, but the committed entry is %d:%d",
                         nodeId,
                         index,
                         term,
@@ -434,7 +435,7 @@ final class InvariantChecker {
                         && activeMembers.stream()
                                 .anyMatch(each -> MembershipChecker.isQuorum(each, entry.storedOnMask)),
                 RaftProperty.COMMITTED_IS_DURABLE,
-                "S%d commits %d:%d with members %s, which is on the disks of %s",
+                "S%d commits %d:%d with members %s, but the replicas that stored it (bit mask) are: %s",
                 nodeId,
                 index,
                 term,
@@ -478,7 +479,7 @@ final class InvariantChecker {
         require(
                 state.index() <= highestApplied && stateHashes[(int) state.index()] == state.hash(),
                 RaftProperty.STATE_MACHINE_SAFETY,
-                "S%d has another state than others after entry %d:%d",
+                "the state of S%d differs from that of other replicas after entry %d:%d",
                 nodeId,
                 state.index(),
                 state.term());
@@ -496,7 +497,7 @@ final class InvariantChecker {
             require(
                     (entry.storedOnMask & replicaBit(nodeId)) == 0 || log.term(index) == committedTerms[(int) index],
                     RaftProperty.FORGETFUL_ABSTAINS,
-                    "S%d counts again and lacks %d:%d, which it had acknowledged",
+                    "S%d has finished recovering but is missing %d:%d, which it had acknowledged",
                     nodeId,
                     index,
                     committedTerms[(int) index]);

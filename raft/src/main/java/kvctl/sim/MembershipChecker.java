@@ -93,7 +93,8 @@ final class MembershipChecker {
         boolean isValidStep = committedMembers.isJoint()
                 ? next.voters().equals(committedMembers.voters()) && !next.isJoint()
                 : (next.isJoint() ? next.outgoing() : next.voters()).equals(committedMembers.voters());
-        InvariantChecker.require(isValidStep, RaftProperty.MEMBERS_IN_STEPS, "%s follow %s", next, committedMembers);
+        InvariantChecker.require(
+                isValidStep, RaftProperty.MEMBERS_IN_STEPS, "membership %s follows %s", next, committedMembers);
         // A sole voter commits an entry in the same step in which it appends it, so it is exempt from this check.
         boolean isLeadersOwnChange = status.role() == RaftStatus.Role.LEADER
                 && entry.term() == status.currentTerm()
@@ -102,7 +103,8 @@ final class MembershipChecker {
                 !isLeadersOwnChange
                         || committedMembersIndex <= previousCommitIndex && previousCommitTerm == entry.term(),
                 RaftProperty.MEMBERS_IN_STEPS,
-                "S%d began to change members to %s at %s when it had committed %d:%d only, and %s at %d",
+                "S%d started a membership change to %s at %s when it had committed only %d:%d; the"
+                        + " previous membership is %s at %d",
                 status.nodeId(),
                 next,
                 entry,

@@ -177,7 +177,7 @@ final class MembershipFuzzer {
             InvariantChecker.require(
                     node.disk().currentState(GROUP).entry(index).kind() == Entry.Kind.MEMBERS,
                     RaftProperty.ANSWER_IS_TRUE,
-                    "a change of members is said to be decided at %d",
+                    "a membership change was reported as committed at index %d, which is not a membership" + " entry",
                     index);
         }
 
@@ -197,7 +197,7 @@ final class MembershipFuzzer {
         InvariantChecker.require(
                 cluster.runUntil(this::areAllNodesVoters, limitMs),
                 RaftProperty.CONVERGENCE,
-                "not all nodes are members within %d ms: %s",
+                "not all nodes became voters within %d ms: %s",
                 limitMs,
                 cluster);
     }

@@ -422,7 +422,7 @@ public final class SimCluster {
 
         private void recordCompletion() {
             InvariantChecker.require(
-                    ++completions == 1, RaftProperty.ANSWERED_ONCE, "a proposal at S%d has two answers", nodeId);
+                    ++completions == 1, RaftProperty.ANSWERED_ONCE, "a proposal on S%d was completed twice", nodeId);
             decrementPendingRequests(nodeId, incarnation);
         }
     }
@@ -492,7 +492,7 @@ public final class SimCluster {
 
             private void recordCompletion() {
                 InvariantChecker.require(
-                        ++completions == 1, RaftProperty.ANSWERED_ONCE, "a read at S%d has two answers", nodeId);
+                        ++completions == 1, RaftProperty.ANSWERED_ONCE, "a read on S%d was completed twice", nodeId);
                 decrementPendingRequests(nodeId, incarnation);
             }
         };
@@ -612,7 +612,8 @@ public final class SimCluster {
             }
         }
         throw new PropertyViolationException(
-                RaftProperty.CONVERGENCE, "no agreement of " + expected + " nodes within " + limitMs + " ms: " + this);
+                RaftProperty.CONVERGENCE,
+                "no command was applied by " + expected + " nodes within " + limitMs + " ms: " + this);
     }
 
     /**
@@ -623,7 +624,7 @@ public final class SimCluster {
         InvariantChecker.require(
                 runUntil(this::hasConverged, limitMs),
                 RaftProperty.CONVERGENCE,
-                "not equal within %d ms: %s",
+                "replicas did not converge within %d ms: %s",
                 limitMs,
                 this);
     }

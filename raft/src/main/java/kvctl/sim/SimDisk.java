@@ -197,14 +197,14 @@ public final class SimDisk implements Store {
 
     @Override
     public void markRecovered(int groupId) {
-        Invariant.check(rolledBackGroups.contains(groupId), "only a forgetful replica recovers");
+        Invariant.check(rolledBackGroups.contains(groupId), "only a recovering replica can finish recovery");
         recoveredButUnsaved.add(groupId);
         listener.onReplicaRecovered(groupId, nodeId);
     }
 
     @Override
     public void save(List<Save> changes) {
-        Invariant.check(!saveInFlight, "one save at a time");
+        Invariant.check(!saveInFlight, "only one save is in flight at a time");
         List<DiskImage.Change> commit = new ArrayList<>();
         for (Save save : changes) {
             DiskImage.Change installed = save.snapshot() == null ? null : installSnapshot(save.snapshot());
@@ -251,7 +251,7 @@ public final class SimDisk implements Store {
      * @param members the new membership, or null if it is unchanged
      */
     void writeAppliedState(int groupId, SimStateMachine.State state, Members members) {
-        Invariant.check(openTransaction != null, "state changes inside a transaction");
+        Invariant.check(openTransaction != null, "state changes only inside a transaction");
         openTransaction.add(new DiskImage.Change(groupId, null, null, List.of(), state, members));
     }
 
@@ -292,7 +292,7 @@ public final class SimDisk implements Store {
 
     /** Completes the in-flight save, which makes it and all earlier commits durable. */
     void completeSave() {
-        Invariant.check(saveInFlight, "a save is on its way");
+        Invariant.check(saveInFlight, "a save is in flight");
         saveInFlight = false;
         saveCount++;
         List<DiskImage.Change> last = commits.get(commits.size() - 1);

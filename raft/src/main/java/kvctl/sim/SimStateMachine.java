@@ -96,7 +96,8 @@ public final class SimStateMachine implements StateMachine {
     public List<Object> apply(List<Entry> entries) {
         List<Object> replies = new ArrayList<>();
         for (Entry entry : entries) {
-            Invariant.check(entry.index() == state.index() + 1, "applied in order", entry.index(), state.index());
+            Invariant.check(
+                    entry.index() == state.index() + 1, "entries are applied in order", entry.index(), state.index());
             state = state.afterApplying(entry);
             listener.onEntryApplied(groupId, nodeId, entry, state);
             replies.add(entry.kind() == Entry.Kind.COMMAND ? replyFor(entry.command()) : null);
@@ -199,7 +200,7 @@ public final class SimStateMachine implements StateMachine {
 
         @Override
         public void write(byte[] chunk) {
-            Invariant.check(open, "a closed snapshot takes no chunks");
+            Invariant.check(open, "a closed snapshot accepts no chunks");
             received.write(chunk, 0, chunk.length);
         }
 
@@ -211,7 +212,7 @@ public final class SimStateMachine implements StateMachine {
             State next = new State(bytes.getLong(), bytes.getLong(), bytes.getLong(), bytes.getLong());
             Invariant.check(
                     next.index() == lastIncludedIndex && next.term() == lastIncludedTerm,
-                    "snapshot is the announced one",
+                    "the snapshot has the announced index and term",
                     next.index(),
                     lastIncludedIndex);
             int stateBytes = HEADER_BYTES + snapshotBytes;
@@ -219,9 +220,13 @@ public final class SimStateMachine implements StateMachine {
                     bytes.capacity() >= stateBytes
                             && ByteBuffer.wrap(serialize(next, snapshotBytes))
                                     .equals(ByteBuffer.wrap(bytes.array(), 0, stateBytes)),
-                    "snapshot is whole");
+                    "the snapshot is complete and not corrupt");
             byte[] memberBytes = Arrays.copyOfRange(bytes.array(), stateBytes, bytes.capacity());
-            Invariant.check(next.index() > state.index(), "no way back in time", next.index(), state.index());
+            Invariant.check(
+                    next.index() > state.index(),
+                    "a snapshot is newer than the applied state",
+                    next.index(),
+                    state.index());
             state = next;
             disk.writeAppliedState(groupId, state, memberBytes.length == 0 ? initialMembers : Members.of(memberBytes));
             listener.onSnapshotInstalled(groupId, nodeId, state);

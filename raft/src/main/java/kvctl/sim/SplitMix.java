@@ -82,7 +82,7 @@ final class SplitMix implements RandomGenerator {
 
     private static void requirePositive(long bound) {
         if (bound <= 0) {
-            throw new IllegalArgumentException("a bound is positive, not " + bound);
+            throw new IllegalArgumentException("bound must be positive, but is " + bound);
         }
     }
 }

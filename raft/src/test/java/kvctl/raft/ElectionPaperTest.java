@@ -67,7 +67,9 @@ class ElectionPaperTest {
         List<SentMessage> preVotes = harness.advanceTime(1);
         assertThat(messagesOfType(PreVote.class, preVotes))
                 .containsExactly(new PreVote(2, 1, 2, 1), new PreVote(2, 1, 2, 1));
-        assertThat(harness.status().currentTerm()).as("asking changes no term").isEqualTo(1);
+        assertThat(harness.status().currentTerm())
+                .as("a pre-vote does not change the term")
+                .isEqualTo(1);
         List<SentMessage> voteRequests = harness.receive(3, new PreVoteReply(2, true));
         assertThat(messagesOfType(RequestVote.class, voteRequests)).hasSize(2).allMatch(vote -> vote.term() == 2);
         assertThat(harness.status().votedFor()).isEqualTo(1);
@@ -83,7 +85,7 @@ class ElectionPaperTest {
         harness.receive(2, new RequestVoteReply(1, true));
         assertThat(harness.status().role()).isEqualTo(Role.CANDIDATE);
         harness.receive(2, new RequestVoteReply(1, true));
-        assertThat(harness.status().role()).as("one voter has one vote").isEqualTo(Role.CANDIDATE);
+        assertThat(harness.status().role()).as("a duplicate vote counts once").isEqualTo(Role.CANDIDATE);
         List<SentMessage> sent = harness.receive(3, new RequestVoteReply(1, true));
         assertThat(harness.status().role()).isEqualTo(Role.LEADER);
         assertThat(messagesOfType(AppendEntries.class, sent)).hasSize(4);
@@ -206,7 +208,9 @@ class ElectionPaperTest {
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2);
         harness.ack(2, 1);
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2 + 1);
-        assertThat(harness.status().role()).as("itself and one of four").isEqualTo(Role.FOLLOWER);
+        assertThat(harness.status().role())
+                .as("only the leader and one of four followers are active")
+                .isEqualTo(Role.FOLLOWER);
         assertThat(harness.status().currentTerm()).as("the term stays").isEqualTo(1);
     }
 
@@ -256,7 +260,7 @@ class ElectionPaperTest {
         harness.receive(3, new RequestVote(3, 3, 0, 0, false));
         harness.receive(2, appendEntries(1, 3, 1, List.of(), 0));
         assertThat(messagesOfType(PreVote.class, harness.advanceTime(1)))
-                .as("losers do not put it off")
+                .as("denied vote requests do not reset the timer")
                 .isNotEmpty();
 
         RaftHarness granted = new RaftHarness(3).start();
@@ -283,7 +287,7 @@ class ElectionPaperTest {
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2);
         harness.ack(2, 2);
         assertThat(harness.propose("c").failure)
-                .as("given up after an election timeout")
+                .as("the transfer is aborted after an election timeout")
                 .isNull();
     }
 
@@ -296,7 +300,7 @@ class ElectionPaperTest {
                 .isEmpty();
         harness.receive(2, appendEntries(2, 2, 1, List.of(), 0));
         assertThat(harness.receive(3, new TimeoutNow(1, 3, 2)))
-                .as("of an old term")
+                .as("TimeoutNow from an old term")
                 .isEmpty();
         List<SentMessage> voteRequests = harness.receive(2, new TimeoutNow(2, 2, 2));
         assertThat(messagesOfType(RequestVote.class, voteRequests)).hasSize(2).allMatch(RequestVote::transfer);
@@ -383,12 +387,14 @@ class ElectionPaperTest {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1).withHardState(3, 2).recovering().start();
         harness.receive(2, new AppendEntries(5, 2, 1, 1, entries(2, 1), 0, 3, 1));
-        assertThat(harness.recovered).as("holds 2 of 3").isFalse();
+        assertThat(harness.recovered).as("only 2 of 3 entries are replicated").isFalse();
         harness.receive(2, new AppendEntries(5, 2, 2, 1, entries(3, 5), 0, 3, 1));
         assertThat(harness.recovered).isTrue();
         AppendEntriesReply reply =
                 singleMessage(AppendEntriesReply.class, harness.receive(2, appendEntries(5, 3, 5, List.of(), 0)));
-        assertThat(reply.countsInQuorum()).as("not before that is durable").isFalse();
+        assertThat(reply.countsInQuorum())
+                .as("the end of recovery is not durable yet")
+                .isFalse();
         reply = singleMessage(AppendEntriesReply.class, harness.receive(2, appendEntries(5, 3, 5, List.of(), 0)));
         assertThat(reply.countsInQuorum()).isTrue();
     }

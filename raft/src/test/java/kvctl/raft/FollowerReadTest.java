@@ -44,11 +44,13 @@ class FollowerReadTest {
         assertThat(read.callCount).isZero();
         assertThat(harness.sent.get(harness.sent.size() - 1).to()).isEqualTo(2);
         sendReadIndexReply(harness, lastReadIndexRequest(harness).token(), 3);
-        assertThat(read.callCount).as("it has applied 2").isZero();
-        assertThat(harness.multiRaft.nextDeadlineMs()).as("when it gives up").isGreaterThan(harness.nowMs);
+        assertThat(read.callCount).as("only index 2 is applied").isZero();
+        assertThat(harness.multiRaft.nextDeadlineMs())
+                .as("the next deadline is the read timeout")
+                .isGreaterThan(harness.nowMs);
         harness.receive(2, appendEntries(1, 2, 1, entries(3, 1), 2));
         assertThat(read.callCount)
-                .as("3 is here, and not committed as far as it knows")
+                .as("entry 3 is replicated but not known to be committed")
                 .isZero();
         harness.receive(2, appendEntries(1, 3, 1, List.of(), 3));
         assertThat(read.index).isEqualTo(3);
@@ -176,7 +178,9 @@ class FollowerReadTest {
         RaftHarness leaderless = startFollower();
         RecordingCallback waiting = leaderless.readOnAnyReplica();
         leaderless.advanceTime(RaftHarness.ELECTION_MIN_MS);
-        assertThat(waiting.failure).as("it stands for election").isEqualTo(CompletionCallback.Failure.TOO_OLD);
+        assertThat(waiting.failure)
+                .as("the follower started an election")
+                .isEqualTo(CompletionCallback.Failure.TOO_OLD);
         assertThat(leaderless.readOnAnyReplica().failure)
                 .as("no leader is known")
                 .isEqualTo(CompletionCallback.Failure.TOO_OLD);
@@ -209,7 +213,7 @@ class FollowerReadTest {
         harness.receive(2, new InstallSnapshot(1, 2, 3, 1, 1, 0, new byte[] {'x'}, false, 0, 5));
         harness.receive(2, appendEntries(1, 2, 1, entries(3, 1), 3));
         assertThat(harness.readOnAnyReplica().callCount)
-                .as("it asks the leader")
+                .as("the read waits for a read index")
                 .isZero();
     }
 
@@ -245,7 +249,7 @@ class FollowerReadTest {
         assertThat(Stream.generate(RecordingCallback::new)
                         .limit(5)
                         .filter(read -> leader.multiRaft.readUnderLease(RaftHarness.GROUP, read, leader.nowMs)))
-                .as("under the lease, in one turn")
+                .as("lease reads in one iteration")
                 .hasSize(2);
     }
 

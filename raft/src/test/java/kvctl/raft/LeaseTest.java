@@ -45,7 +45,7 @@ class LeaseTest {
         assertThat(harness.tryLeaseRead()).isTrue();
         harness.nowMs++;
         assertThat(harness.tryLeaseRead())
-                .as("270 ms may be 300 by another clock")
+                .as("270 ms may be 300 ms on another clock")
                 .isFalse();
     }
 
@@ -56,7 +56,9 @@ class LeaseTest {
         harness.ack(3, 1);
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
         harness.ack(3, 1);
-        assertThat(harness.tryLeaseRead()).as("of the round before").isTrue();
+        assertThat(harness.tryLeaseRead())
+                .as("the lease of the previous round is still valid")
+                .isTrue();
         harness.nowMs += LEASE_MS;
         harness.ack(3, 1);
         assertThat(harness.tryLeaseRead()).isFalse();
@@ -101,7 +103,7 @@ class LeaseTest {
             harness.ack(2, 1);
             harness.ack(3, 1);
         }
-        assertThat(harness.propose("x").failure).as("the transfer was given up").isNull();
+        assertThat(harness.propose("x").failure).as("the transfer was aborted").isNull();
         assertThat(harness.tryLeaseRead()).isFalse();
         harness.receive(3, new PreVoteReply(7, false));
         harness.electAsLeader();
@@ -136,7 +138,7 @@ class LeaseTest {
             RaftHarness harness = new RaftHarness(3).withHardState(term, 0).startWithoutBackdating();
             PreVoteReply reply = singleMessage(PreVoteReply.class, harness.receive(3, new PreVote(term + 1, 3, 0, 0)));
             assertThat(reply.voteGranted())
-                    .as("in term 0 it has answered no leader")
+                    .as("in term 0 it cannot have acknowledged a leader")
                     .isEqualTo(term == 0);
             List<RaftHarness.SentMessage> vote = harness.receive(3, new RequestVote(term + 1, 3, 0, 0, false));
             assertThat(messagesOfType(RequestVoteReply.class, vote)).hasSize(term == 0 ? 1 : 0);
@@ -182,7 +184,7 @@ class LeaseTest {
         harness.receive(2, appendEntries(1, 0, 0, entries(1, 1, 1), 2));
         harness.nowMs += 7;
         assertThat(harness.readFreshness())
-                .as("hearing the leader is no proof that it leads")
+                .as("the sender of a heartbeat may have been deposed")
                 .isEqualTo(new ReadFreshness(7, Long.MAX_VALUE, true));
         RecordingCallback read = harness.readOnAnyReplica();
         long requestedMs = harness.nowMs;
@@ -221,7 +223,7 @@ class LeaseTest {
                 new RaftHarness(3).withLog(1, 1, 1).withHardState(1, 0).start();
         overwritten.receive(2, appendEntries(2, 2, 1, entries(3, 2, 2), 2));
         assertThat(overwritten.readFreshness().isFullyRestored())
-                .as("the third was not committed, so it was not applied")
+                .as("entry 3 was never committed, so it was never applied")
                 .isTrue();
 
         RaftHarness recovering =

@@ -83,7 +83,7 @@ class MembersPaperTest {
         harness.endBatch().runIteration();
         assertThat(between.failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
         assertThat(harness.members())
-                .as("the leader ends the joint state by itself")
+                .as("the leader leaves joint consensus automatically")
                 .isEqualTo("1,4,5");
         assertThat(harness.status().lastLogIndex()).isEqualTo(4);
         assertThat(harness.changeMembers(current -> current.withoutMember(5)).failure)
@@ -162,7 +162,9 @@ class MembersPaperTest {
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2);
         harness.ack(2, 2);
         harness.ack(3, 2);
-        assertThat(harness.status().role()).as("4 was heard half a timeout ago").isEqualTo(Role.LEADER);
+        assertThat(harness.status().role())
+                .as("node 4 replied half an election timeout ago")
+                .isEqualTo(Role.LEADER);
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2);
         assertThat(harness.status().role()).isEqualTo(Role.FOLLOWER);
     }
@@ -178,7 +180,7 @@ class MembersPaperTest {
         harness.receive(2, new AppendEntriesReply(1, true, 3, 0, 0, harness.lastRound(), false, 300));
         harness.ack(3, 3);
         assertThat(harness.status().commitIndex())
-                .as("old: 1 and 3, new: 1 alone")
+                .as("acknowledged by 1 and 3 of the old voters, but only 1 of the new")
                 .isEqualTo(2);
         harness.ack(4, 3);
         assertThat(harness.status().commitIndex()).isEqualTo(3);
@@ -193,7 +195,7 @@ class MembersPaperTest {
         leader.changeMembers(current -> current.withLearner(4, REPLICA_ID));
         assertThat(leader.sent.subList(before.size(), leader.sent.size()))
                 .extracting(SentMessage::to)
-                .as("the new member is sent something at once")
+                .as("the leader contacts the new member immediately")
                 .contains(4);
 
         Members first = Members.of(List.of(1, 2, 3));
@@ -271,7 +273,9 @@ class MembersPaperTest {
         harness.ack(2, 2);
         harness.ack(4, 2);
         harness.multiRaft.transferLeadership(RaftHarness.GROUP, 4, harness.nowMs);
-        assertThat(harness.propose("a").failure).as("nothing is handed over").isNull();
+        assertThat(harness.propose("a").failure)
+                .as("no leadership transfer is in progress")
+                .isNull();
         assertThat(messagesOfType(TimeoutNow.class, harness.sent)).isEmpty();
     }
 
@@ -302,7 +306,7 @@ class MembersPaperTest {
         RecordingCallback outcome = harness.changeMembers(current -> current.withoutMember(1));
         assertThat(harness.members()).isEqualTo("1,2,3>2,3");
         harness.ack(2, 2);
-        assertThat(outcome.callCount).as("of 2 and 3 one is not enough").isZero();
+        assertThat(outcome.callCount).as("both new voters must acknowledge").isZero();
         harness.ack(3, 2);
         assertThat(outcome.hasSucceeded()).isTrue();
         assertThat(harness.members()).isEqualTo("2,3");
@@ -334,7 +338,9 @@ class MembersPaperTest {
                 .start();
         harness.advanceTime(RaftHarness.ELECTION_MIN_MS);
         harness.receive(2, new PreVoteReply(2, true));
-        assertThat(harness.status().role()).as("itself and one of two others").isEqualTo(Role.PRE_CANDIDATE);
+        assertThat(harness.status().role())
+                .as("its own vote does not count, so one of two is not enough")
+                .isEqualTo(Role.PRE_CANDIDATE);
         harness.receive(3, new PreVoteReply(2, true));
         harness.receive(2, new RequestVoteReply(2, true));
         harness.receive(3, new RequestVoteReply(2, true));
@@ -361,7 +367,7 @@ class MembersPaperTest {
         harness.nowMs += RaftHarness.ELECTION_MAX_MS;
         assertThat(singleMessage(PreVoteReply.class, harness.receive(3, new PreVote(5, 3, 9, 4)))
                         .voteGranted())
-                .as("they mean the replica that is gone")
+                .as("the configuration refers to the lost replica")
                 .isFalse();
         assertThat(singleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(5, 3, 9, 4, false)))
                         .voteGranted())
@@ -391,7 +397,7 @@ class MembersPaperTest {
         assertThatThrownBy(() -> first.transitionTo(first.withoutMember(3).withLearner(3, REPLICA_ID)))
                 .hasMessage("node 3 has to be removed first, and added when that is done");
         assertThat(first.transitionTo(first.withoutMember(3).withLearner(3, 0)))
-                .as("the same one may become a learner")
+                .as("a voter may be demoted to learner")
                 .hasToString("1,2,3>1,2+3");
         assertThatThrownBy(() -> first.withPromoted(3)).hasMessage("node 3 is no learner");
         assertThatThrownBy(() -> first.withoutMember(4)).hasMessage("node 4 is no member");
@@ -515,7 +521,7 @@ class MembersPaperTest {
         assertThat(outcome.failure).isEqualTo(CompletionCallback.Failure.LOST_LEADERSHIP);
         harness.advanceTime(10 * RaftHarness.ELECTION_MAX_MS);
         assertThat(harness.status().currentTerm())
-                .as("alone it is no majority of the old ones")
+                .as("it is not a majority of the old voters on its own")
                 .isEqualTo(1);
         harness.receive(2, appendEntries(2, 1, 1, entries(2, 2), 2));
         assertThat(harness.members()).isEqualTo("1,2,3");
@@ -553,7 +559,7 @@ class MembersPaperTest {
                                 .withPromoted(5)
                                 .withoutMember(2)
                                 .withoutMember(3)))
-                .as("4 and 5 are silent")
+                .as("nodes 4 and 5 are unresponsive")
                 .containsExactly(MembershipRisk.QUORUM_UNRESPONSIVE);
         assertThat(new RaftHarness(3)
                         .start()

@@ -364,7 +364,8 @@ final class RaftHarness implements Outbox, Store {
         multiRaft.save();
         multiRaft.finish(nowMs);
         Invariant.check(
-                callback.hasSucceeded() == served && sent.size() == before, "served at once, or nothing was done");
+                callback.hasSucceeded() == served && sent.size() == before,
+                "a lease read is served immediately or has no effect");
         return served;
     }
 

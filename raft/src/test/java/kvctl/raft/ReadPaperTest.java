@@ -39,7 +39,7 @@ class ReadPaperTest {
         RecordingCallback read = harness.read();
         harness.ack(2, 1);
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
-        assertThat(read.callCount).as("commit index 0 may be old").isZero();
+        assertThat(read.callCount).as("commit index 0 may be stale").isZero();
         harness.ack(2, 2);
         harness.runIteration();
         harness.ack(2, 2);

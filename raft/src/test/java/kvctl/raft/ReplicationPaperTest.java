@@ -97,11 +97,13 @@ class ReplicationPaperTest {
         AppendEntriesReply gap =
                 singleMessage(AppendEntriesReply.class, harness.receive(2, appendEntries(4, 9, 4, entries(10, 4), 0)));
         assertThat(gap.success()).isFalse();
-        assertThat(gap.conflictIndex()).as("the last it has").isEqualTo(4);
+        assertThat(gap.conflictIndex()).as("the follower's last index").isEqualTo(4);
         AppendEntriesReply other =
                 singleMessage(AppendEntriesReply.class, harness.receive(2, appendEntries(4, 4, 1, entries(5, 4), 0)));
         assertThat(other.success()).isFalse();
-        assertThat(other.conflictIndex()).as("the last that can be of term 1").isEqualTo(2);
+        assertThat(other.conflictIndex())
+                .as("the last index whose term is at most 1")
+                .isEqualTo(2);
         assertThat(harness.savedTerms()).containsExactly(1L, 1L, 2L, 2L);
     }
 
@@ -126,7 +128,7 @@ class ReplicationPaperTest {
         harness.receive(2, appendEntries(1, 1, 1, entries(2, 1, 1), 0));
         harness.events.clear();
         AppendEntriesReply again = singleMessage(AppendEntriesReply.class, harness.receive(2, first));
-        assertThat(again.matchIndex()).as("what was acknowledged stays so").isEqualTo(3);
+        assertThat(again.matchIndex()).as("the match index does not decrease").isEqualTo(3);
         assertThat(harness.savedTerms()).hasSize(3);
         assertThat(harness.events).as("nothing to save").noneMatch(Store.Save.class::isInstance);
     }
@@ -141,7 +143,7 @@ class ReplicationPaperTest {
         harness.ack(3, 2);
         harness.ack(4, 2);
         assertThat(harness.status().commitIndex())
-                .as("2:2 is on four of five disks")
+                .as("entry 2 of term 2 is on four of five nodes")
                 .isZero();
         harness.ack(2, 3);
         harness.ack(3, 3);
@@ -154,7 +156,9 @@ class ReplicationPaperTest {
                 new RaftHarness(3).withLog(1).withHardState(1, 0).start().electAsLeader();
         assertThat(harness.savedTerms()).containsExactly(1L, 2L);
         harness.ack(2, 2);
-        assertThat(harness.machine.applied).as("no client was needed").containsExactly("1:1");
+        assertThat(harness.machine.applied)
+                .as("committed without a client proposal")
+                .containsExactly("1:1");
     }
 
     @Test
@@ -163,7 +167,7 @@ class ReplicationPaperTest {
                 new RaftHarness(3).withLog(1, 1, 1).withHardState(1, 0).start();
         harness.receive(2, appendEntries(2, 1, 1, List.of(), 3));
         assertThat(harness.status().commitIndex())
-                .as("2 and 3 may be overwritten yet")
+                .as("entries 2 and 3 may still be overwritten")
                 .isEqualTo(1);
         harness.receive(2, appendEntries(2, 1, 1, entries(2, 2), 3));
         assertThat(harness.status().commitIndex()).isEqualTo(2);
@@ -199,7 +203,7 @@ class ReplicationPaperTest {
         harness.multiRaft.propose(RaftHarness.GROUP, "a".getBytes(UTF_8), outcome);
         harness.multiRaft.prepare(harness.nowMs);
         assertThat(harness.status().commitIndex())
-                .as("one member, and its disk has not answered")
+                .as("the only voter has not saved the entry yet")
                 .isEqualTo(1);
         harness.multiRaft.save();
         harness.multiRaft.finish(harness.nowMs);
@@ -251,7 +255,7 @@ class ReplicationPaperTest {
         harness.events.clear();
         harness.receive(2, new RequestVoteReply(1, true));
         assertThat(harness.events.get(0))
-                .as("the term was saved with the candidacy")
+                .as("the term was saved when the election started")
                 .isInstanceOf(AppendEntries.class);
         assertThat(harness.savedHardState()).isEqualTo(new HardState(1, 1));
     }
@@ -375,7 +379,7 @@ class ReplicationPaperTest {
         harness.advanceTime(2 * RaftHarness.ELECTION_MAX_MS);
         harness.electAsLeader();
         assertThat(harness.propose("d").failure)
-                .as("the old tail still counts")
+                .as("uncommitted entries of the earlier term still count")
                 .isEqualTo(CompletionCallback.Failure.TOO_BUSY);
         harness.ack(2, harness.status().lastLogIndex());
         assertThat(harness.propose("e").failure).isNull();
@@ -491,7 +495,7 @@ class ReplicationPaperTest {
                     assertThat(append.entries()).extracting(Entry::index).containsExactly(3L, 4L);
                 });
         assertThat(harness.advanceTime(RaftHarness.HEARTBEAT_MS))
-                .as("a heartbeat proves nothing before that is answered")
+                .as("heartbeats verify no entries until the probe is answered")
                 .extracting(message -> ((AppendEntries) message.message()).prevLogIndex())
                 .containsOnly(0L);
     }

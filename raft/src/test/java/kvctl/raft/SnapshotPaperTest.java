@@ -63,7 +63,7 @@ class SnapshotPaperTest {
         assertThat(harness.savedLogStart().index()).isGreaterThanOrEqualTo(17);
         harness.start();
         assertThat(harness.status().lastApplied())
-                .as("the state holds what the log has dropped")
+                .as("the applied state covers the compacted entries")
                 .isEqualTo(21);
     }
 
@@ -137,7 +137,7 @@ class SnapshotPaperTest {
                 singleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(2, 3)));
         assertThat(reply.success()).isTrue();
         assertThat(reply.matchIndex()).isEqualTo(3);
-        assertThat(harness.machine.applied).as("no way back in time").hasSize(3);
+        assertThat(harness.machine.applied).as("the state is not rolled back").hasSize(3);
     }
 
     @Test
@@ -312,7 +312,7 @@ class SnapshotPaperTest {
                     .hasSize(2);
             List<SentMessage> since = harness.sent.subList(before, harness.sent.size());
             assertThat(messagesOfType(InstallSnapshot.class, since))
-                    .as("chunks in a turn")
+                    .as("chunks sent per iteration")
                     .hasSize(1);
             last = lastSentChunk(harness);
             assertThat(last.lastIncludedIndex()).as("one view").isEqualTo(index);
@@ -371,7 +371,9 @@ class SnapshotPaperTest {
             }
         }
         assertThat(snapshotReceivers(harness, 6)).containsExactly(7, 8, 9, 10);
-        assertThat(snapshotReceivers(harness, 7)).as("the next one's turn").containsExactly(7, 8, 9, 10, 11);
+        assertThat(snapshotReceivers(harness, 7))
+                .as("the waiting follower gets the free slot")
+                .containsExactly(7, 8, 9, 10, 11);
     }
 
     /**
@@ -431,7 +433,7 @@ class SnapshotPaperTest {
         harness.propose("b");
         harness.ack(2, 1);
         assertThat(harness.status().commitIndex())
-                .as("3 is on the leader alone")
+                .as("entry 3 is only on the leader")
                 .isEqualTo(2);
     }
 

@@ -55,14 +55,16 @@ class ConnectivityTest {
         cluster.network()
                 .partition(others.stream().map(id -> List.of(id, middle)).toList());
         cluster.runFor(10 * ELECTION_TIMEOUT_MS);
-        assertThat(cluster.checker().highestCommitted()).as("nothing new").isEqualTo(committed);
+        assertThat(cluster.checker().highestCommitted())
+                .as("no new entries are committed")
+                .isEqualTo(committed);
         assertThat(cluster.leader()).isZero();
         int one = others.get(0);
         int two = others.get(1);
         cluster.network().heal(one, two);
         cluster.network().heal(two, one);
         assertThat(cluster.runUntil(() -> cluster.leader() == one || cluster.leader() == two, 20 * ELECTION_TIMEOUT_MS))
-                .as("one that reaches three: %s", cluster)
+                .as("a node that reaches a majority becomes leader: %s", cluster)
                 .isTrue();
         cluster.commitCommand(8, 3, 10_000);
     }
@@ -79,7 +81,7 @@ class ConnectivityTest {
         cluster.runFor(10 * ELECTION_TIMEOUT_MS);
         long term = highestTerm(cluster);
         cluster.runFor(60_000);
-        assertThat(highestTerm(cluster) - term).as("terms in a minute").isLessThanOrEqualTo(2);
+        assertThat(highestTerm(cluster) - term).as("new terms in one minute").isLessThanOrEqualTo(2);
     }
 
     /** A leader that can send but not receive, or receive but not send, is replaced within four election timeouts. */
@@ -93,12 +95,14 @@ class ConnectivityTest {
             }
             assertThat(cluster.runUntil(
                             () -> cluster.leader() != leader && cluster.leader() != 0, 4 * ELECTION_TIMEOUT_MS))
-                    .as("deaf %s: %s", cutInbound, cluster)
+                    .as("inbound links cut %s: %s", cutInbound, cluster)
                     .isTrue();
             cluster.commitCommand(8, 4, 5_000);
             long term = highestTerm(cluster);
             cluster.runFor(60_000);
-            assertThat(highestTerm(cluster) - term).as("terms in a minute").isLessThanOrEqualTo(2);
+            assertThat(highestTerm(cluster) - term)
+                    .as("new terms in one minute")
+                    .isLessThanOrEqualTo(2);
         }
     }
 

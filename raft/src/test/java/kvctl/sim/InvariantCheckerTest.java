@@ -183,7 +183,7 @@ class InvariantCheckerTest {
                     cluster.heal();
                     cluster.runFor(100);
                 }))
-                .as("without forging, a deposed leader grants nothing")
+                .as("without forged replies, a deposed leader grants no reads")
                 .isEmpty();
         assertThat(violatedProperties(InvariantCheckerTest::forgeHeartbeatReplies))
                 .contains(RaftProperty.LINEARIZABLE_READ);

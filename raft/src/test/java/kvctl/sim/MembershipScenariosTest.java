@@ -68,7 +68,7 @@ class MembershipScenariosTest {
     private static void awaitMembers(SimCluster cluster, String members) {
         boolean inTime = cluster.runUntil(() -> committedMembers(cluster).equals(members), 10 * ELECTION_TIMEOUT_MS);
         assertThat(inTime)
-                .as("%s, not %s in %s", members, committedMembers(cluster), cluster)
+                .as("expected members %s, but found %s in %s", members, committedMembers(cluster), cluster)
                 .isTrue();
     }
 
@@ -230,13 +230,17 @@ class MembershipScenariosTest {
         cluster.start(2);
         cluster.heal();
         cluster.runFor(20 * ELECTION_TIMEOUT_MS);
-        assertThat(cluster.leader()).as("3 alone remembers").isZero();
+        assertThat(cluster.leader())
+                .as("S3 is the only running node with an intact disk")
+                .isZero();
         cluster.start(1);
         cluster.awaitLeader(10 * ELECTION_TIMEOUT_MS);
         cluster.commitCommand(COMMAND_BYTES, 3, 5 * ELECTION_TIMEOUT_MS);
         cluster.crash(1);
         cluster.runFor(10 * ELECTION_TIMEOUT_MS);
-        assertThat(cluster.leader()).as("2 has a copy, and no vote yet").isZero();
+        assertThat(cluster.leader())
+                .as("S2 has a copy of the log but cannot vote yet")
+                .isZero();
         cluster.start(1);
         cluster.commitCommand(COMMAND_BYTES, 3, 10 * ELECTION_TIMEOUT_MS);
         requestChange(cluster, cluster.leader(), current -> current.withoutMember(2));

@@ -58,7 +58,8 @@ class MitRaftScenariosTest {
             c.cluster.awaitConvergence(5_000);
             long heartbeats = 2 * 4 * (2 + (c.cluster.simulation().nowUs() - healedUs) / 100_000);
             assertThat(c.cluster.network().sentMessages() - beforeHealing - heartbeats)
-                    .as("R9: backing up takes messages by the number of terms, not of entries")
+                    .as("R9: the messages needed for log backtracking depend on the number of terms, not of"
+                            + " entries")
                     .isLessThan(60);
             assertThat(c.cluster.simulation().nowUs()).isLessThan(120_000_000);
         }

@@ -141,12 +141,12 @@ class RaftFaultsTest {
             cluster.node(slow).disk().setLatency(5_000, 15_000);
         }
         assertThat(measureVirtualMs(cluster, () -> commitCommands(cluster, 50)))
-                .as("two slow followers, usually %d ms", baselineMs)
+                .as("time with two slow followers; the baseline is %d ms", baselineMs)
                 .isLessThan(baselineMs * 3 / 2);
         cluster.nodes().forEach(node -> node.disk().setLatency(100, 300));
         cluster.node(leader).disk().setLatency(5_000, 15_000);
         assertThat(measureVirtualMs(cluster, () -> commitCommands(cluster, 50)))
-                .as("a leader waits for its disk in each turn")
+                .as("a leader waits for its disk in each event-loop iteration")
                 .isLessThan(50 * 4 * 20);
         assertThat(cluster.leader()).isEqualTo(leader);
         assertThat(highestTerm(cluster)).isEqualTo(term);
@@ -334,7 +334,7 @@ class RaftFaultsTest {
         cluster.runFor(10 * ELECTION_TIMEOUT_MS);
         long term = highestTerm(cluster);
         cluster.runFor(60_000);
-        assertThat(highestTerm(cluster) - term).as("terms in a minute").isLessThanOrEqualTo(2);
+        assertThat(highestTerm(cluster) - term).as("new terms in one minute").isLessThanOrEqualTo(2);
         cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
         cluster.heal();
         cluster.commitCommand(COMMAND_BYTES, 5, 2 * ELECTION_TIMEOUT_MS);
@@ -348,7 +348,9 @@ class RaftFaultsTest {
     void R10_flappingLinkKeepsAtLeastHalfOfThroughput(long seed) {
         long healthy = countWritesInHalfAMinute(startFiveNodeCluster(seed), false);
         long flapping = countWritesInHalfAMinute(startFiveNodeCluster(seed), true);
-        assertThat(flapping).as("of %d", healthy).isGreaterThan(healthy / 2);
+        assertThat(flapping)
+                .as("compared with %d on a healthy network", healthy)
+                .isGreaterThan(healthy / 2);
     }
 
     private static long countWritesInHalfAMinute(SimCluster cluster, boolean flaps) {
@@ -389,7 +391,7 @@ class RaftFaultsTest {
                 cluster.runFor(25);
             }
             assertThat(cluster.checker().clientResults().successfulProposals() - before)
-                    .as("done from second %d on: %s", second, cluster)
+                    .as("successful proposals in the 5 s after second %d: %s", second, cluster)
                     .isPositive();
         }
         cluster.network().setFaults(LinkFaults.NONE);
@@ -412,7 +414,7 @@ class RaftFaultsTest {
         long baselineMs = measureVirtualMs(cluster, () -> commitCommands(cluster, 100, 2));
         cluster.pause(leader % 3 + 1);
         assertThat(measureVirtualMs(cluster, () -> commitCommands(cluster, 100, 2)))
-                .as("usually %d ms", baselineMs)
+                .as("the baseline is %d ms", baselineMs)
                 .isLessThan(2 * baselineMs);
         long sent = cluster.network().sentMessages();
         for (int ms = 0; ms < 60_000; ms += 50) {
@@ -421,7 +423,7 @@ class RaftFaultsTest {
             assertThat(cluster.node(leader).status(SimCluster.GROUP).logBytes()).isLessThanOrEqualTo(limit + 1_000);
         }
         assertThat(cluster.network().sentMessages() - sent)
-                .as("heartbeats, and one message each way for a command")
+                .as("only heartbeats, and one message in each direction per command")
                 .isLessThan(1_200 * 3 * 3);
         cluster.resume(leader % 3 + 1);
         cluster.commitCommand(COMMAND_BYTES, 3, 2 * ELECTION_TIMEOUT_MS);
@@ -463,7 +465,7 @@ class RaftFaultsTest {
         assertThat(twice.rejected()).isPositive();
         assertThat(burst.rejected()).isGreaterThan(twice.rejected());
         assertThat(burst.succeeded())
-                .as("of %d in half a second", twice.succeeded())
+                .as("successful proposals, compared with %d at twice the capacity", twice.succeeded())
                 .isGreaterThan(twice.succeeded() / 2);
         cluster.runFor(20);
         LoadResult lightLoad = offerLoad(cluster, 1);
@@ -492,7 +494,7 @@ class RaftFaultsTest {
         }
         BooleanSupplier allCompleted = () -> all.stream().allMatch(SimCluster.Proposal::isCompleted);
         assertThat(cluster.runUntil(allCompleted, ELECTION_TIMEOUT_MS))
-                .as("nobody waits for ever")
+                .as("every proposal completes")
                 .isTrue();
         assertThat(all)
                 .filteredOn(proposal -> !proposal.isApplied())
@@ -513,7 +515,7 @@ class RaftFaultsTest {
                 new SimCluster.Options(3, groups, 50, 300, ELECTION_TIMEOUT_MS, RaftConfig.Limits.DEFAULT, 100);
         SimCluster cluster = new SimCluster(new Simulation(1), options).startAll();
         assertThat(cluster.runUntil(() -> countGroupsLedBy(cluster, 0) == groups, 3 * ELECTION_TIMEOUT_MS))
-                .as("%d of %d are led", countGroupsLedBy(cluster, 0), groups)
+                .as("%d of %d groups have a leader", countGroupsLedBy(cluster, 0), groups)
                 .isTrue();
         for (int nodeId : cluster.nodeIds()) {
             assertThat(countGroupsLedBy(cluster, nodeId))
@@ -530,7 +532,7 @@ class RaftFaultsTest {
         }
         cluster.start(1);
         assertThat(cluster.runUntil(() -> countGroupsWithKnownLeader(cluster, 1) == groups, 2 * ELECTION_TIMEOUT_MS))
-                .as("groups that S1 follows, of %d that it led %d of", groups, led)
+                .as("S1 knows the leader of all %d groups, %d of which it led before", groups, led)
                 .isTrue();
         cluster.runFor(4 * ELECTION_TIMEOUT_MS);
         for (int group = 1; group <= groups; group++) {

@@ -127,7 +127,7 @@ final class FileWalSegments implements WalSegments {
             openNextFile();
             return files.size() - 1;
         } catch (IOException e) {
-            throw new StorageException("can't make " + path(files.size()) + ": " + e.getMessage(), e);
+            throw new StorageException("can't create " + path(files.size()) + ": " + e.getMessage(), e);
         }
     }
 

@@ -47,7 +47,8 @@ final class Format3Upgrader {
             if (key[0] == Storage.GROUP_ROW) {
                 long[] row = codec.decodeLongs(RecordCodec.decodeGroupId(key), 6, value);
                 if (row == null) {
-                    throw new StorageException("the row of group " + RecordCodec.decodeGroupId(key) + " is damaged");
+                    throw new StorageException(
+                            "the metadata row of group " + RecordCodec.decodeGroupId(key) + " is corrupt");
                 }
                 groupRows.put(RecordCodec.decodeGroupId(key), row);
             }
@@ -76,7 +77,7 @@ final class Format3Upgrader {
         byte[] appliedRow = state.get(Storage.META_TABLE, RecordCodec.encodeGroupKey(Storage.APPLIED_ROW, groupId));
         long[] appliedPosition = appliedRow == null ? new long[2] : codec.decodeLongs(groupId, 2, appliedRow);
         if (appliedPosition == null) {
-            throw new StorageException("the row of what group " + groupId + " has applied is damaged");
+            throw new StorageException("the applied index of group " + groupId + " is corrupt");
         }
         LegacyLogReader reader = new LegacyLogReader(codec, row[2], appliedPosition[0]);
         this.state.scan("log/" + groupId + "/" + row[5], MIN_KEY, reader);

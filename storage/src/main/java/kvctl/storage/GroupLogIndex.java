@@ -100,7 +100,11 @@ final class GroupLogIndex {
     /** Appends an entry, replacing any existing entries at or after its index. */
     void append(Entry entry, long segment) {
         long index = entry.index();
-        Invariant.check(index > start.index() && index <= lastIndex + 1, "entries leave a gap", index, lastIndex);
+        Invariant.check(
+                index > start.index() && index <= lastIndex + 1,
+                "appended entries leave a gap in the log",
+                index,
+                lastIndex);
         if (index <= lastIndex) {
             runs.tailMap(index, true).clear();
         }

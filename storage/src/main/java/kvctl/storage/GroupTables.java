@@ -30,7 +30,7 @@ public final class GroupTables {
      */
     public Table table(String name) {
         if (name.isEmpty() || name.length() > 100) {
-            throw new IllegalArgumentException("a table's name has 1 to 100 characters");
+            throw new IllegalArgumentException("a table name must have 1 to 100 characters");
         }
         return tables.computeIfAbsent(name, Table::new);
     }

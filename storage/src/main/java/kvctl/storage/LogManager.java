@@ -58,7 +58,10 @@ final class LogManager {
         LogStart start = save.logStart();
         if (start != null) {
             Invariant.check(
-                    start.index() <= group.lastApplied, "the log's start passes the state", start.index(), group.id);
+                    start.index() <= group.lastApplied,
+                    "the log start is beyond the last applied index",
+                    start.index(),
+                    group.id);
             if (group.log.conflictsWith(start)) {
                 group.log.resetTo(start);
                 wal.appendLogStart(group.id, start);

@@ -131,7 +131,7 @@ final class RecordCodec {
         int format =
                 value.length < 8 || (int) INT.get(value, 0) != computeCrc(0, value, 4) ? 0 : (int) INT.get(value, 4);
         if (format == 0) {
-            throw new StorageException("the identity in " + location + " is damaged" + remedy);
+            throw new StorageException("the identity in " + location + " is corrupt" + remedy);
         }
         HardStateFile.checkFormat(format, location);
     }

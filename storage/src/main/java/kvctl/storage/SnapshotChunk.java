@@ -41,7 +41,7 @@ final class SnapshotChunk {
      */
     static void verify(long chunkNumber, byte[] chunk) {
         if (chunk.length < 4 || ByteBuffer.wrap(chunk).getInt() != computeCrc(chunkNumber, chunk, chunk.length)) {
-            throw new StorageException("chunk " + chunkNumber + " of a received snapshot is damaged");
+            throw new StorageException("chunk " + chunkNumber + " of a received snapshot is corrupt");
         }
     }
 
@@ -60,7 +60,7 @@ final class SnapshotChunk {
                 }
             }
         } catch (BufferUnderflowException e) {
-            throw new StorageException("chunk " + chunkNumber + " of a received snapshot ends too early", e);
+            throw new StorageException("chunk " + chunkNumber + " of a received snapshot is truncated", e);
         }
     }
 

@@ -39,7 +39,7 @@ final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.Rec
     public void write(byte[] chunk) {
         storage.checkNotFailed();
         if (closed) {
-            throw new IllegalStateException("this snapshot was installed or aborted");
+            throw new IllegalStateException("this snapshot was already installed or aborted");
         }
         if (chunk.length > 0) {
             SnapshotChunk.verify(chunkCount, chunk);
@@ -69,8 +69,8 @@ final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.Rec
     @Override
     public void onEnd(long rowCount, long lastIncludedIndex, long lastIncludedTerm) {
         if (rowCount != receivedRows || lastIncludedIndex != index || lastIncludedTerm != term) {
-            throw new StorageException("a received snapshot has " + receivedRows + " rows of " + rowCount
-                    + " and ends at " + lastIncludedIndex + ", not at " + index);
+            throw new StorageException("a received snapshot has " + receivedRows + " of " + rowCount
+                    + " rows and ends at index " + lastIncludedIndex + ", expected " + index);
         }
         complete = true;
     }
@@ -83,7 +83,7 @@ final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.Rec
     @Override
     public void install() {
         if (closed || !complete) {
-            throw new IllegalStateException("a snapshot is installed once, after its last chunk");
+            throw new IllegalStateException("a snapshot can be installed only once, after its last chunk");
         }
         closed = true;
         storage.installSnapshot(group, generation, index, term);

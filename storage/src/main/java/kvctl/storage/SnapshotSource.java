@@ -129,7 +129,7 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
             storage.stateStore().scan(retainedEntriesTable, RecordCodec.encodeIndexKey(from), (key, row) -> {
                 Entry entry = codec.decodeEntry(RecordCodec.decodeIndexKey(key), row);
                 if (entry == null) {
-                    throw storage.fail(new StorageException("an entry that was kept for a follower is damaged"));
+                    throw storage.fail(new StorageException("a log entry that was retained for a follower is corrupt"));
                 }
                 bytes[0] += entry.sizeBytes();
                 boolean fits = found.isEmpty() || bytes[0] <= maxBytes;

@@ -153,7 +153,8 @@ public final class Storage implements Store {
             codec.decodeIdentity(row).checkMatches(identity, location);
             if (existingFile.incarnation() != codec.decodeIncarnation(row)) {
                 throw new StorageException(
-                        location + " is mixed from two directories; put back the env that belongs to its promises");
+                        location + " contains files from two different data directories; restore the 'env' that"
+                                + " belongs to its 'promises' file");
             }
         }
         if (hardStateFile == null) {
@@ -221,7 +222,7 @@ public final class Storage implements Store {
     private long[] requireIntact(long[] numbers, int groupId) {
         if (numbers == null) {
             throw new StorageException(
-                    "a record of group " + groupId + " in " + location + " is damaged" + repairHint());
+                    "a record of group " + groupId + " in " + location + " is corrupt" + repairHint());
         }
         return numbers;
     }
@@ -388,7 +389,7 @@ public final class Storage implements Store {
         checkNotFailed();
         Invariant.check(
                 replicaId != 0 && hardStateFile.replicaRecord(groupId) == null,
-                "a new replica joins",
+                "a joining replica must be new and have a nonzero id",
                 groupId,
                 replicaId);
         try {
@@ -413,7 +414,7 @@ public final class Storage implements Store {
         byte[] members = codec.decodeBytes(row);
         if (members == null) {
             throw new StorageException(
-                    "the members of group " + groupId + " in " + location + " are damaged" + repairHint());
+                    "the members of group " + groupId + " in " + location + " are corrupt" + repairHint());
         }
         return Members.of(members);
     }
@@ -437,7 +438,7 @@ public final class Storage implements Store {
     void beforeTableWrite(StoredGroup group) {
         if (!inTransaction) {
             checkNotFailed();
-            throw new IllegalStateException("tables are written inside apply only");
+            throw new IllegalStateException("tables can be written only inside apply");
         }
         if (group.dirty && !inSave) {
             saveGroupRow(group);
@@ -446,7 +447,7 @@ public final class Storage implements Store {
 
     StateMachine.SnapshotSource openSnapshot(StoredGroup group) {
         checkNotFailed();
-        Invariant.check(!inTransaction, "a snapshot is opened outside transactions");
+        Invariant.check(!inTransaction, "a snapshot must be opened outside a transaction");
         try {
             StorageEngine.ReadView view = state.openView(group.tablePrefix(group.stateGeneration));
             SnapshotSource source = new SnapshotSource(this, group, nextGeneration++, view);
@@ -459,7 +460,7 @@ public final class Storage implements Store {
 
     TablesView openView(StoredGroup group) {
         checkNotFailed();
-        Invariant.check(!inTransaction, "a view is opened outside transactions");
+        Invariant.check(!inTransaction, "a view must be opened outside a transaction");
         String prefix = group.tablePrefix(group.stateGeneration);
         try {
             return new TablesView(this, state.openView(prefix), prefix);
@@ -475,9 +476,10 @@ public final class Storage implements Store {
 
     void installSnapshot(StoredGroup group, long generation, long index, long term) {
         if (!inSave) {
-            throw new IllegalStateException("a snapshot is installed inside save only");
+            throw new IllegalStateException("a snapshot can be installed only inside save");
         }
-        Invariant.check(index >= group.lastApplied, "a snapshot is older than the state", index, group.lastApplied);
+        Invariant.check(
+                index >= group.lastApplied, "a snapshot is older than the applied state", index, group.lastApplied);
         String oldPrefix = group.tablePrefix(group.stateGeneration);
         for (String name : state.tableNames()) {
             if (name.startsWith(oldPrefix)) {

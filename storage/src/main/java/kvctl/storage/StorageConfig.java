@@ -23,7 +23,8 @@ public record StorageConfig(
                 || dropRowsPerCommit <= 0
                 || segmentBytes < 1 << 16) {
             throw new IllegalArgumentException(
-                    "cacheBytes from 1 MiB, lockWaitMs from 0, segmentBytes from 64 KiB, the others from 1");
+                    "cacheBytes must be at least 1 MiB, lockWaitMs at least 0, segmentBytes at least 64"
+                            + " KiB, and the other values at least 1");
         }
     }
 

@@ -34,7 +34,7 @@ public final class StorageException extends RuntimeException {
      * @param file the corrupt or missing file in the node's data directory
      */
     public static StorageException forLostFile(String node, Path file) {
-        return new StorageException(file + " is damaged or missing, so " + node + " may have forgotten a vote"
+        return new StorageException(file + " is corrupt or missing, so " + node + " may have forgotten a vote"
                 + replaceNodeHint(node, file.getParent()));
     }
 

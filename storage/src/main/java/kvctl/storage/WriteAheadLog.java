@@ -188,8 +188,8 @@ public final class WriteAheadLog {
         long expectedEnd = durablePosition;
         if (replay(groupListener, new byte[files.segmentBytes()]) > firstNeededSegment * files.segmentBytes()
                 || durablePosition != expectedEnd) {
-            throw new StorageException(
-                    files + " is damaged; start the node again, and it copies what is missing from the others");
+            throw new StorageException(files
+                    + " is corrupt; restart the node, and it will copy the missing data from the other" + " nodes");
         }
         return log.takeReplayedEntries();
     }
@@ -276,7 +276,7 @@ public final class WriteAheadLog {
                     listener.onEntry(groupId, prevLogTerm, new Entry(index, term, toEntryKind(kind), command), segment);
                 }
                 default ->
-                    throw new StorageException("the journal has a record of kind " + kind
+                    throw new StorageException("the write-ahead log has a record of kind " + kind
                             + ", which this release can't read; use the newer release");
             }
         }
@@ -344,7 +344,7 @@ public final class WriteAheadLog {
         if (offset + batch.position() + bytes > files.segmentBytes()) {
             rollSegment();
             Invariant.check(
-                    batch.position() + bytes <= files.segmentBytes(), "a record fits in a segment", bytes, groupId);
+                    batch.position() + bytes <= files.segmentBytes(), "a record must fit in a segment", bytes, groupId);
         }
         if (batch.remaining() < bytes) {
             ByteBuffer larger = ByteBuffer.allocate(Math.max(2 * batch.capacity(), batch.position() + bytes));

@@ -72,7 +72,7 @@ final class XodusEngine implements StorageEngine {
     /** Converts a Xodus exception, which indicates corrupt or missing files, to a fatal corruption error. */
     private RuntimeException toCorruptionError(Path dir, RuntimeException e) {
         files.checkNotFailed();
-        return files.failOnCorruption(dir + " is damaged or incomplete (" + StorageException.summarize(e) + ")");
+        return files.failOnCorruption(dir + " is corrupt or incomplete (" + StorageException.summarize(e) + ")");
     }
 
     private <T> T translateErrors(Supplier<T> action) {
@@ -231,7 +231,7 @@ final class XodusEngine implements StorageEngine {
             }
         }
         if (!txn.commit()) {
-            throw new IllegalStateException("a commit of the only writer met a conflict");
+            throw new IllegalStateException("unexpected commit conflict with a single writer");
         }
     }
 
@@ -310,7 +310,7 @@ final class XodusEngine implements StorageEngine {
             while (copied < length) {
                 int n = blocks.nextBytes(result, copied, length - copied);
                 if (n <= 0) {
-                    throw new IllegalStateException("a row ends before its length");
+                    throw new IllegalStateException("a row is shorter than its declared length");
                 }
                 copied += n;
             }

@@ -311,7 +311,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         } catch (IOException e) {
             // Without the marker file, the corruption is detected again when the page is next read.
         }
-        return failOnCorruption(path(address) + " is damaged near byte " + position);
+        return failOnCorruption(path(address) + " is corrupt near byte " + position);
     }
 
     /** Records corruption as a fatal failure for all threads, and returns the exception to throw. */
@@ -426,7 +426,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
 
     @Override
     protected void clearImpl() {
-        throw new IllegalStateException("a damaged log is never wiped");
+        throw new IllegalStateException("a corrupt log must never be cleared");
     }
 
     @Override
@@ -535,7 +535,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
             int available = (int) Math.max(0, Math.min(count, length() - position));
             int bytesRead = readFully(address, output, position, offset, available);
             if (bytesRead < available) {
-                throw failOnCorruption(path(address) + " was cut short near byte " + (position + bytesRead));
+                throw failOnCorruption(path(address) + " is truncated near byte " + (position + bytesRead));
             }
             if (bytesRead == PAGE_BYTES && position % PAGE_BYTES == 0) {
                 verifyPage(address, output, offset, position);

@@ -145,7 +145,9 @@ class DiskCorruptionTest extends DiskFixture {
         Files.copy(dir.resolve("promises"), old.resolve("promises"), StandardCopyOption.REPLACE_EXISTING);
         Files.delete(old.resolve("mark"));
         RestoredState restored = open(old).restore(1);
-        assertThat(restored.recovering()).as("by the fence alone").isTrue();
+        assertThat(restored.recovering())
+                .as("detected by the hard state file alone")
+                .isTrue();
         assertThat(restored.hardState()).as("the vote is remembered").isEqualTo(new HardState(2, 3));
         assertThat(restored.entries()).hasSize(10);
     }
@@ -389,7 +391,7 @@ class DiskCorruptionTest extends DiskFixture {
         Files.move(dir.resolve("env"), temp.resolve("damaged"));
         RestoredState restored = open(dir).restore(1);
         assertThat(restored.recovering()).isTrue();
-        assertThat(restored.entries()).as("it lacks those before").isEmpty();
+        assertThat(restored.entries()).as("the earlier entries are missing").isEmpty();
         assertThat(restored.hardState()).isEqualTo(new HardState(4, 1));
     }
 
@@ -416,7 +418,7 @@ class DiskCorruptionTest extends DiskFixture {
         assertThatThrownBy(() -> reopened.tables(1)).isInstanceOf(StorageException.class);
         reopened.close();
         assertThatThrownBy(() -> open(dir))
-                .as("it does not serve again until it is read once more")
+                .as("the node does not start until the page reads correctly")
                 .hasMessageContaining(first + " is damaged near byte " + (3 << 20));
         flipBit(first, 3 << 20);
         assertThat(open(dir).restore(1).recovering()).isFalse();
@@ -471,13 +473,13 @@ class DiskCorruptionTest extends DiskFixture {
         for (int i = 1; i < files.size(); i++) {
             Path copy = copyAsIfKilled();
             Files.copy(copy.resolve(files.get(i - 1)), copy.resolve(files.get(i)), StandardCopyOption.REPLACE_EXISTING);
-            assertIntactOrLossDetected(copy, files.get(i - 1) + " in the place of " + files.get(i));
+            assertIntactOrLossDetected(copy, files.get(i - 1) + " copied over " + files.get(i));
         }
         for (Path file : files) {
             for (int from : new int[] {0, 4_096, 70_000}) {
                 Path copy = copyAsIfKilled();
                 copyBlock(copy.resolve(file), from, from + 2 * FileTrailer.PAGE_BYTES);
-                assertIntactOrLossDetected(copy, "block of " + file + " at " + from + " in another place, too");
+                assertIntactOrLossDetected(copy, "block of " + file + " at " + from + " copied to another offset");
             }
         }
     }

@@ -85,7 +85,9 @@ class DiskHazardsTest extends DiskFixture {
         Storage copy = open(copyAsIfPowerFailed());
         assertThat(describeLog(copy.restore(1))).isEqualTo(describeLog(entries(1, 20, 1)));
         assertThat(copy.restore(1).recovering()).isFalse();
-        assertThat(copy.tables(1).lastApplied()).as("the log brings it again").isZero();
+        assertThat(copy.tables(1).lastApplied())
+                .as("applied again from the log")
+                .isZero();
     }
 
     @Test
@@ -231,7 +233,7 @@ class DiskHazardsTest extends DiskFixture {
         try {
             exerciseAllIoOperations(storage);
             assertThat(callsUntilFailure.get())
-                    .as(operation + " is rarer than " + nth)
+                    .as(operation + " occurs fewer times than " + nth)
                     .isPositive();
             return;
         } catch (StorageException e) {

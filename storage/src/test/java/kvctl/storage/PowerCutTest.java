@@ -70,7 +70,7 @@ class PowerCutTest {
             runWorkload(checkedStates + STATES_PER_RUN);
             deleteRecursively(dir);
         }
-        System.out.printf("power cuts: %d states of a disk, nothing was lost%n", checkedStates);
+        System.out.printf("power failures: %d disk states checked, no data was lost%n", checkedStates);
     }
 
     private void runWorkload(int targetStates) {

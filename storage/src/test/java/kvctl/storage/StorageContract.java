@@ -327,7 +327,9 @@ abstract class StorageContract {
         StateMachine.SnapshotSink sink = storage.tables(2).receiveSnapshot(50, 4);
         chunks.forEach(sink::write);
         sink.write(new byte[0]);
-        assertThat(get(2, "old")).as("until installed, the old state serves").isEqualTo("gone");
+        assertThat(get(2, "old"))
+                .as("the old state is served until the snapshot is installed")
+                .isEqualTo("gone");
         assertThat(storage.tables(2).lastApplied()).isEqualTo(10);
         storage.save(List.of(new Save(2, new HardState(4, 0), new LogStart(50, 4), List.of(), sink)));
         for (int pass = 0; pass < 2; pass++) {
@@ -362,11 +364,11 @@ abstract class StorageContract {
                         .toList()));
         assertThat(describeLog(source.readRetainedEntries(15, 0))).isEqualTo(describeLog(entries(15, 15, 2)));
         assertThat(describeLog(source.readRetainedEntries(16, bytes)))
-                .as("no more than fits")
+                .as("limited by maxBytes")
                 .isEqualTo(describeLog(entries(16, 17, 3)));
         assertThat(source.readRetainedEntries(21, 70)).isEmpty();
         assertThat(other.readRetainedEntries(11, 70)).isEmpty();
-        assertThat(readChunks(source, 100)).as("the snapshot is as it was").hasSameSizeAs(readChunks(other, 100));
+        assertThat(readChunks(source, 100)).as("the snapshot is unchanged").hasSameSizeAs(readChunks(other, 100));
         other.close();
         assertThat(source.readRetainedEntries(11, 0)).hasSize(1);
         source.close();

@@ -76,7 +76,7 @@ class ThroughputTest {
             double seconds = (System.nanoTime() - start) / 1e9;
             assertThat(index).isPositive();
             System.out.printf(
-                    "batch %d%s: %.0f entries/s, %.0f turns/s, %d MiB on disk%n",
+                    "batch %d%s: %.0f entries/s, %.0f iterations/s, %d MiB on disk%n",
                     batch,
                     withApply ? " with apply" : "",
                     index / seconds,

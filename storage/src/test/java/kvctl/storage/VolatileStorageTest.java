@@ -92,7 +92,9 @@ class VolatileStorageTest {
         put("a", "x".repeat(1 << 19));
         assertThat(storage.freeBytes()).isBetween((MAX_BYTES >> 1) - 2000, MAX_BYTES >> 1);
         put("b", "x".repeat(1 << 20));
-        assertThat(storage.freeBytes()).as("refused by nobody here").isZero();
+        assertThat(storage.freeBytes())
+                .as("the storage itself does not enforce the limit")
+                .isZero();
         put("a", "");
         put("b", "");
         assertThat(storage.freeBytes()).isBetween(before - 1000, before);

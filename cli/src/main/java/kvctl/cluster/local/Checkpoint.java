@@ -109,7 +109,7 @@ public record Checkpoint(ClusterDir cluster, String name) {
         } catch (IOException | RuntimeException e) {
             throw new UserException(
                     ExitCode.CONFIG,
-                    "Checkpoint '" + name + "' is damaged: " + file + " can't be read.",
+                    "Checkpoint '" + name + "' is corrupt: " + file + " can't be read.",
                     "kvctl checkpoint list shows the others",
                     e);
         }

@@ -588,6 +588,6 @@ public record ClusterDir(Path root) {
     }
 
     private static UncheckedIOException corruptFileError(Path file, RuntimeException cause) {
-        return new UncheckedIOException(new IOException(file + " is damaged: " + cause.getMessage(), cause));
+        return new UncheckedIOException(new IOException(file + " is corrupt: " + cause.getMessage(), cause));
     }
 }

@@ -54,7 +54,9 @@ public final class KvctlHome {
             return null;
         }
         String ownershipHint = error instanceof AccessDeniedException ? chownHint(home, file) : null;
-        return ownershipHint == null ? "KVCTL_HOME=FOLDER keeps clusters and history elsewhere" : ownershipHint;
+        return ownershipHint == null
+                ? "KVCTL_HOME=FOLDER stores clusters and history in another directory"
+                : ownershipHint;
     }
 
     /**

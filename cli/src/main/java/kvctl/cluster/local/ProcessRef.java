@@ -150,7 +150,7 @@ public record ProcessRef(long pid, long startMs, String born) {
      */
     private void sendSignal(String name, String script) throws IOException {
         if (life() == Life.GONE) {
-            throw new IOException("process " + pid + " is gone");
+            throw new IOException("process " + pid + " has exited");
         }
         Process shell = new ProcessBuilder("/bin/sh", "-c", script, "sh", name, Long.toString(pid))
                 .redirectErrorStream(true)

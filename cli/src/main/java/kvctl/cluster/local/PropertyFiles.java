@@ -51,7 +51,7 @@ final class PropertyFiles {
         String text = new String(content, StandardCharsets.ISO_8859_1);
         int end = text.lastIndexOf("\n" + CHECKSUM_PREFIX) + 1;
         if (end == 0 ? !text.endsWith("\n") : !text.substring(end).equals(checksumLine(content, end))) {
-            throw new IllegalArgumentException("it is not what was written");
+            throw new IllegalArgumentException("it is truncated or has a wrong checksum");
         }
         Properties properties = new Properties();
         properties.load(new ByteArrayInputStream(content));

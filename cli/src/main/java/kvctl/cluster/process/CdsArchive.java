@@ -275,7 +275,7 @@ public final class CdsArchive {
         BooleanSupplier anyExited = () -> !processes.stream().allMatch(Process::isAlive);
         if (!Poll.until(NODE_READY_TIMEOUT_MS, POLL_INTERVAL_MS, () -> isReady(node) || anyExited.getAsBoolean())
                 || anyExited.getAsBoolean()) {
-            throw new IOException("a node that was started for a moment did not become ready");
+            throw new IOException("a temporary node did not become ready");
         }
     }
 
@@ -338,7 +338,7 @@ public final class CdsArchive {
         try {
             if (!process.waitFor(CHILD_EXIT_TIMEOUT_MS, TimeUnit.MILLISECONDS)) {
                 process.destroyForcibly();
-                throw new IOException("java did not end within " + CHILD_EXIT_TIMEOUT_MS / 1000 + " s");
+                throw new IOException("java did not exit within " + CHILD_EXIT_TIMEOUT_MS / 1000 + " s");
             }
         } catch (InterruptedException e) {
             process.destroyForcibly();

@@ -57,8 +57,7 @@ public final class ProcessManager {
         }
         List<NodeRun> survivors = awaitExit(runs, SIGNAL_TIMEOUT_MS);
         if (!survivors.isEmpty()) {
-            throw new IOException(
-                    "process " + survivors.get(0).process().pid() + " did not end although it was killed");
+            throw new IOException("process " + survivors.get(0).process().pid() + " did not exit after it was killed");
         }
     }
 

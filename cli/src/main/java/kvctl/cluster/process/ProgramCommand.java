@@ -135,7 +135,7 @@ public record ProgramCommand(String line, String workingDir) {
             return node + " can't run: " + (cause.contains(HINT_SEPARATOR) ? cause : cause + ".");
         }
         String outcome = code > SIGNAL_EXIT_BASE
-                ? "was ended by signal " + (code - SIGNAL_EXIT_BASE)
+                ? "was killed by signal " + (code - SIGNAL_EXIT_BASE)
                 : "ended with exit code " + code;
         List<String> lines = log.stream().filter(each -> !each.isBlank()).toList();
         String errorLine = lines.stream()
@@ -145,7 +145,7 @@ public record ProgramCommand(String line, String workingDir) {
         return node + " " + outcome + (wasReady ? "" : " before it was ready")
                 + (errorLine == null
                         ? ", and wrote nothing to standard error."
-                        : ". Its last words: " + excerpt(errorLine));
+                        : ". Last error output: " + excerpt(errorLine));
     }
 
     private static String excerpt(String text) {
@@ -158,14 +158,14 @@ public record ProgramCommand(String line, String workingDir) {
      */
     private String diagnoseFiles(int code) {
         if (!Files.isDirectory(Path.of(workingDir))) {
-            return "its folder " + workingDir + " is gone";
+            return "its working directory " + workingDir + " no longer exists";
         }
         List<String> tokens = tokenize(line);
         try {
             for (String token : tokens.subList(0, Math.min(2, tokens.size()))) {
                 boolean isRunByShell = token.equals(tokens.get(0)) && token.contains("/") || token.endsWith(".sh");
                 if (isRunByShell && readFirstLine(token).endsWith("\r")) {
-                    return token + " has Windows line ends." + HINT_SEPARATOR + "perl -pi -e 's/\\r$//' "
+                    return token + " has Windows line endings." + HINT_SEPARATOR + "perl -pi -e 's/\\r$//' "
                             + shellQuote(token);
                 }
             }
@@ -181,10 +181,10 @@ public record ProgramCommand(String line, String workingDir) {
         Path file = Path.of(workingDir).resolve(program);
         if (!program.contains("/")) {
             return code == EXIT_NOT_FOUND && Files.isRegularFile(file)
-                    ? program + " is not on the PATH; write ./" + program + " for the file in this folder"
+                    ? program + " is not on the PATH; write ./" + program + " for the file in this directory"
                     : null;
         } else if (Files.isDirectory(file)) {
-            return program + " is a folder, not a program";
+            return program + " is a directory, not a program";
         } else if (!Files.exists(file)) {
             return program.matches("[^~$=]*")
                     ? "there is no " + program + (program.startsWith("/") ? "" : " in " + workingDir)

@@ -109,7 +109,7 @@ public final class ProgramHostMain {
         try {
             new ProcessManager(dir).stop(List.copyOf(runs.keySet()), STOP_TIMEOUT_MS);
         } catch (IOException e) {
-            System.err.println("The programs could not be stopped in order: " + e.getMessage());
+            System.err.println("The programs could not be stopped cleanly: " + e.getMessage());
         }
         host.close();
     }

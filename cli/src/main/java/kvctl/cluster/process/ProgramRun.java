@@ -131,7 +131,7 @@ final class ProgramRun {
             }
             Files.writeString(ProgramHostDir.of(dir).exitFile(node), process.pid() + " " + code + "\n");
         } catch (IOException | UncheckedIOException | InterruptedException e) {
-            System.err.println("The end of " + node + " could not be written down: " + e);
+            System.err.println("The exit of " + node + " could not be recorded: " + e);
         } finally {
             finished = true;
         }
@@ -187,7 +187,7 @@ final class ProgramRun {
                 in.transferTo(OutputStream.nullOutputStream());
             }
         } catch (IOException e) {
-            System.err.println("The log of " + node + " ends early: " + e);
+            System.err.println("The log of " + node + " is incomplete: " + e);
         }
     }
 

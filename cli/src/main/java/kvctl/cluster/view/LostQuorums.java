@@ -81,7 +81,7 @@ public record LostQuorums(List<String> groups, List<String> survivors, List<Stri
                     + (unresponsive.size() == 1 ? "it" : "they") + " may still have the data.";
         }
         return survivors.isEmpty()
-                ? "The data of " + names + " is lost for good: too few nodes still have a copy."
+                ? "The data of " + names + " is permanently lost: too few nodes still have a copy."
                 : summary + String.join(", ", survivors) + " still "
                         + (survivors.size() == 1 ? "has a copy" : "have copies")
                         + ", perhaps without the latest writes.";

@@ -77,6 +77,6 @@ public final class Partitions {
         boolean isOne = names.size() == 1;
         String pronoun = isOne ? "it" : "them";
         return (isOne ? "active fault: " : "active faults: ") + String.join(", ", names) + ". 'kvctl faults' lists "
-                + pronoun + ", 'kvctl heal' ends " + pronoun;
+                + pronoun + ", 'kvctl heal' removes " + pronoun;
     }
 }

@@ -62,18 +62,18 @@ public final class StatusProbe {
                 throw new IOException(node.name() + " at " + node.address() + " refused: " + refused.message());
             }
             if (!(reply instanceof HelloReply.Accepted accepted)) {
-                throw new IOException(node.name() + " at " + node.address() + " did not answer the greeting.");
+                throw new IOException(node.name() + " at " + node.address() + " did not respond to the handshake.");
             }
             send(socket, new Frame.Ask(1, timeoutMs, new Request.GetStatus()));
             if (receive(in) instanceof Frame.Answer answer
                     && answer.response() instanceof Response.StatusReply status) {
                 if (!status.status().name().equals(node.name())) {
-                    throw new IOException("Node " + status.status().name() + " answers at " + node.address()
+                    throw new IOException("Node " + status.status().name() + " responds at " + node.address()
                             + ", where " + node.name() + " was expected.");
                 }
                 return new Result(status.status(), accepted.map());
             }
-            throw new IOException(node.name() + " at " + node.address() + " did not answer with its status.");
+            throw new IOException(node.name() + " at " + node.address() + " did not respond with its status.");
         } catch (ProtocolException e) {
             throw new IOException("The program at " + node.address() + " is not a kvctl node: " + e.getMessage(), e);
         }

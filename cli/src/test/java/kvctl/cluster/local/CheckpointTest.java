@@ -116,7 +116,7 @@ final class CheckpointTest {
             StagingDirectory staging = new StagingDirectory(dir, () -> {});
             staging.fillFromCheckpoint(checkpoint, TOPOLOGY);
             assertThat(CheckpointRestore.completePending(dir))
-                    .as("nothing is decided yet")
+                    .as("the restore is not committed yet")
                     .isEmpty();
             assertNodeFilesContain("now");
             staging.moveTo(incoming);
@@ -160,7 +160,7 @@ final class CheckpointTest {
         Checkpoint checkpoint = Checkpoint.of(dir, "a");
         try (StagingDirectory staging = new StagingDirectory(dir, () -> {})) {
             staging.copyNodes(NODES);
-            assertThat(staging.sizeBytes()).as("holes take no room").isBetween(1L << 20, (1L << 20) + 1_000);
+            assertThat(staging.sizeBytes()).as("holes use no disk space").isBetween(1L << 20, (1L << 20) + 1_000);
             Files.delete(env.resolve("0.xd"));
             Files.writeString(env.resolve("1.xd"), "new");
             try (RandomAccessFile file = new RandomAccessFile(large.toFile(), "rw")) {
@@ -192,7 +192,9 @@ final class CheckpointTest {
         assertThatThrownBy(() -> Checkpoint.of(dir, "../a")).isInstanceOf(UserException.class);
         Path file = Checkpoint.manifestFile(checkpoint.directory());
         Files.write(file, "format=1".getBytes(UTF_8));
-        assertThat(checkpoint.manifest().savedMs()).as("there is a copy").isEqualTo(1);
+        assertThat(checkpoint.manifest().savedMs())
+                .as("the backup copy is used")
+                .isEqualTo(1);
         Files.write(file, new byte[0]);
         Files.write(MirroredFile.backupPath(file), new byte[0]);
         assertThatThrownBy(checkpoint::manifest).hasMessageContaining("Checkpoint 'a' is damaged");

@@ -119,10 +119,16 @@ class ClusterDirTest {
             assertThat(dir.credentials(endpoints).token()).isEqualTo(token);
         }
         Files.writeString(files.get(3), "another\n" + token + "\n");
-        assertThat(dir.credentials(endpoints).token()).as("the first of two").isEqualTo("another");
+        assertThat(dir.credentials(endpoints).token())
+                .as("the first of two tokens is used")
+                .isEqualTo("another");
         Files.writeString(files.get(3), "another\n");
-        assertThat(dir.credentials(endpoints).token()).as("its owner's wish").isEqualTo("another");
-        assertThat(files.get(3)).as("a deleted line is no damage").hasContent("another");
+        assertThat(dir.credentials(endpoints).token())
+                .as("a deliberate edit is kept")
+                .isEqualTo("another");
+        assertThat(files.get(3))
+                .as("deleting a line is not treated as corruption")
+                .hasContent("another");
         dir.forgetRun("n1");
         dir.forgetLaunch();
         assertThat(dir.run("n1")).isEmpty();

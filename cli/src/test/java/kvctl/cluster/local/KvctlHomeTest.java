@@ -53,7 +53,9 @@ class KvctlHomeTest {
 
     @Test
     void rootOwnedDirectoryProducesChownHint() throws IOException {
-        assumeThat(Files.getOwner(dir).getName()).as("may give files away").isEqualTo("root");
+        assumeThat(Files.getOwner(dir).getName())
+                .as("changing file owners requires root")
+                .isEqualTo("root");
         Path home = Files.createDirectories(dir.resolve(".local/state/kvctl"));
         Files.setAttribute(dir, "unix:uid", 1234);
         assertThat(KvctlHome.hintForError(home, new AccessDeniedException(home + "/clusters")))

@@ -36,9 +36,11 @@ class CdsArchiveTest {
         Path cache = temp.resolve("cache");
         CdsArchive archive = new CdsArchive(Map.of("XDG_CACHE_HOME", cache.toString()), jar);
         assertThat(archive.buildInBackground()).isTrue();
-        assertThat(archive.buildInBackground()).as("it was tried").isFalse();
+        assertThat(archive.buildInBackground())
+                .as("a build was already attempted")
+                .isFalse();
         Files.setLastModifiedTime(jar, FileTime.fromMillis(System.currentTimeMillis() + 60_000));
-        assertThat(archive.buildInBackground()).as("another jar").isTrue();
+        assertThat(archive.buildInBackground()).as("the jar has changed").isTrue();
 
         Path file = Files.writeString(temp.resolve("file"), "no folder can be made in it");
         assertThat(new CdsArchive(Map.of("XDG_CACHE_HOME", file.toString()), jar).buildInBackground())

@@ -71,7 +71,7 @@ public final class HttpParserHarness {
         KeyRequest reparsed = KeyRequest.parse(request);
         boolean sameValue = reparsed.value() == null || Arrays.equals(value, reparsed.value());
         if (!sameValue || !Arrays.equals(key, reparsed.key())) {
-            throw new AssertionError(uri + " was understood as " + new String(reparsed.key(), ISO_8859_1));
+            throw new AssertionError(uri + " was parsed as " + new String(reparsed.key(), ISO_8859_1));
         }
     }
 

@@ -66,7 +66,7 @@ public final class BindSafetyCheck {
         return topology.present().stream()
                 .filter(other -> !isLocalAddress(resolveOrNull(other)))
                 .findFirst()
-                .map(other -> "The host name '%s' of %s means %s on this machine, so %s can't reach the node: %s."
+                .map(other -> "The host name '%s' of %s resolves to %s on this machine, so %s can't reach the node: %s."
                         .formatted(
                                 node.host(),
                                 node.name(),

@@ -119,7 +119,7 @@ public final class ControlMessageCodec {
             case ROOM_LEFT ->
                 new ControlMessage.RoomLeft(
                         DiskWatermarks.Level.values()[in.varint(DiskWatermarks.Level.values().length - 1)]);
-            default -> throw new ProtocolException("unknown kind of note: " + kind);
+            default -> throw new ProtocolException("unknown control message type: " + kind);
         };
     }
 
@@ -127,7 +127,7 @@ public final class ControlMessageCodec {
         ControlMessage.MapNews update =
                 new ControlMessage.MapNews(ShardMapCodec.read(in), DesiredMembership.read(new BytesReader(in.bytes())));
         if (update.roster().equals(DesiredMembership.INITIAL)) {
-            throw new ProtocolException("an empty roster");
+            throw new ProtocolException("the desired membership is empty");
         }
         return update;
     }

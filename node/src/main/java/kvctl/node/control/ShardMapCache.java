@@ -76,7 +76,7 @@ public final class ShardMapCache {
             map = withTopologyAddresses(ShardMapCodec.read(in));
             desiredMembership = DesiredMembership.read(in);
         } catch (ProtocolException e) {
-            throw new IllegalStateException("the kept shard map has another form: " + e.getMessage(), e);
+            throw new IllegalStateException("the stored shard map has an unexpected format: " + e.getMessage(), e);
         }
     }
 

@@ -52,7 +52,7 @@ final class ConfigurationStore {
             row.end();
             return stored;
         } catch (ProtocolException e) {
-            throw new IllegalStateException(description + " has another form: " + e.getMessage(), e);
+            throw new IllegalStateException(description + " has an unexpected format: " + e.getMessage(), e);
         }
     }
 
@@ -63,11 +63,11 @@ final class ConfigurationStore {
         if (row == null) {
             return 0;
         }
-        String description = "the row of a request";
+        String description = "a request row";
         try {
             return ControllerRows.openRow(key, row, description).varint();
         } catch (ProtocolException e) {
-            throw new IllegalStateException(description + " has another form: " + e.getMessage(), e);
+            throw new IllegalStateException(description + " has an unexpected format: " + e.getMessage(), e);
         }
     }
 }

@@ -57,7 +57,7 @@ public final class Controller implements StateMachine {
      */
     public Controller(GroupTables tables, ShardMap initialMap, List<Configuration.Group> initialGroups) {
         if (initialMap.number() != 1 || initialMap.group(ShardMap.CONTROLLER) == null) {
-            throw new IllegalArgumentException("the first map has number 1 and the controller's group");
+            throw new IllegalArgumentException("the initial map must have number 1 and contain the controller group");
         }
         this.tables = tables;
         this.initialMap = initialMap;

@@ -68,14 +68,14 @@ sealed interface ControllerCommand {
             out.u64(readmit.incarnation());
         }
         if (out.size() > MAX_BYTES) {
-            throw new IllegalArgumentException(
-                    "A change has at most " + MAX_BYTES + " bytes, not " + out.size() + "; make several of it.");
+            throw new IllegalArgumentException("A change can have at most " + MAX_BYTES + " bytes, not " + out.size()
+                    + "; split it into several changes.");
         }
         byte[] bytes = out.toBytes();
         try {
             decode(bytes);
         } catch (IllegalStateException e) {
-            throw new IllegalArgumentException("A number of the change is out of its range.", e);
+            throw new IllegalArgumentException("A number in the change is out of range.", e);
         }
         return bytes;
     }
@@ -93,7 +93,8 @@ sealed interface ControllerCommand {
             in.end();
             return command;
         } catch (ProtocolException e) {
-            throw new IllegalStateException("an entry holds no command of this version: " + e.getMessage(), e);
+            throw new IllegalStateException(
+                    "a log entry contains a command that this release cannot decode: " + e.getMessage(), e);
         }
     }
 

@@ -26,10 +26,10 @@ final class ControllerRows {
      */
     static BytesReader openRow(byte[] key, byte[] row, String description) {
         if (row == null) {
-            throw new IllegalStateException(description + " is missing in the controller's tables");
+            throw new IllegalStateException(description + " is missing from the controller's tables");
         }
         if (!new RowChecksum().isValid(key, row)) {
-            throw new IllegalStateException(description + " is damaged in the controller's tables");
+            throw new IllegalStateException(description + " is corrupt in the controller's tables");
         }
         return new BytesReader(row, RowChecksum.BYTES, row.length);
     }

@@ -65,7 +65,7 @@ final class ControllerState {
             row.end();
             return state;
         } catch (ProtocolException e) {
-            throw new IllegalStateException(description + " has another form: " + e.getMessage(), e);
+            throw new IllegalStateException(description + " has an unexpected format: " + e.getMessage(), e);
         }
     }
 

@@ -184,7 +184,7 @@ public record DesiredMembership(
         for (int remaining = in.count(minEntryBytes); remaining > 0; remaining--) {
             int id = in.varint(Integer.MAX_VALUE);
             if (!all.isEmpty() && id <= all.lastKey()) {
-                throw new ProtocolException("ids are not in their order");
+                throw new ProtocolException("ids are not in ascending order");
             }
             all.put(id, valueReader.read(id, in));
         }

@@ -136,16 +136,16 @@ final class ConsistencyHandler {
         if (effectiveFreshness(callback.pending()).level() != Level.STALE || staleness == null) {
             detail = "";
         } else if (!staleness.isFullyRestored()) {
-            detail = ", and may lack data from before its restart";
+            detail = ", and may be missing data from before its restart";
         } else if (staleness.ageMs() == Long.MAX_VALUE) {
-            detail = ", and can't tell how old its data is";
+            detail = ", and the age of its data is unknown";
         } else {
             detail = ", and its data may be %d ms old, but at most %d ms are allowed"
                     .formatted(
                             staleness.ageMs(),
                             effectiveFreshness(callback.pending()).maxAgeMs());
         }
-        String message = "%s got no answer from a leader of %s%s."
+        String message = "%s got no response from a leader of %s%s."
                 .formatted(replicaManager.self().name(), leaders.groupName(callback.groupId()), detail);
         return new Refused(Code.TOO_OLD, message, leaders.remoteLeaderId(callback.groupId()));
     }

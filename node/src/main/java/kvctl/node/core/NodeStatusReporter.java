@@ -135,8 +135,8 @@ final class NodeStatusReporter {
                         && !dependencies.transport().hasHandshakedWith(node.nodeId()))
                 .map(ShardMap.Node::name)
                 .collect(Collectors.joining(", "));
-        return name + " has an empty disk and waits for " + absent
-                + ": a new cluster starts when all its nodes have been running.";
+        return name + " has an empty disk and is waiting for " + absent
+                + ": a new cluster starts only after all its nodes have connected.";
     }
 
     /** Returns the kvctl release that the node runs. */

@@ -43,8 +43,8 @@ public record PendingRequest(
     }
 
     /** The rejection that replaces a large response while {@link ResponseSink#isFull} is true (HAZARDS A1). */
-    public static final Response SLOW_CLIENT_REJECTION =
-            new Response.Refused(Response.Code.BUSY, "The client reads answers more slowly than it sends requests.", 0);
+    public static final Response SLOW_CLIENT_REJECTION = new Response.Refused(
+            Response.Code.BUSY, "The client reads responses more slowly than it sends requests.", 0);
 
     /**
      * Creates a pending request without an arrival time, extracting the consistency or tracing option from the

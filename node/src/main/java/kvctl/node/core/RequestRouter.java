@@ -138,8 +138,8 @@ final class RequestRouter {
         } else if (request instanceof Request.OfFaults) {
             pending.respond(NodeCore.faultsDisabledRejection(self.name()));
         } else if (request instanceof Request.OfPrograms) {
-            pending.respond(
-                    newRejection(Code.BAD_REQUEST, self.name() + " is a node of kvctl, and runs no program.", 0));
+            pending.respond(newRejection(
+                    Code.BAD_REQUEST, self.name() + " is a kvctl node and does not run an external program.", 0));
         } else {
             handleControllerRequest(pending, request);
         }
@@ -541,7 +541,7 @@ final class RequestRouter {
             case NOT_LEADER ->
                 isWrite ? leaders.notLeaderRejection(groupId) : consistency.notLeaderRejection(callback, nowMs);
             case TOO_OLD -> consistency.tooOldRejection(callback, nowMs);
-            case TOO_BUSY -> newRejection(Code.BUSY, leaders.groupName(groupId) + " has too many requests waiting.", 0);
+            case TOO_BUSY -> newRejection(Code.BUSY, leaders.groupName(groupId) + " has too many pending requests.", 0);
             case LOST_LEADERSHIP ->
                 isWrite
                         ? newRejection(
@@ -646,7 +646,7 @@ final class RequestRouter {
         } else if (!raft.groupIds().contains(groupId)) {
             return noReplicaRejection(groupId);
         }
-        String message = "%s can't stand for election in %s now: only a follower that may vote can.";
+        String message = "%s can't start an election in %s now: only a voting follower can.";
         return raft.forceElection(groupId, nowMs)
                 ? new Response.Ok()
                 : newRejection(Code.CONFLICT, message.formatted(self.name(), leaders.groupName(groupId)), 0);

@@ -37,7 +37,8 @@ final class ShardViewRegistry {
      */
     Response open(KvMachine machine, int shardId, long nowMs) {
         if (openViews.size() >= MAX_OPEN_VIEWS) {
-            return new Refused(Code.BUSY, "The node is already keeping " + MAX_OPEN_VIEWS + " shards for readers.", 0);
+            return new Refused(
+                    Code.BUSY, "The node already has " + MAX_OPEN_VIEWS + " shard snapshots open for readers.", 0);
         }
         ShardView view = machine.openView(shardId);
         if (view == null) {
@@ -52,7 +53,10 @@ final class ShardViewRegistry {
     Response readPage(long id, byte[] from, long nowMs) {
         OpenView found = openViews.get(id);
         if (found == null) {
-            return new Refused(Code.CONFLICT, "That state is no longer kept: read the shard from the beginning.", 0);
+            return new Refused(
+                    Code.CONFLICT,
+                    "That shard snapshot is no longer open: read the shard again from the beginning.",
+                    0);
         }
         Response.Page page = found.view().readPage(from);
         if (page.more()) {

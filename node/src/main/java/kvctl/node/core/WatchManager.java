@@ -50,7 +50,7 @@ final class WatchManager {
         if (pendingWatches.size() < MAX_PENDING_WATCHES) {
             pendingWatches.add(new PendingWatch(pending, watch, groupId, nowMs + waitMs));
         } else {
-            String message = "%s already has %d watches of shards."
+            String message = "%s already has %d pending shard watches."
                     .formatted(replicaManager.self().name(), MAX_PENDING_WATCHES);
             pending.respond(new Response.Refused(Response.Code.BUSY, message, 0));
         }
@@ -85,7 +85,7 @@ final class WatchManager {
     private Response readEvents(PendingWatch watcher) {
         KvMachine machine = replicaManager.machines().get(watcher.groupId);
         return machine == null
-                ? new Response.Refused(Response.Code.WRONG_GROUP, "The replica that was watched is gone.", 0)
+                ? new Response.Refused(Response.Code.WRONG_GROUP, "The watched replica was removed from this node.", 0)
                 : machine.readEvents(watcher.watch, watcher.afterVersion);
     }
 

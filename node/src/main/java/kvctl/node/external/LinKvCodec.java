@@ -56,13 +56,13 @@ final class LinKvCodec {
                 return MaelstromMessage.parseUserBody(new String(send.body(), StandardCharsets.UTF_8));
             } catch (MaelstromMessage.MalformedMessageException e) {
                 throw new MaelstromMessage.MalformedMessageException(
-                        "That is no body of a message: " + e.getMessage() + ".", e);
+                        "Invalid message body: " + e.getMessage() + ".", e);
             }
         }
         String feature =
                 request instanceof Request.Cas ? "versions" : "'" + request.op().word() + "'";
         throw new MaelstromMessage.MalformedMessageException(
-                "Maelstrom's lin-kv has no " + feature + ": only get, put, and cas by value.", null);
+                "Maelstrom's lin-kv does not support " + feature + ": only get, put, and cas by value.", null);
     }
 
     private static JsonNode toJson(byte[] bytes) throws MaelstromMessage.MalformedMessageException {

@@ -96,7 +96,7 @@ final class MaelstromDriver implements ProgramDriver {
         MaelstromMessage message = clients.createRequest(id, node, init, Long.MAX_VALUE, (reply, body) -> {
             boolean isOk = reply == null || reply.type().equals("init_ok");
             state.initResult.complete(
-                    isOk ? null : node + " answered init with " + quote(reply.body()) + ", not init_ok.");
+                    isOk ? null : node + " replied to init with " + quote(reply.body()) + ", not init_ok.");
         });
         state.initId = id;
         deliverDirectly(state, id, message);
@@ -135,7 +135,7 @@ final class MaelstromDriver implements ProgramDriver {
      */
     private static String explainMissingInitOk(String summary, ProcessState state) throws InterruptedException {
         if (!state.pipes.partialLine().isBlank()) {
-            return summary + ": its output " + quote(state.pipes.partialLine()) + " has no line end.";
+            return summary + ": its output " + quote(state.pipes.partialLine()) + " does not end with a newline.";
         } else if (state.firstError != null) {
             return summary + ". " + state.firstError;
         } else if (state.lastLine != null) {
@@ -144,7 +144,7 @@ final class MaelstromDriver implements ProgramDriver {
         state.pipes.closeInput();
         state.pipes.awaitEndOfOutput(OUTPUT_GRACE_MS);
         return state.lastLine != null
-                ? summary + ", because its output is buffered and came only at its end: " + FLUSH_HINT + "."
+                ? summary + ", because its output is buffered and appeared only when it exited: " + FLUSH_HINT + "."
                 : summary + ", and nothing else. It must read init from standard input, reply, and " + FLUSH_HINT + ".";
     }
 
@@ -180,9 +180,10 @@ final class MaelstromDriver implements ProgramDriver {
         try {
             message = MaelstromMessage.parse(line, programNode.name());
         } catch (MaelstromMessage.MalformedMessageException e) {
-            String reason = output.isTooLong() ? "it has more than 16 MiB" : e.getMessage();
-            String text = "Line %d of %s's output is no message, as %s: %s. %s";
-            String advice = line.startsWith("{") ? "Each is one line of JSON." : "Logs go to standard error.";
+            String reason = output.isTooLong() ? "it is longer than 16 MiB" : e.getMessage();
+            String text = "Line %d of %s's output is not a valid message, because %s: %s. %s";
+            String advice =
+                    line.startsWith("{") ? "Each message must be one line of JSON." : "Write logs to standard error.";
             reportOutputError(
                     programNode.name(),
                     state,
@@ -214,7 +215,7 @@ final class MaelstromDriver implements ProgramDriver {
         // Wait before failing, because a log line may mention init_ok just before the real message.
         if (state.isErrorInMessage && state.lastLine.contains("init_ok")) {
             Runnable failInit =
-                    () -> state.initResult.complete(node + " has sent no init_ok that counts. " + state.firstError);
+                    () -> state.initResult.complete(node + " has sent no valid init_ok. " + state.firstError);
             host.eventLoop().schedule(failInit, OUTPUT_GRACE_MS, TimeUnit.MILLISECONDS);
         }
     }
@@ -239,7 +240,7 @@ final class MaelstromDriver implements ProgramDriver {
             }
             host.handleStateReport(programNode, ReportedRaftState.parse(message.bodyAsJson()));
         } catch (MaelstromMessage.MalformedMessageException e) {
-            String text = "%s's message to kvctl can't be read, as %s: %s.";
+            String text = "%s's message to kvctl is invalid, because %s: %s.";
             host.reportDiagnostic(
                     programNode.name(),
                     Kind.STATE,
@@ -272,7 +273,7 @@ final class MaelstromDriver implements ProgramDriver {
                     node,
                     state,
                     Kind.DEST,
-                    describeSend(node, message) + ", but there is no such node; there are " + nodeNames + ".");
+                    describeSend(node, message) + ", but there is no such node; the nodes are " + nodeNames + ".");
         }
     }
 
@@ -341,8 +342,8 @@ final class MaelstromDriver implements ProgramDriver {
                     && lineCountBefore == 1
                     && running.containsKey(programNode)
                     && !programNode.isPaused()) {
-                String text =
-                        "%s has written nothing since init_ok, although it got %s. If it has replied, its output is buffered: %s.";
+                String text = "%s has written nothing since init_ok, although it received %s. If it has"
+                        + " replied, its output is buffered: %s.";
                 host.reportDiagnostic(
                         programNode.name(), Kind.SILENCE, text.formatted(programNode.name(), quote(type), FLUSH_HINT));
             }

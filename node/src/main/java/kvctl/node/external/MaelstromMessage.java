@@ -49,16 +49,17 @@ record MaelstromMessage(String src, String dest, String type, String body) {
     static MaelstromMessage parse(String line, String defaultSrc) throws MalformedMessageException {
         try (JsonParser in = JSON_FACTORY.createParser(line)) {
             if (in.nextToken() != JsonToken.START_OBJECT) {
-                throw new MalformedMessageException("it is no JSON object", null);
+                throw new MalformedMessageException("it is not a JSON object", null);
             }
             MaelstromMessage message = parseFields(in, line, defaultSrc);
             if (in.nextToken() != null) {
-                throw new MalformedMessageException("more follows on the same line", null);
+                throw new MalformedMessageException("there is more text on the same line", null);
             }
             return message;
         } catch (IOException e) {
             boolean isTruncated = line.strip().startsWith("{") && !line.strip().endsWith("}");
-            throw new MalformedMessageException(isTruncated ? "it does not end on its line" : "it is no JSON", e);
+            throw new MalformedMessageException(
+                    isTruncated ? "the JSON object does not end on the same line" : "it is not valid JSON", e);
         }
     }
 
@@ -82,7 +83,8 @@ record MaelstromMessage(String src, String dest, String type, String body) {
         }
         if (dest == null || body == null) {
             throw new MalformedMessageException(
-                    dest == null ? "it has no name in \"dest\"" : "it has no object in \"body\"", null);
+                    dest == null ? "\"dest\" is missing or not a string" : "\"body\" is missing or not an object",
+                    null);
         }
         return new MaelstromMessage(src, dest, type, body);
     }
@@ -106,9 +108,9 @@ record MaelstromMessage(String src, String dest, String type, String body) {
             if (tree instanceof ObjectNode object && object.path("type").isTextual() && in.nextToken() == null) {
                 return object;
             }
-            throw new MalformedMessageException("it is not one JSON object with a \"type\"", null);
+            throw new MalformedMessageException("it is not a single JSON object with a \"type\"", null);
         } catch (IOException e) {
-            throw new MalformedMessageException("it is no JSON", e);
+            throw new MalformedMessageException("it is not valid JSON", e);
         }
     }
 
@@ -116,7 +118,7 @@ record MaelstromMessage(String src, String dest, String type, String body) {
         try {
             return JSON_MAPPER.readTree(body);
         } catch (JsonProcessingException e) {
-            throw new UncheckedIOException("a body that was read once is JSON", e);
+            throw new UncheckedIOException("a previously parsed body must be valid JSON", e);
         }
     }
 

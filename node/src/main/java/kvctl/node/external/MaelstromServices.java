@@ -59,7 +59,7 @@ final class MaelstromServices {
     }
 
     private static ObjectNode notSupportedError(String service, String type) {
-        return errorBody(LinKvCodec.NOT_SUPPORTED, service + " has no '" + type + "'");
+        return errorBody(LinKvCodec.NOT_SUPPORTED, service + " does not support '" + type + "'");
     }
 
     private static ObjectNode errorBody(int code, String text) {

@@ -62,7 +62,7 @@ public interface ProgramDriver {
         public static final Response NOT_FOUND = new Response.NotFound(0, ProgramHost.GROUP_ID, 0);
         public static final Response NO_REPLY = rejected(Code.LOST_LEADERSHIP, "no reply in time");
         public static final Response INVALID_REPLY =
-                rejected(Code.LOST_LEADERSHIP, "its reply does not fit the request");
+                rejected(Code.LOST_LEADERSHIP, "its reply does not match the request");
 
         private static final int MAX_ERROR_CHARS = 200;
 
@@ -88,7 +88,7 @@ public interface ProgramDriver {
         public static Response rejected(Code code, String errorText) {
             String text = LoggedMessage.toPrintable(errorText, MAX_ERROR_CHARS);
             return new Response.Refused(
-                    code, code == Code.BAD_REQUEST ? "The program refuses that: " + text + "." : text, 0);
+                    code, code == Code.BAD_REQUEST ? "The program rejected the request: " + text + "." : text, 0);
         }
     }
 }

@@ -110,7 +110,8 @@ public final class ProgramHost implements AutoCloseable {
         try {
             driver.tick();
         } catch (IOException e) {
-            String text = "Messages are missing from the timeline, since their log can't be written: " + e.getMessage();
+            String text = "Messages are missing from the timeline, because the message log can't be written: "
+                    + e.getMessage();
             reportDiagnostic(topology.node(1).name(), ProgramDiagnostic.Kind.STAGE, text + ".");
         }
     }
@@ -133,7 +134,8 @@ public final class ProgramHost implements AutoCloseable {
         boolean usesWeakConsistency = pending.ack() == Ack.LEADER
                 || pending.freshness() != null && pending.freshness().level() != Freshness.Level.LINEARIZABLE;
         if (usesWeakConsistency) {
-            String text = "A program has one way to read and one to write, so --read and --ack don't apply.";
+            String text = "An external program has only one read mode and one write mode, so --read and --ack don't"
+                    + " apply.";
             callback.accept(new Response.Refused(Response.Code.BAD_REQUEST, text, 0));
             return;
         }
@@ -178,7 +180,7 @@ public final class ProgramHost implements AutoCloseable {
         NodeEventLog eventLog = programNode.eventLog();
         if (previous.role() == Role.LEADER && current.role() != Role.LEADER) {
             eventLog.add(
-                    "steps-down", GROUP_ID, current.term(), 0, 0, isNewTerm ? "newer-term" : "it does not say why");
+                    "steps-down", GROUP_ID, current.term(), 0, 0, isNewTerm ? "newer-term" : "no reason was reported");
         }
         if ((isNewTerm || previous.role() != current.role())
                 && (current.role() == Role.LEADER || current.role() == Role.CANDIDATE)) {
@@ -243,7 +245,7 @@ public final class ProgramHost implements AutoCloseable {
      * Halts the process after a fatal server error, which occurs if the jar is replaced while the process is running.
      */
     static void haltOnFatalError(Throwable cause) {
-        System.err.println("The stage stopped: " + cause);
+        System.err.println("The program host stopped: " + cause);
         Runtime.getRuntime().halt(1);
     }
 }

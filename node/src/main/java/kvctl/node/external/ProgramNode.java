@@ -164,7 +164,9 @@ public final class ProgramNode {
     private void handleRequest(PendingRequest pending) {
         Request request = pending.request();
         if (RealClock.nowMs() >= pending.deadlineMs() || host.findRunningNode(name()) != this) {
-            respond(pending, new Response.Refused(Response.Code.EXPIRED, name() + " did not get it in time.", 0));
+            respond(
+                    pending,
+                    new Response.Refused(Response.Code.EXPIRED, name() + " did not receive the request in time.", 0));
         } else if (request.op() != null || request instanceof Request.OfPrograms) {
             host.forwardRequest(this, pending, response -> respond(pending, response));
         } else if (!(request instanceof Request.GetMap) && isPaused()) {

@@ -42,7 +42,7 @@ record ProgramStatusHandler(ProgramHost host, ProgramNode programNode) {
         }
         return new Response.Refused(
                 Response.Code.BAD_REQUEST,
-                programNode.name() + " runs a program; only kvctl's own nodes can do that.",
+                programNode.name() + " runs an external program; only kvctl's own nodes support this request.",
                 0);
     }
 

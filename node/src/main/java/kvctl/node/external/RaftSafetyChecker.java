@@ -79,7 +79,7 @@ final class RaftSafetyChecker {
                 : null;
         return other == null || other.equals(node)
                 ? null
-                : "%s and %s both lead term %d. A term has one leader at most (§5.2)."
+                : "%s and %s both lead term %d. A term has at most one leader (§5.2)."
                         .formatted(other, node, current.term());
     }
 
@@ -94,8 +94,9 @@ final class RaftSafetyChecker {
         if (voted == null || voted.term() < current.term() || voted.vote().equals(current.vote())) {
             return null;
         }
-        String conflict = current.vote().isEmpty() ? "has forgotten that" : "then for " + describe(current.vote());
-        return "%s voted for %s in term %d, and %s. A node has one vote a term, also after a restart (§5.2)."
+        String conflict = current.vote().isEmpty() ? "has forgotten that vote" : "then for " + describe(current.vote());
+        return ("%s voted for %s in term %d, and %s. A node votes at most once per term, even across restarts"
+                        + " (§5.2).")
                 .formatted(node, describe(voted.vote()), current.term(), conflict);
     }
 
@@ -153,22 +154,15 @@ final class RaftSafetyChecker {
                     item.term(),
                     other.previousTerm < 0 && observed.previousTerm >= 0 && other.item.equals(item) ? observed : other);
             if (violation == null && !other.item.equals(item)) {
-                violation =
-                        "Entry %d of term %d is '%s' on %s, but was '%s' on %s. Index and term name one entry (§5.3)."
-                                .formatted(index, item.term(), item.text(), node, other.item.text(), other.node);
+                violation = ("Entry %d of term %d is '%s' on %s, but was '%s' on %s. An index and a term identify one"
+                                + " entry (§5.3).")
+                        .formatted(index, item.term(), item.text(), node, other.item.text(), other.node);
             } else if (violation == null
                     && Math.min(other.previousTerm, observed.previousTerm) >= 0
                     && other.previousTerm != observed.previousTerm) {
-                violation =
-                        ("Entry %d of term %d follows one of term %d on %s, but one of term %d on %s. Logs that share an "
-                                        + "entry are equal up to it (§5.3).")
-                                .formatted(
-                                        index,
-                                        item.term(),
-                                        observed.previousTerm,
-                                        node,
-                                        other.previousTerm,
-                                        other.node);
+                violation = ("Entry %d of term %d follows one of term %d on %s, but one of term %d on %s. Logs"
+                                + " that share an entry are identical up to that entry (§5.3).")
+                        .formatted(index, item.term(), observed.previousTerm, node, other.previousTerm, other.node);
             }
         }
         return violation;
@@ -184,8 +178,8 @@ final class RaftSafetyChecker {
                         || lastCommitted == null
                         || lastCommitted.term() >= current.term()
                 ? null
-                : ("%s, the leader of term %d, has committed entry %d, which is of term %d, before any of its own. A later "
-                                + "leader may still overwrite it (§5.4.2, Figure 8).")
+                : ("%s, the leader of term %d, has committed entry %d, which is from term %d, before any"
+                                + " entry of its own term. A later leader may still overwrite it (§5.4.2, Figure 8).")
                         .formatted(node, current.term(), current.commitIndex(), lastCommitted.term());
     }
 

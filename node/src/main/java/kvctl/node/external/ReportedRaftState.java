@@ -65,7 +65,7 @@ record ReportedRaftState(Role role, long term, long commitIndex, long firstIndex
         }
         if (!number.isIntegralNumber() || !number.canConvertToInt() || number.asInt() < -1) {
             throw new MaelstromMessage.MalformedMessageException(
-                    "\"" + name + "\" must be a whole number, 0 or more", null);
+                    "\"" + name + "\" must be a non-negative integer", null);
         }
         return name.equals("commit") ? number.asInt() : Math.max(0, number.asInt());
     }

@@ -99,20 +99,23 @@ public final class FaultRequestHandler {
         }
         for (Fault fault : rules) {
             if (faults.supportsOnlyLinkFaults() && fault instanceof Fault.OfNode) {
-                return nodeName + " runs a program: kvctl can break its links, but not its disk or its clock.";
+                return nodeName
+                        + " runs an external program: kvctl can inject faults into its links, but not its disk or"
+                        + " its clock.";
             }
             if (faults.usesByteStreams() && isMessageLevelFault(fault)) {
-                return "'%s' needs messages, and the links of %s carry streams of bytes: use cut, delay, clog or throttle."
+                return ("'%s' needs messages, but the links of %s carry byte streams: use cut, delay, clog or"
+                                + " throttle.")
                         .formatted(fault.text(String::valueOf).split(" ", 2)[0], nodeName);
             }
             if (!faults.usesByteStreams() && fault instanceof Fault.Throttle) {
-                return "'throttle' needs a program with a port of its own, and " + nodeName
-                        + " is none: use delay or clog.";
+                return "'throttle' needs a program with a port of its own, which " + nodeName
+                        + " is not: use delay or clog.";
             }
             boolean hasValidNodes =
                     !(fault instanceof Fault.OfLink link) || isValidNodeId(link.from()) && isValidNodeId(link.to());
             if (!hasValidNodes || !fault.concerns(faults.selfId())) {
-                return "The fault '%s' does not concern %s.".formatted(fault.text(id -> "node " + id), nodeName);
+                return "The fault '%s' does not involve %s.".formatted(fault.text(id -> "node " + id), nodeName);
             }
         }
         return null;

@@ -47,7 +47,7 @@ final class CsrfGuard {
         String host = headers.get(HttpHeaderNames.HOST, "");
         String name = parseHostName(host);
         if (!host.isEmpty() && !isLocalhostOrIpAddress(name) && !isNodeHost.test(name)) {
-            throw forbidden("This node is not called '" + name
+            throw forbidden("This node does not accept the host name '" + name
                     + "'. Use its address or a token, or list the name under 'names' in the topology.");
         }
         if (isWrite && PREFETCH_HEADERS.stream().anyMatch(purpose -> isPrefetch(headers.get(purpose, "")))) {

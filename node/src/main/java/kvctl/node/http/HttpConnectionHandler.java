@@ -204,7 +204,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         int hosts = head.headers().getAll(HttpHeaderNames.HOST).size();
         if (hosts > 1 || hosts == 0 && head.protocolVersion().equals(HttpVersion.HTTP_1_1)) {
             throw HttpException.badRequest(
-                    "A request of HTTP/1.1 needs exactly one header Host, such as Host: localhost");
+                    "An HTTP/1.1 request needs exactly one Host header, such as Host: localhost");
         }
     }
 
@@ -367,7 +367,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             return;
         }
         if (!keyRequest.isWrite() && gateway.isResponseBudgetExceeded()) {
-            respond(HttpException.serviceUnavailable("Too many answers are waiting to be read.")
+            respond(HttpException.serviceUnavailable("Too many responses are waiting to be read.")
                     .toReply(acceptsJson()));
             return;
         }

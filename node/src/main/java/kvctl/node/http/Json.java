@@ -119,7 +119,7 @@ final class Json {
         try {
             return component.getAccessor().invoke(fields);
         } catch (ReflectiveOperationException e) {
-            throw new IllegalStateException("a record that can't be read: " + fields.getClass(), e);
+            throw new IllegalStateException("can't read the components of record " + fields.getClass(), e);
         }
     }
 }

@@ -111,7 +111,7 @@ final class KeyHandler {
             case DELETE -> client.deleteAsync(key, version, id);
             case INCR -> txn.apply(Txn.Write.incr(key, request.incrementAmount()));
             case EXPIRE, PERSIST -> txn.apply(Txn.Write.expire(key, request.ttlMs()));
-            case GET -> throw new IllegalArgumentException("a get writes nothing");
+            case GET -> throw new IllegalArgumentException("GET is not a write operation");
         };
     }
 

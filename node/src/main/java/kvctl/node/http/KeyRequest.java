@@ -111,7 +111,7 @@ record KeyRequest(
             path = decoder.path();
             addParameter(decoder, parameters, PARAMETERS);
         } catch (IllegalArgumentException e) {
-            throw HttpException.badRequest("The address can't be decoded: " + e.getMessage());
+            throw HttpException.badRequest("The URL can't be decoded: " + e.getMessage());
         }
         boolean isKeyInPath = path.startsWith(KEY_PATH_PREFIX);
         Operation operation =
@@ -153,7 +153,7 @@ record KeyRequest(
             addParameter(
                     new QueryStringDecoder(request.uri(), ISO_8859_1, true, MAX_PARAMETERS, true), parameters, allowed);
         } catch (IllegalArgumentException e) {
-            throw HttpException.badRequest("The address can't be decoded: " + e.getMessage());
+            throw HttpException.badRequest("The URL can't be decoded: " + e.getMessage());
         }
         if (allowed.contains("request-id")) {
             addRequestIdFromHeaders(request, parameters);
@@ -201,7 +201,7 @@ record KeyRequest(
         String value = parameters.get("value");
         if (value != null && !operation.hasValue()) {
             throw HttpException.badRequest(
-                    "A request that reads or deletes can't have a value, nor one that counts or sets an end: nothing was done.");
+                    "A get, delete, incr, expire or persist request can't have a value: nothing was done.");
         }
         String route = parameters.get("route");
         if (route != null && !route.equals("proxy") && !route.equals("redirect")) {
@@ -334,7 +334,8 @@ record KeyRequest(
     private KeyRequest validateNumericParameters() throws HttpException {
         if (parameters.containsKey("ttl") && operation != Operation.SET && operation != Operation.EXPIRE
                 || parameters.containsKey("by") && operation != Operation.INCR) {
-            throw HttpException.badRequest("ttl belongs to /set, PUT and /expire, and by to /incr: nothing was done.");
+            throw HttpException.badRequest(
+                    "ttl is only valid for /set, PUT and /expire, and by only for /incr: nothing was done.");
         } else if (parameters.containsKey("ttl") && ttlMs() < 1) {
             throw HttpException.badRequest("ttl must be a time such as 500ms, 30s or 2h, not " + parameters.get("ttl"));
         } else if (incrementAmount() == null) {
@@ -353,11 +354,11 @@ record KeyRequest(
         String text = hasFormContentType ? new String(body, ISO_8859_1) : "";
         boolean hasFormFields = hasFormContentType && (key == null || !operation.hasValue() || looksLikeForm(text));
         if (value != null && body.length > 0 && !hasFormFields) {
-            throw HttpException.badRequest("There is a value in the address and another one in the body.");
+            throw HttpException.badRequest("There is a value in the URL and another one in the body.");
         }
         KeyRequest merged = hasFormFields ? withFormFields(text) : this;
         if (merged.key == null || merged.key.length == 0) {
-            throw HttpException.badRequest("The key is missing: put it into the address or the form.");
+            throw HttpException.badRequest("The key is missing: put it in the URL or the form.");
         }
         if (operation == Operation.EXPIRE && merged.ttlMs() == 0) {
             throw HttpException.badRequest("The ttl is missing. Try /expire?key=city&ttl=30s");

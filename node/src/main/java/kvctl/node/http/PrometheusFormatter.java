@@ -101,15 +101,17 @@ final class PrometheusFormatter {
             writeSample("kvctl_requests_total", "kind", each.kind(), "outcome", each.outcome())
                     .writeValue(each.count());
         }
-        writeFamilyHeader("kvctl_request_seconds", "histogram", "From a request's arrival to its answer.");
+        writeFamilyHeader("kvctl_request_seconds", "histogram", "Time from a request's arrival to its response.");
         writeHistogram("kvctl_request_seconds", metrics.readLatency(), "kind", "read");
         writeHistogram("kvctl_request_seconds", metrics.writeLatency(), "kind", "write");
         writeFamilyHeader(
-                "kvctl_commit_seconds", "histogram", "Durable commits; each is one flush of the disk for all groups.");
+                "kvctl_commit_seconds",
+                "histogram",
+                "Duration of durable commits; each is one disk sync for all groups.");
         writeHistogram("kvctl_commit_seconds", metrics.commitLatency());
-        writeFamilyHeader("kvctl_waiting_requests", GAUGE, "Requests waiting for the node's loop.");
+        writeFamilyHeader("kvctl_waiting_requests", GAUGE, "Requests queued for the node's main loop.");
         writeSample("kvctl_waiting_requests").writeValue(snapshot.queuedRequests());
-        writeFamilyHeader("kvctl_unread_answer_bytes", GAUGE, "Answers waiting until clients read them.");
+        writeFamilyHeader("kvctl_unread_answer_bytes", GAUGE, "Bytes of responses that clients have not read yet.");
         writeSample("kvctl_unread_answer_bytes").writeValue(snapshot.unreadResponseBytes());
         writeFamilyHeader("kvctl_connections", GAUGE, "Open connections.");
         snapshot.connections()
@@ -129,10 +131,10 @@ final class PrometheusFormatter {
                         "cluster_id",
                         snapshot.peerInfo().map().clusterId())
                 .writeValue(1);
-        writeMetric("kvctl_uptime_seconds", GAUGE, "Since the process started.", status.uptimeMs() / 1000);
-        writeMetric("kvctl_resident_bytes", GAUGE, "Memory of the process.", status.rssBytes());
+        writeMetric("kvctl_uptime_seconds", GAUGE, "Time since the process started.", status.uptimeMs() / 1000);
+        writeMetric("kvctl_resident_bytes", GAUGE, "Resident memory of the process.", status.rssBytes());
         writeMetric("kvctl_heap_bytes", GAUGE, "Java heap in use.", snapshot.heapBytes());
-        writeMetric("kvctl_data_bytes", GAUGE, "Files of the data directory.", status.dataBytes());
+        writeMetric("kvctl_data_bytes", GAUGE, "Size of the data directory.", status.dataBytes());
         writeMetric(
                 "kvctl_store_bytes",
                 GAUGE,
@@ -146,23 +148,23 @@ final class PrometheusFormatter {
         writeMetric(
                 "kvctl_store_full",
                 GAUGE,
-                "1 while the node has no room for writes.",
+                "1 while the node has too little free space for writes.",
                 status.store().isFull() ? 1 : 0);
         writeMetric(
                 "kvctl_faults",
                 GAUGE,
-                "Active faults that were made on purpose.",
+                "Active injected faults.",
                 status.faults().size());
         NodeMetrics metrics = snapshot.metrics();
         writeMetric(
                 "kvctl_leader_changes_total",
                 COUNTER,
-                "How often a group on this node got or lost a leader.",
+                "Times that a group on this node gained or lost a leader.",
                 metrics.count(NodeMetrics.Event.LEADER_CHANGED));
         writeMetric(
                 "kvctl_log_cuts_total",
                 COUNTER,
-                "How often a log was cut after a snapshot.",
+                "Log compactions after a snapshot.",
                 metrics.count(NodeMetrics.Event.LOG_COMPACTED));
         writeMetric(
                 "kvctl_snapshots_received_total",
@@ -183,26 +185,27 @@ final class PrometheusFormatter {
         Tls.Ends certificateExpiry = snapshot.host().certificateExpiry();
         if (certificateExpiry != null) {
             String name = "kvctl_certificate_end_timestamp_seconds";
-            writeFamilyHeader(name, GAUGE, "When the certificates end that the node runs with.");
+            writeFamilyHeader(name, GAUGE, "Expiry time of the certificates that the node uses.");
             writeSample(name, "certificate", "node").writeValue(certificateExpiry.certificateMs() / 1000);
             writeSample(name, "certificate", "authority").writeValue(certificateExpiry.authorityMs() / 1000);
         }
         HostMetrics.ResourceUsage usage = snapshot.host().usage();
         if (usage.cpuTimeMs() > 0) {
+            writeSecondsMetric("process_cpu_seconds_total", COUNTER, "User and system CPU time.", usage.cpuTimeMs());
             writeSecondsMetric(
-                    "process_cpu_seconds_total", COUNTER, "Processor time, of user and system.", usage.cpuTimeMs());
-            writeSecondsMetric("kvctl_gc_seconds_total", COUNTER, "Time of garbage collections.", usage.gcTimeMs());
+                    "kvctl_gc_seconds_total", COUNTER, "Time spent in garbage collection.", usage.gcTimeMs());
         }
         if (usage.maxOpenFiles() > 0) {
             writeMetric("process_open_fds", GAUGE, "Open files and sockets.", usage.openFiles());
             writeMetric("process_max_fds", GAUGE, "Limit of open files and sockets.", usage.maxOpenFiles());
         }
-        writeFamilyHeader("kvctl_pause_seconds", "histogram", "Pauses of the node's loop that were longer than 0.2 s.");
+        writeFamilyHeader(
+                "kvctl_pause_seconds", "histogram", "Pauses of the node's main loop that were longer than 0.2 s.");
         writeHistogram("kvctl_pause_seconds", snapshot.metrics().loopStalls());
         writeMetric(
                 "kvctl_last_backup_timestamp_seconds",
                 GAUGE,
-                "When the last backup was complete; 0 if the node knows of none.",
+                "Completion time of the last backup; 0 if the node knows of none.",
                 snapshot.host().lastBackupMs() / 1000);
     }
 
@@ -210,7 +213,8 @@ final class PrometheusFormatter {
         writeFamilyHeader(
                 "kvctl_group_can_lose",
                 GAUGE,
-                "Nodes that the group can still lose, as seen from here; below 0, so many must come back.");
+                "Node failures that the group can still tolerate, as seen from this node; if negative,"
+                        + " that many nodes must return.");
         List<ShardMap.Group> groups = snapshot.peerInfo().map().groups().stream()
                 .filter(group -> group.nodeIds().contains(snapshot.status().nodeId()))
                 .toList();
@@ -218,17 +222,17 @@ final class PrometheusFormatter {
             QuorumHealth quorum = QuorumHealth.of(group, snapshot.replicasByNodeId(group.groupId()), List.of());
             writeSample("kvctl_group_can_lose", "group", group.name()).writeValue(quorum.tolerableFailures());
         }
-        writeFamilyHeader("kvctl_group_nodes", GAUGE, "Nodes that the group has when none is missing.");
+        writeFamilyHeader("kvctl_group_nodes", GAUGE, "Configured number of nodes in the group.");
         groups.forEach(group -> writeSample("kvctl_group_nodes", "group", group.name())
                 .writeValue(group.nodeIds().size()));
         List<Vitals.Link> links = snapshot.peerInfo().links();
-        writeFamilyHeader("kvctl_peer_connected", GAUGE, "1 while this node has a connection to the other one.");
+        writeFamilyHeader("kvctl_peer_connected", GAUGE, "1 while this node is connected to the peer.");
         links.forEach(
                 link -> writeSample("kvctl_peer_connected", "peer", link.peer()).writeValue(link.isUp() ? 1 : 0));
         writeFamilyHeader(
                 "kvctl_peer_refused",
                 GAUGE,
-                "1 while the other node answers, but one refuses the other's certificate, token or identity.");
+                "1 while the peer responds, but one side rejects the other's certificate, token or" + " identity.");
         links.forEach(link -> writeSample("kvctl_peer_refused", "peer", link.peer())
                 .writeValue(link.refusal().isEmpty() ? 0 : 1));
     }
@@ -264,15 +268,32 @@ final class PrometheusFormatter {
                 r -> r.leaderId() == 0 ? 0 : 1);
         writePerReplica(status, "kvctl_raft_term", GAUGE, "Current term.", NodeStatus.Replica::term);
         writePerReplica(
-                status, "kvctl_raft_commit_index", GAUGE, "Last committed entry.", NodeStatus.Replica::commitIndex);
+                status,
+                "kvctl_raft_commit_index",
+                GAUGE,
+                "Index of the last committed entry.",
+                NodeStatus.Replica::commitIndex);
         writePerReplica(
-                status, "kvctl_raft_applied_index", GAUGE, "Last applied entry.", NodeStatus.Replica::lastApplied);
+                status,
+                "kvctl_raft_applied_index",
+                GAUGE,
+                "Index of the last applied entry.",
+                NodeStatus.Replica::lastApplied);
         writePerReplica(
-                status, "kvctl_raft_last_index", GAUGE, "Last entry of the log.", NodeStatus.Replica::lastLogIndex);
+                status,
+                "kvctl_raft_last_index",
+                GAUGE,
+                "Index of the last log entry.",
+                NodeStatus.Replica::lastLogIndex);
         writePerReplica(
-                status, "kvctl_raft_log_bytes", GAUGE, "Log since the last snapshot.", NodeStatus.Replica::logBytes);
-        writePerReplica(status, "kvctl_keys", GAUGE, "Keys of the group's shards.", NodeStatus.Replica::keys);
-        writeFamilyHeader("kvctl_raft_follower_lag", GAUGE, "Entries that a follower is behind, as its leader knows.");
+                status,
+                "kvctl_raft_log_bytes",
+                GAUGE,
+                "Size of the log since the last snapshot.",
+                NodeStatus.Replica::logBytes);
+        writePerReplica(status, "kvctl_keys", GAUGE, "Number of keys in the group's shards.", NodeStatus.Replica::keys);
+        writeFamilyHeader(
+                "kvctl_raft_follower_lag", GAUGE, "Entries by which a follower lags, according to its leader.");
         for (NodeStatus.Replica replica : status.replicas()) {
             for (NodeStatus.Peer peer : replica.peers()) {
                 writeSample(

@@ -95,7 +95,7 @@ record TxnRequest(Txn txn, RequestId id) {
             throw invalidTxn("The body is not JSON: "
                     + e.getOriginalMessage().lines().findFirst().orElse(""));
         } catch (IOException e) {
-            throw invalidTxn("The body is not text in UTF-8");
+            throw invalidTxn("The body is not UTF-8 text");
         }
         long fingerprint = Hashing.xxh3_64().hashBytesToLong(body);
         return new TxnRequest(
@@ -113,7 +113,7 @@ record TxnRequest(Txn txn, RequestId id) {
                 default -> throw invalidTxn("A transaction has no field '" + name + "'");
             }
         }
-        expect(in.nextToken() == null, "The body goes on after the transaction");
+        expect(in.nextToken() == null, "The body has extra content after the transaction");
         return new Txn(conditions, writes);
     }
 
@@ -130,10 +130,10 @@ record TxnRequest(Txn txn, RequestId id) {
                 JsonToken token = in.nextToken();
                 expect(
                         token.isScalarValue() && token != JsonToken.VALUE_NULL,
-                        "The " + name + " of " + fields.location + " is not a text or a number");
+                        "The " + name + " of " + fields.location + " is not a string or a number");
                 expect(
                         fields.remaining.put(name, in.getText()) == null,
-                        fields.location + " has its " + name + " twice");
+                        fields.location + " has the field " + name + " twice");
             }
             steps.add(parser.parse(fields));
             expect(

@@ -114,7 +114,7 @@ final class ChunkCodec {
                 case COUNTERS -> visitor.visitCounters(in);
                 case TIME -> visitor.visitTime(in.varint(), readEvents(in));
                 case UPGRADED -> visitor.visitVersionFloor(in.varint());
-                default -> throw new ProtocolException("unknown kind of row " + kind);
+                default -> throw new ProtocolException("unknown chunk record type " + kind);
             }
         }
     }

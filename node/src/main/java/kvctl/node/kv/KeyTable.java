@@ -254,7 +254,7 @@ final class KeyTable {
             byte[] row = readStoredRow(key);
             Invariant.check(
                     KvRowCodec.expiryMs(row) == expiryOfIndexKey(indexKey),
-                    "an end belongs to its key",
+                    "the expiry index matches the key's row",
                     shard.id,
                     expiryOfIndexKey(indexKey));
             deleteExpired(shard, key, row);

@@ -111,7 +111,7 @@ final class KvRowCodec {
     byte[] verify(byte[] key, byte[] row) {
         if (!checksum.isValid(key, row)) {
             throw new IllegalStateException(
-                    "a stored row is damaged, its key is " + HexFormat.of().formatHex(key));
+                    "a stored row is corrupt, its key is " + HexFormat.of().formatHex(key));
         }
         return row;
     }

@@ -148,10 +148,13 @@ final class MigrationApplier {
                 }
             });
         } catch (ProtocolException e) {
-            throw new IllegalStateException("an entry holds no chunk of this version: " + e.getMessage(), e);
+            throw new IllegalStateException("cannot decode the shard chunk in a log entry: " + e.getMessage(), e);
         }
         Invariant.check(
-                hasCounters[0] == chunk.isLast(), "the last chunk brings the counts", shard.id, chunk.configNumber());
+                hasCounters[0] == chunk.isLast(),
+                "only the last chunk has the counters",
+                shard.id,
+                chunk.configNumber());
     }
 
     private static void putOrDelete(GroupTables.Table table, byte[] key, byte[] row) {

@@ -105,7 +105,7 @@ final class MigrationChangeLog {
         try {
             return rows.openReader(indexKey, row).varint();
         } catch (ProtocolException e) {
-            throw new IllegalStateException("the row of what was touched has another form: " + e.getMessage(), e);
+            throw new IllegalStateException("cannot decode a change log index row: " + e.getMessage(), e);
         }
     }
 
@@ -116,7 +116,7 @@ final class MigrationChangeLog {
             in.end();
             return change;
         } catch (ProtocolException e) {
-            throw new IllegalStateException("the row of a change has another form: " + e.getMessage(), e);
+            throw new IllegalStateException("cannot decode a change log row: " + e.getMessage(), e);
         }
     }
 }

@@ -66,7 +66,7 @@ record MigrationCursor(Phase phase, long changeNumber, long copiedBytes, byte[] 
         Phase phase = phases[in.varint(phases.length - 1)];
         MigrationCursor cursor = new MigrationCursor(phase, in.varint(), in.varint(), in.raw(in.remaining()));
         if (cursor.changeNumber < 0 || cursor.copiedBytes < 0) {
-            throw new ProtocolException("a cursor is out of its range");
+            throw new ProtocolException("a migration cursor field is out of range");
         }
         return cursor;
     }

@@ -116,7 +116,8 @@ public final class RecentEvents {
         Response readPage(Request.Watch watch, long version, int groupId, long index) {
             if (version < completeAfter || version > lastVersion) {
                 String problem = version > lastVersion
-                        ? "has only come to version %d, so version %d is of another cluster, or of this one before a restore"
+                        ? ("is only at version %d, so version %d is from another cluster, or from before a"
+                                        + " restore")
                                 .formatted(lastVersion, version)
                         : "was restored, or no longer keeps the events after version %d, only those after %d"
                                 .formatted(version, completeAfter);

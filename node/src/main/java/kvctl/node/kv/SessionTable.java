@@ -210,7 +210,7 @@ final class SessionTable {
         try {
             return rows.openReader(key, row).varint();
         } catch (ProtocolException e) {
-            throw new IllegalStateException("the row of a name has another form: " + e.getMessage(), e);
+            throw new IllegalStateException("cannot decode an idempotency key row: " + e.getMessage(), e);
         }
     }
 
@@ -218,7 +218,7 @@ final class SessionTable {
         try {
             return Session.read(id, rows.openReader(key, row));
         } catch (ProtocolException e) {
-            throw new IllegalStateException("the row of a session has another form: " + e.getMessage(), e);
+            throw new IllegalStateException("cannot decode a session row: " + e.getMessage(), e);
         }
     }
 }

@@ -236,7 +236,7 @@ final class Shard {
         Shard shard = new Shard((key[0] & 0xff) << 8 | key[1] & 0xff);
         int format = in.u8();
         if (format < FORMAT || format > FORMAT_UPGRADED) {
-            throw new ProtocolException("it was written by another version");
+            throw new ProtocolException("it was written by an incompatible release");
         }
         shard.status = STATUSES[in.varint(STATUSES.length - 1)];
         shard.configNumber = in.varint();

@@ -44,7 +44,7 @@ final class ShardTable {
                 shards.put(shard.id, shard);
                 updateIndexes(shard);
             } catch (ProtocolException e) {
-                throw new IllegalStateException("the row of a shard has another form: " + e.getMessage(), e);
+                throw new IllegalStateException("cannot decode a shard row: " + e.getMessage(), e);
             }
             return true;
         });

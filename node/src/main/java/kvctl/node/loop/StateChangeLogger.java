@@ -92,7 +92,7 @@ final class StateChangeLogger {
                 current.firstLogIndex(),
                 current.lastLogIndex(),
                 current.lastApplied(),
-                current.recovering() ? ", copies its data again before it votes" : "");
+                current.recovering() ? ", must recover its data before it votes" : "");
     }
 
     private boolean logReplicaChanges(String group, RaftStatus before, RaftStatus current) {
@@ -101,8 +101,8 @@ final class StateChangeLogger {
         }
         if (current.divergentLeaderId() != 0 && before.divergentLeaderId() == 0) {
             LOG.warn(
-                    "{}: the leader {} has other entries than those committed here, so this node does not follow it: "
-                            + "one of the two was restored from an older disk",
+                    "{}: the log of leader {} conflicts with entries committed here, so this node does"
+                            + " not follow it: one of the two was restored from an older disk",
                     group,
                     core.nodeName(current.divergentLeaderId()));
         }

@@ -107,7 +107,7 @@ final class EmbeddedTransport implements Transport {
         } catch (RuntimeException | Error e) {
             if (!stopped) {
                 stopped = true;
-                LOG.error("the client inside the node broke", e);
+                LOG.error("the node's embedded client failed", e);
                 failureHandler.accept(e);
             }
         }

@@ -330,7 +330,7 @@ public final class Gateway {
                 return false;
             }
         };
-        Response busy = new Response.Refused(Response.Code.BUSY, "The loop has not answered.", 0);
+        Response busy = new Response.Refused(Response.Code.BUSY, "The node's main loop did not respond.", 0);
         long deadlineMs = RealClock.nowMs() + REQUEST_TIMEOUT_MS;
         if (!server.inbox()
                 .offer(new PendingRequest(sink, 0, request, deadlineMs, InboundConnection.REQUEST_OVERHEAD_BYTES))) {

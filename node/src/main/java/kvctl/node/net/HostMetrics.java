@@ -135,7 +135,7 @@ public final class HostMetrics {
         permissionCheckTask = permissionCheckTask.isDone()
                 ? CompletableFuture.supplyAsync(this::findPermissionProblems, blockingExecutor)
                 : permissionCheckTask;
-        Response busy = new Response.Refused(Response.Code.BUSY, "The node waits for its disk or a name server.", 0);
+        Response busy = new Response.Refused(Response.Code.BUSY, "The node is blocked on disk I/O or a DNS lookup.", 0);
         return permissionCheckTask
                 .thenCombine(readResourceUsage(), this::createVitalsResponse)
                 .exceptionally(failure -> busy)
@@ -174,7 +174,7 @@ public final class HostMetrics {
         try {
             AtomicFile.replace(backupTimeFile, lastBackupMs + "\n");
         } catch (IOException e) {
-            LOG.warn("the time of the backup can't be kept in {}: {}", backupTimeFile, FileError.reason(e));
+            LOG.warn("can't store the backup time in {}: {}", backupTimeFile, FileError.reason(e));
         }
     }
 }

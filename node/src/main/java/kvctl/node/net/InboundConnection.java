@@ -99,7 +99,8 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
             server.onPeerMessage(hello.nodeId());
             server.inbox().offer(PeerCodec.readAll(peer.body(), hello.nodeId()));
         } else {
-            FrameDecoder.sendFailureAndClose(channel, "this frame is not for a connection of a " + hello.role());
+            FrameDecoder.sendFailureAndClose(
+                    channel, "this frame type is not allowed on a connection with role " + hello.role());
         }
     }
 
@@ -260,10 +261,10 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         if (plain instanceof Response.ViewPage view
                 && Response.Row.anyEnds(view.page().rows())) {
             String message =
-                    "Keys here have a time to live, which a backup by this older kvctl would lose: use the newer one.";
+                    "Some keys have a TTL, which a backup by this older kvctl would lose: use the newer" + " kvctl.";
             return new Response.Refused(Response.Code.BAD_REQUEST, message, 0);
         } else if (plain instanceof Response.Counted && ((Request.Scan) request).limit() != Request.Scan.COUNT) {
-            return new Response.Refused(Response.Code.BUSY, "Many keys have ended, and are being deleted.", 0);
+            return new Response.Refused(Response.Code.BUSY, "Many keys have expired and are being deleted.", 0);
         }
         return original.withoutTtls();
     }
@@ -291,7 +292,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
             long totalBytes = server.partialFrameBytes().addAndGet(currentBytes - partialFrameBytes);
             partialFrameBytes = currentBytes;
             if (currentBytes > 0 && totalBytes > MAX_PARTIAL_FRAME_BYTES) {
-                FrameDecoder.sendFailureAndClose(channel, "clients have begun too many large frames at a time");
+                FrameDecoder.sendFailureAndClose(channel, "clients are sending too many large frames at the same time");
             }
         }
     }
@@ -309,8 +310,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
                     && decoder != null
                     && decoder.hasPartialFrame()
                     && nowMs - lastReadMs > frameTimeoutMs) {
-                FrameDecoder.sendFailureAndClose(
-                        channel, "a frame was begun and not ended for " + frameTimeoutMs + " ms");
+                FrameDecoder.sendFailureAndClose(channel, "a frame remained incomplete for " + frameTimeoutMs + " ms");
             }
         });
     }

@@ -92,7 +92,7 @@ public final class PeerCodec {
             out.u8(READ_INDEX_REPLY);
             writeNumbers(out, m.term(), m.token(), m.readIndex());
         } else {
-            throw new IllegalArgumentException("no wire form for " + message.getClass());
+            throw new IllegalArgumentException("no wire encoding for " + message.getClass());
         }
     }
 
@@ -114,7 +114,7 @@ public final class PeerCodec {
             int groupId = in.varint(Integer.MAX_VALUE);
             int kind = in.u8();
             if (kind == CONTROL_MESSAGE && groupId != 0) {
-                throw new ProtocolException("a note is of no group");
+                throw new ProtocolException("a control message must not have a group id");
             }
             ControlMessage controlMessage = kind == CONTROL_MESSAGE ? ControlMessageCodec.read(in) : null;
             Message message = kind == CONTROL_MESSAGE ? null : readMessage(kind, in);
@@ -235,7 +235,7 @@ public final class PeerCodec {
     }
 
     private static void writeNumber(BytesWriter out, long value) {
-        Invariant.check(value >= 0, "a negative number has no wire form");
+        Invariant.check(value >= 0, "a negative number cannot be encoded");
         out.varint(value);
     }
 

@@ -632,7 +632,7 @@ public final class Peers implements NodeCore.PeerTransport {
                 closeReason = problem;
                 reconnectDelayMs = REJECTED_BACKOFF_MS;
             } else {
-                closeReason = frame instanceof Frame.Failure failure ? failure.message() : "unexpected answer";
+                closeReason = frame instanceof Frame.Failure failure ? failure.message() : "unexpected response";
             }
             ctx.close();
         }

@@ -162,7 +162,7 @@ final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Tra
                     ? "refused the hello: " + refused.message()
                     : frame instanceof Frame.Failure failure
                             ? "closed the connection: " + failure.message()
-                            : "sent what is no answer";
+                            : "sent an unexpected frame";
             ctx.close();
         }
     }

@@ -247,7 +247,7 @@ public final class Server {
         }
         if (byStallMs.higherKey(maxStallMs) != null) {
             Channel slowest = byStallMs.lastEntry().getValue();
-            LOG.warn("disconnected {}, which does not read its answers", slowest.remoteAddress());
+            LOG.warn("disconnected {}, which does not read its responses", slowest.remoteAddress());
             TlsEnforcer.closeImmediately(slowest);
         }
     }
@@ -399,7 +399,7 @@ public final class Server {
         if (!isIoFailure) {
             LOG.warn(
                     "connection of {} closed: {}",
-                    hello == null ? "a stranger" : NodeIdentity.sanitizeName(hello.name()),
+                    hello == null ? "an unauthenticated client" : NodeIdentity.sanitizeName(hello.name()),
                     cause.toString());
         }
     }

@@ -58,7 +58,7 @@ final class ConnectionCommands {
             }
             case TIME -> ServerCommands.handleTime();
             case ASKING, QUIT, UNWATCH -> Reply.OK;
-            default -> throw new IllegalArgumentException("not about a connection: " + command);
+            default -> throw new IllegalArgumentException("not a connection command: " + command);
         };
     }
 

@@ -184,10 +184,11 @@ final class PubSub {
             patternCount += topic.isPattern() && !patterns.containsKey(topic) ? 1 : 0;
         }
         if (patternCount > MAX_PATTERNS) {
-            return Reply.error("ERR a node takes " + MAX_PATTERNS + " different patterns: use fewer, or another node");
+            return Reply.error(
+                    "ERR a node allows at most " + MAX_PATTERNS + " different patterns: use fewer, or another node");
         }
         return bytes > MAX_SUBSCRIPTION_BYTES
-                ? Reply.error("ERR this node has no room for more subscriptions: use a pattern, or another node")
+                ? Reply.error("ERR this node has reached its subscription limit: use a pattern, or another node")
                 : null;
     }
 
@@ -335,7 +336,7 @@ final class PubSub {
                 .toList();
         if (!affected.isEmpty()) {
             LOG.warn(
-                    "disconnected {} subscribers, which would miss messages: {}",
+                    "disconnected {} subscribers because they would miss messages: {}",
                     affected.size(),
                     KvClient.failure(failure).getMessage());
         }

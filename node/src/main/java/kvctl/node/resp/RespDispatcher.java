@@ -38,8 +38,8 @@ public final class RespDispatcher {
      * returns false as if the script had returned it.
      */
     private static final String SCRIPTS_UNSUPPORTED_ERROR =
-            "NOAUTH kvctl runs no scripts, whatever the password. Use SET with NX or"
-                    + " IFEQ and DELEX IFEQ for a lock, MULTI with INCR and EXPIRE NX for a limit, or WATCH and MULTI.";
+            "NOAUTH kvctl does not support scripts, with any password. Use SET with NX or IFEQ and DELEX IFEQ for"
+                    + " a lock, MULTI with INCR and EXPIRE NX for a rate limit, or WATCH and MULTI.";
 
     private final Gateway gateway;
     private final KeyLockQueue keyLocks;

@@ -52,7 +52,7 @@ final class ScanCommands {
 
     private static final int MAX_KEYS_RESULT_BYTES = 4 << 20;
     private static final String TOO_MANY_KEYS_ERROR =
-            "ERR there are too many keys for one answer: use SCAN, or redis-cli --scan";
+            "ERR there are too many keys for one reply: use SCAN, or redis-cli --scan";
     private static final String PATTERN_TOO_LONG_ERROR = "ERR a pattern can have at most " + Glob.MAX_BYTES + " bytes";
 
     /**

@@ -58,7 +58,7 @@ final class ServerCommands {
                 .thenApply(keys -> keys >= 0
                         ? Reply.ofInteger(keys)
                         : Reply.error("CLUSTERDOWN no replica of "
-                                + gateway.shardMap().group((int) -keys).name() + " answers"));
+                                + gateway.shardMap().group((int) -keys).name() + " responds"));
     }
 
     /**

@@ -145,7 +145,7 @@ final class ClusterInvariantChecker {
         RuleViolationException.throwUnless(
                 map.number() >= view.number && map.revision() >= view.revision,
                 ClusterRule.CONFIGURATIONS_IN_ORDER,
-                "n%d goes back from configuration %d, revision %d to %d, %d",
+                "n%d went back from configuration %d, revision %d to configuration %d, revision %d",
                 server.nodeId(),
                 view.number,
                 view.revision,
@@ -212,7 +212,7 @@ final class ClusterInvariantChecker {
             RuleViolationException.throwUnless(
                     group(owner).serves(shard),
                     ClusterRule.ONE_CHANGE_AT_A_TIME,
-                    "configuration %d begins, and shard %d is %s in its owner, group %d",
+                    "configuration %d started while shard %d is %s in its owner, group %d",
                     map.number(),
                     shard,
                     group(owner).status(shard),
@@ -230,7 +230,7 @@ final class ClusterInvariantChecker {
         RuleViolationException.throwUnless(
                 other == null || other == hash,
                 ClusterRule.EQUAL_REPLICAS,
-                "n%d has another state of group %d at index %d than a replica before it",
+                "the state of n%d for group %d at index %d differs from that of another replica",
                 server.nodeId(),
                 groupId,
                 applied);

@@ -176,7 +176,7 @@ public final class ClusterRun {
         counts.add(new SeedResult.Counter("faults", chaos.faultCount()));
         counts.addAll(
                 txnWorkload == null
-                        ? List.of(new SeedResult.Counter("reads at nodes", load.directReadCount()))
+                        ? List.of(new SeedResult.Counter("direct reads", load.directReadCount()))
                         : txnWorkload.counts());
         return counts;
     }

@@ -196,21 +196,21 @@ final class DirectReader {
             RuleViolationException.throwUnless(
                     version >= read.wanted.minVersion(),
                     ClusterRule.AS_OLD_AS_ASKED,
-                    "a client was there before: %s",
+                    "the read is older than a version that its client has already seen: %s",
                     read);
             long keyVersion = read.answer.answer() instanceof Value value ? value.version() : 0;
             for (Operation write : writes.getOrDefault(read.shardId, List.of())) {
                 RuleViolationException.throwUnless(
                         write.version() <= version || !read.mustInclude(write),
                         ClusterRule.AS_OLD_AS_ASKED,
-                        "%s lacks %s",
+                        "%s does not include %s",
                         read,
                         write);
                 if (write.key().equals(read.key) && write.version() <= version) {
                     RuleViolationException.throwUnless(
                             isConsistentWith(read, write, keyVersion),
                             ClusterRule.AS_OLD_AS_ASKED,
-                            "%s after %s",
+                            "%s is inconsistent with the earlier write %s",
                             read,
                             write);
                 }

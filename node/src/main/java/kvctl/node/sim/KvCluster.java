@@ -339,7 +339,7 @@ public final class KvCluster {
 
     /** Advances virtual time until a client's future completes, then returns its result or throws its failure. */
     public <T> T await(CompletableFuture<T> future, long limitMs) {
-        await("answer", future::isDone, limitMs);
+        await("response", future::isDone, limitMs);
         return future.join();
     }
 
@@ -415,7 +415,7 @@ public final class KvCluster {
         long endUs = simulation.nowUs() + limitMs * 1000;
         while (true) {
             CompletableFuture<Response.Reconfigured> request = submitChange(change);
-            await("answer of the controller", request::isDone, 2 * CLIENT_TIMEOUT_MS);
+            await("response from the controller", request::isDone, 2 * CLIENT_TIMEOUT_MS);
             if (!request.isCompletedExceptionally()) {
                 return request.join();
             }
@@ -423,20 +423,20 @@ public final class KvCluster {
                     .join();
             boolean canRetry = failure.code().retryable() && simulation.nowUs() < endUs;
             RuleViolationException.throwUnless(
-                    canRetry, ClusterRule.CONVERGENCE, "%s is refused: %s; %s", change, failure.getMessage(), this);
+                    canRetry, ClusterRule.CONVERGENCE, "%s was rejected: %s; %s", change, failure.getMessage(), this);
             runFor(20);
         }
     }
 
     /** Waits until all shard migrations of the latest configuration have finished. */
     public void awaitMigrations(long limitMs) {
-        await("complete configuration", () -> shardMap().moves() == 0, limitMs);
+        await("completed configuration change", () -> shardMap().moves() == 0, limitMs);
     }
 
     /** Waits until every group has its desired members. */
     public void awaitDesiredMembership(long limitMs) {
         await(
-                "members",
+                "completed membership change",
                 () -> servers.values().stream()
                         .filter(server -> server.isRunning() && server.core().controller() != null)
                         .anyMatch(server ->
@@ -465,7 +465,7 @@ public final class KvCluster {
      * assume that no key is about to expire.
      */
     void awaitQuiescence(long limitMs) {
-        await("quiet", this::isQuiescent, limitMs);
+        await("quiescence", this::isQuiescent, limitMs);
     }
 
     private boolean isQuiescent() {
@@ -528,7 +528,7 @@ public final class KvCluster {
             RuleViolationException.throwUnless(
                     nodeId == group.nodeIds().get(0) || replicaHash == hash,
                     ClusterRule.EQUAL_REPLICAS,
-                    "n%d has another state of %s at index %d",
+                    "n%d has a different state of %s at index %d",
                     nodeId,
                     group.name(),
                     applied);
@@ -559,7 +559,7 @@ public final class KvCluster {
                 RuleViolationException.throwUnless(
                         counted == found,
                         ClusterRule.KEYS_CONSERVED,
-                        "shard %d counts %d keys and has %d in %s",
+                        "shard %d reports %d keys but has %d in %s",
                         shard,
                         counted,
                         found,

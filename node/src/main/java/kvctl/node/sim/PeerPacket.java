@@ -42,7 +42,7 @@ record PeerPacket(int groupId, byte[] bytes, Object payload) implements SimNetwo
             return messages.get(0);
         } catch (ProtocolException e) {
             throw new RuleViolationException(
-                    ClusterRule.NODE_INVARIANT, "a node does not understand another one: " + payload, e);
+                    ClusterRule.NODE_INVARIANT, "a node cannot decode a message from another node: " + payload, e);
         }
     }
 
@@ -66,7 +66,7 @@ record PeerPacket(int groupId, byte[] bytes, Object payload) implements SimNetwo
         RuleViolationException.throwUnless(
                 !isValidFrame(frame),
                 ClusterRule.NODE_INVARIANT,
-                "nobody notices that bit %d of %s was flipped",
+                "flipping bit %d of %s was not detected",
                 bit,
                 payload);
     }

@@ -49,7 +49,7 @@ public record ScheduleShrinker(
             }
         }
         if (!violatesRule(options.withOnlyFaults(all), schedule, violation.rule())) {
-            throw new IllegalStateException("seed " + options.seed() + " breaks nothing when it is done again");
+            throw new IllegalStateException("seed " + options.seed() + " does not fail when it is replayed");
         }
         DeltaDebugger minimized = DeltaDebugger.minimize(
                 all,
@@ -77,14 +77,16 @@ public record ScheduleShrinker(
     /** Returns a readable report with the remaining faults, the violated rule and the command that replays the run. */
     public String report() {
         StringBuilder text = new StringBuilder();
-        text.append("shortest schedule of seed ").append(outcome.seed()).append(" that was found: ");
+        text.append("shortest fault schedule found for seed ")
+                .append(outcome.seed())
+                .append(": ");
         text.append(faults.size())
                 .append(" of ")
                 .append(originalFaultCount)
                 .append(" faults, after ")
                 .append(runs)
                 .append(" runs");
-        text.append(isMinimal ? "; none of them can be left out" : "; not searched to the end");
+        text.append(isMinimal ? "; none of them can be left out" : "; the search stopped early");
         faults.forEach(row -> text.append("\n  ").append(row));
         return text.append("\n  breaks   ")
                 .append(outcome.violation().getMessage().lines().findFirst().orElse(""))

@@ -157,7 +157,11 @@ final class SimTxnWorkload {
                         boolean isLate = disruptions == disruptionCount()
                                 && read.answer().value() != null
                                 && read.answer().version() == commit.answer().version();
-                        failAsyncUnless(!isLate, "without any fault, %s is followed by %s", commit, read);
+                        failAsyncUnless(
+                                !isLate,
+                                "a key expired late although there was no fault: %s is followed by %s",
+                                commit,
+                                read);
                     });
         });
     }
@@ -197,7 +201,7 @@ final class SimTxnWorkload {
             boolean hasTtl = read != null && read.answer().number() > 0;
             failAsyncUnless(
                     !hasTtl || version > shardVersion || version == liveVersion,
-                    "%s, which a replica had ended before",
+                    "%s returned a key that had already expired on a replica",
                     read);
         });
     }
@@ -237,13 +241,17 @@ final class SimTxnWorkload {
             int shard = Shards.forKey(SimWorkload.bytes(key), swarm.shards());
             long leftMs = cluster.mostAdvancedReplica(shard).clocks().remainingTtlMs(shard, SimWorkload.bytes(key));
             RuleViolationException.throwUnless(
-                    leftMs > Limits.MAX_TTL_MS, ClusterRule.GONE_AT_ITS_END, "%s never ends: %d ms left", key, leftMs);
+                    leftMs > Limits.MAX_TTL_MS,
+                    ClusterRule.GONE_AT_ITS_END,
+                    "%s never expires: %d ms left",
+                    key,
+                    leftMs);
         }
         List<CompletableFuture<TxnOperation>> reads = keys.stream()
                 .map(key -> getAndCheckExpiry(clients.get(0), ++lastProcessId, key))
                 .toList();
         cluster.await(
-                "last reads",
+                "response to the final reads",
                 () -> reads.stream().allMatch(read -> read.isDone() && !read.isCompletedExceptionally()),
                 limitMs);
         watchers.forEach(watcher -> watcher.drainAndClose(limitMs));
@@ -261,7 +269,7 @@ final class SimTxnWorkload {
         counts.add(new SeedResult.Counter("unmet", countWithOutcome(all, TxnOperation.Outcome.UNMET)));
         counts.add(new SeedResult.Counter("unknown", countWithOutcome(all, TxnOperation.Outcome.UNKNOWN)));
         counts.add(new SeedResult.Counter("gets", countWithOutcome(all, TxnOperation.Outcome.READ)));
-        counts.add(new SeedResult.Counter("gets at an end", expiryReads));
+        counts.add(new SeedResult.Counter("gets at expiry", expiryReads));
         counts.addAll(WatchRecorder.counts(watchers));
         return counts;
     }

@@ -113,7 +113,7 @@ public final class SimWorkload {
             put("f" + i, ("f" + i + ".").repeat(1 + valueBytes / 3).substring(0, valueBytes))
                     .whenComplete((result, thrown) -> remaining[0]--);
         }
-        cluster.await("filled store", () -> remaining[0] == 0, 30_000);
+        cluster.await("completion of the initial writes", () -> remaining[0] == 0, 30_000);
         return this;
     }
 
@@ -266,13 +266,21 @@ public final class SimWorkload {
         recorder.history().operations().forEach(operation -> keys.add(operation.key()));
         TreeMap<String, CompletableFuture<Result>> reads = new TreeMap<>();
         keys.forEach(key -> reads.put(key, get(key)));
-        cluster.await("last reads", () -> reads.values().stream().allMatch(CompletableFuture::isDone), 10_000);
+        cluster.await(
+                "response to the final reads",
+                () -> reads.values().stream().allMatch(CompletableFuture::isDone),
+                10_000);
         reads.forEach((key, read) -> {
             String error = read.handle((result, thrown) ->
                             thrown == null ? "" : KvClient.failure(thrown).getMessage())
                     .join();
             RuleViolationException.throwUnless(
-                    error.isEmpty(), ClusterRule.CONVERGENCE, "the last read of %s fails: %s %s", key, error, cluster);
+                    error.isEmpty(),
+                    ClusterRule.CONVERGENCE,
+                    "the final read of %s failed: %s %s",
+                    key,
+                    error,
+                    cluster);
         });
         History history = recorder.history();
         if (directReads != null) {
@@ -309,7 +317,7 @@ public final class SimWorkload {
                 case UNKNOWN -> found <= 1;
             };
             RuleViolationException.throwUnless(
-                    valid, ClusterRule.ACKNOWLEDGED_ONCE, "%s is %d times in %s: %s", append, found, key, value);
+                    valid, ClusterRule.ACKNOWLEDGED_ONCE, "%s occurs %d times in %s: %s", append, found, key, value);
         }
         Map<String, Operation.Outcome> outcomes = new HashMap<>();
         appends.forEach(append -> outcomes.put(append.argument(), append.outcome()));

@@ -88,7 +88,7 @@ final class TxnResultChecker {
                     RuleViolationException.throwUnless(
                             before == null || heldUntilNs(before) <= op.endNs(),
                             ClusterRule.ONE_HOLDER,
-                            "%s while this still holds it: %s",
+                            "%s acquired a lock that is still held by %s",
                             op,
                             before);
                 });
@@ -142,7 +142,7 @@ final class TxnResultChecker {
         RuleViolationException.throwUnless(
                 delivered,
                 ClusterRule.WATCH_TELLS_ALL,
-                "%s is told %s for %s",
+                "%s received %s for %s",
                 watcher,
                 TraceFormatter.format(events),
                 op);
@@ -168,13 +168,13 @@ final class TxnResultChecker {
             List<KeyEvent> allKeysEvents = allKeysWatcher.eventsAt(shard, version);
             String problem = null;
             if (events.isEmpty() ? watcher == allKeysWatcher : !hasMatchingCause(watcher, shard, events)) {
-                problem = "which no transaction or end explains";
+                problem = "which no transaction or expiry explains";
             } else if (allKeysEvents != null
                     && !formatWatchedChanges(watcher, allKeysEvents).equals(formatWatchedChanges(watcher, events))) {
-                problem = "but the watch of all keys " + TraceFormatter.format(allKeysEvents);
+                problem = "but the watch of all keys received " + TraceFormatter.format(allKeysEvents);
             }
             if (problem != null) {
-                String format = "%s is told %s for version %d of shard %d, %s";
+                String format = "%s received %s for version %d of shard %d, %s";
                 throw new RuleViolationException(
                         ClusterRule.WATCH_TELLS_ALL,
                         format.formatted(watcher, TraceFormatter.format(events), version, shard, problem));
@@ -261,7 +261,7 @@ final class TxnResultChecker {
                                         || notBeforeNs == null
                                         || notBeforeNs <= batch.atNs(),
                                 ClusterRule.NO_EARLY_END,
-                                "%s has ended by %d ns, under version %d, but should live until %d ns",
+                                "%s had expired by %d ns, at version %d, but should have lived until %d" + " ns",
                                 key,
                                 batch.atNs(),
                                 version,

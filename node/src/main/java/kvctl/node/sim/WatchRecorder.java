@@ -109,7 +109,7 @@ final class WatchRecorder {
         RuleViolationException.throwUnless(
                 shardEvents.ceilingKey(first.version()) == null,
                 ClusterRule.WATCH_TELLS_ALL,
-                "%s is told version %d of shard %d twice, or after a later one",
+                "%s received version %d of shard %d twice or out of order",
                 this,
                 first.version(),
                 shardOf(first.key()));
@@ -153,7 +153,7 @@ final class WatchRecorder {
         RuleViolationException.throwUnless(
                 legitimate,
                 ClusterRule.WATCH_TELLS_ALL,
-                "%s ends with %s: %s",
+                "%s failed with %s: %s",
                 this,
                 failure.code(),
                 failure.getMessage());
@@ -176,9 +176,9 @@ final class WatchRecorder {
      * Waits until the watch has delivered all events, then closes it. The cluster's data must no longer be changing.
      */
     void drainAndClose(long limitMs) {
-        cluster.await("last events for " + this, this::isCaughtUp, limitMs);
+        cluster.await("delivery of the last events to " + this, this::isCaughtUp, limitMs);
         cluster.runFor(1); // The last events are still being delivered and may make this client pause.
-        cluster.await("end of the rest of " + this, this::isCaughtUp, limitMs);
+        cluster.await("resumption of " + this, this::isCaughtUp, limitMs);
         finished = true;
         closeRanges();
         watch.close();

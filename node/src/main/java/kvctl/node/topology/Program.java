@@ -64,13 +64,12 @@ public record Program(String command, String folder, Protocol speaks, int startM
         if (hasPort()) {
             return hasPlaceholder("port")
                     ? null
-                    : "A program that speaks " + speaks.word()
-                            + " needs {port} in its command, to know where to listen.";
+                    : "A program that uses " + speaks.word() + " needs {port} in its command, to know where to listen.";
         }
         return hasPlaceholder("port") || hasPlaceholder("peers")
                 ? String.format(
                         Locale.ROOT,
-                        "%s needs a program with a port of its own: add '%sresp' or '%shttp'.",
+                        "%s needs a program that listens on a port: add '%sresp' or '%shttp'.",
                         hasPlaceholder("port") ? "{port}" : "{peers}",
                         setting,
                         setting)

@@ -421,7 +421,7 @@ public record Topology(
         List<Node> all = new ArrayList<>(nodes);
         check(
                 id == all.size() + 1,
-                "Node '" + name + "' has the id " + id + ", and " + all.size() + " are known here.");
+                "Node '" + name + "' has the id " + id + ", but " + all.size() + " nodes are known here.");
         all.replaceAll(node -> node.releaseName(name));
         all.add(new Node(id, name, host, port, nodes.get(0).settings(), true, false));
         return new Topology(cluster, shards, all, controller, groups, service);
@@ -488,7 +488,7 @@ public record Topology(
             if (size % 2 == 0 && program() == null) {
                 warnings.add("Group '" + group.name() + "' has " + size
                         + " replicas. It survives no more failures than with " + (size - 1)
-                        + ", but each write needs one more answer.");
+                        + ", but each write needs one more acknowledgement.");
             }
         }
         if (isInMemory()) {

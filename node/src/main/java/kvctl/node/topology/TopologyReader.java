@@ -111,7 +111,7 @@ final class TopologyReader {
                     && !FIELDS_ALLOWED_WITH_PROGRAM.contains(field.name())) {
                 reportProblem(
                         field.position(),
-                        "'" + field.name() + "' is a setting of kvctl's own store, not of a program.");
+                        "'" + field.name() + "' is a setting of the built-in store, not of a program.");
             }
         }
         List<Node> nodes = parseNodes(top, Settings.DEFAULT, true, "port");
@@ -314,7 +314,7 @@ final class TopologyReader {
                 reportProblem(
                         field.position(),
                         "the names '" + name + "' and '" + caseConflict
-                                + "' differ only in upper and lower case; some machines can't tell their folders apart.");
+                                + "' differ only in case; some file systems can't tell their directories" + " apart.");
             }
             Map<String, Field> entries = field.value() instanceof Scalar s && s.text() == null
                     ? Map.of()
@@ -407,7 +407,7 @@ final class TopologyReader {
             if (field.name().equals(Topology.CONTROLLER)) {
                 reportProblem(
                         field.position(),
-                        "'controller' is the name of the group that keeps the configurations; choose another name.");
+                        "'controller' is reserved for the shard controller's group; choose another name.");
             }
             groups.add(new Group(
                     groups.size() + 1, field.name(), parseReplicaList(field, "group '" + field.name() + "'")));
@@ -468,7 +468,7 @@ final class TopologyReader {
         if (!(field.value() instanceof Mapping mapping)) {
             reportProblem(
                     field.value().position(),
-                    "'" + name + "' must have names with settings, such as '" + name + ": { a: ... }'.");
+                    "'" + name + "' must map names to settings, such as '" + name + ": { a: ... }'.");
             return List.of();
         }
         if (mapping.fields().isEmpty() || mapping.fields().size() > maxEntries) {
@@ -573,7 +573,7 @@ final class TopologyReader {
         String source = at.line() >= 1 && at.line() <= lines.length ? lines[at.line() - 1] : "";
         // All YAML syntax and valid names are ASCII, so other characters are a likely cause.
         String confusable = Confusables.describeFirstNonAscii(stripComment(source));
-        String fullMessage = confusable == null ? message : message + " The line has " + confusable + " in it.";
+        String fullMessage = confusable == null ? message : message + " The line contains " + confusable + ".";
         problems.add(new Problem(fileName, Math.max(1, at.line()), Math.max(1, at.column()), fullMessage, source));
     }
 

@@ -33,7 +33,7 @@ final class TopologyWriter {
         try (JsonGenerator out = YAML.createGenerator(text)) {
             writeValue(out, top);
         } catch (IOException e) {
-            throw new IllegalStateException("a map of texts and numbers is always YAML", e);
+            throw new IllegalStateException("serializing a map of strings and numbers as YAML cannot fail", e);
         }
         return text.toString();
     }

@@ -106,7 +106,9 @@ class DiskWatermarksTest {
                 .isNull();
         nowMs += DiskWatermarks.REPORT_TTL_MS + 1;
         updateFreeSpace(PLENTY_FREE_BYTES);
-        assertThat(findFullNode()).as("who is silent counts as able").isNull();
+        assertThat(findFullNode())
+                .as("a node without a recent report is assumed to have space")
+                .isNull();
         updateFreeSpace(LOW_FREE_BYTES);
         assertThat(findFullNode()).isEqualTo("n1");
         assertThat(watermarks.findFullNode(map, 1, true, id -> id != deadNodeId))
@@ -121,7 +123,7 @@ class DiskWatermarksTest {
         updateFreeSpace(PLENTY_FREE_BYTES);
         deadNodeId = 3;
         assertThat(findFullNode())
-                .as("nobody is full: what can't be committed is for the leader to find out")
+                .as("no node is full, so detecting a lost quorum is left to the leader")
                 .isNull();
         watermarks.recordPeerLevel(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.NONE));
         assertThat(findFullNode()).isEqualTo("n2");

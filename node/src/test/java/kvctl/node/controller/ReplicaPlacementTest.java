@@ -42,7 +42,9 @@ class ReplicaPlacementTest {
 
         fixture.restart();
         fixture.applyChange(placeChange("g1", 1, 2, 3));
-        assertThat(assignmentOf(G1).memberOn(3)).as("it may still be a member").isEqualTo(new Member(3, 0));
+        assertThat(assignmentOf(G1).memberOn(3))
+                .as("the old replica may still be a member")
+                .isEqualTo(new Member(3, 0));
         fixture.apply(Controller.encodeReplicasPlaced(G1, firstIndex)); // A stale report for the previous change.
         assertThat(assignmentOf(G1).isComplete()).isFalse();
         fixture.apply(Controller.encodeReplicasPlaced(G1, assignmentOf(G1).requestIndex()));

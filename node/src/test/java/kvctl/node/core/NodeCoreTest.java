@@ -68,7 +68,7 @@ class NodeCoreTest {
         disk.setFreeBytes(DiskWatermarks.DISK_LOW_WATERMARK_BYTES - 1);
         advanceAndRunIteration(100);
         advanceAndRunIteration(5_000);
-        assertThat(storage.usage().bytes()).as("there may be room again soon").isGreaterThan(before + chunk.length / 2);
+        assertThat(storage.usage().bytes()).as("disk space may be freed soon").isGreaterThan(before + chunk.length / 2);
         advanceAndRunIteration(5_000);
         advanceAndRunIteration(1_000); // The rows are deleted first, and their disk space is reclaimed afterwards.
         advanceAndRunIteration(1_000);

@@ -58,7 +58,7 @@ class ReplicaClockTest {
         assertThat(clock.takeSkippedMs()).isZero();
         jumpMs[0] = -5000;
         clock.read(61_190, 0);
-        assertThat(clock.takeSkippedMs()).as("nobody knows how long it was").isEqualTo(5000);
+        assertThat(clock.takeSkippedMs()).as("the real elapsed time is unknown").isEqualTo(5000);
     }
 
     /**

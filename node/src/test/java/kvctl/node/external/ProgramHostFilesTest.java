@@ -33,7 +33,7 @@ final class ProgramHostFilesTest {
         assertThat(numbers.getMax()).isEqualTo(total);
         assertThat(numbers.getCount()).isEqualTo(MessageLog.MESSAGES_PER_BLOCK + 11);
         assertThat(new MessageLog(directory).nextSequenceNumber())
-                .as("of the next stage")
+                .as("first sequence number after a restart")
                 .isGreaterThan(total);
     }
 

@@ -26,7 +26,7 @@ final class RaftSafetyCheckerTest {
     void detectsSecondVoteInOneTerm() throws Exception {
         assertThat(reportState("n1", "follower", 3, ",'vote':null")).isNull();
         assertThat(reportState("n1", "follower", 3, ",'vote':'n2'")).isNull();
-        assertThat(reportState("n1", "follower", 3, "")).as("it does not say").isNull();
+        assertThat(reportState("n1", "follower", 3, "")).as("vote not reported").isNull();
         assertThat(reportState("n1", "follower", 3, ",'vote':'n3'"))
                 .startsWith("n1 voted for n2 in term 3, and then for n3.");
         assertThat(reportState("n1", "follower", 4, ",'vote':null")).isNull();
@@ -68,7 +68,7 @@ final class RaftSafetyCheckerTest {
     void detectsLeaderMissingCommittedEntry() throws Exception {
         reportState("n1", "leader", 2, ",'commit':2,'log':[[1,'a'],[2,'b']]");
         assertThat(reportState("n2", "leader", 1, ",'log':[[1,'a']]"))
-                .as("of an earlier term")
+                .as("leader of an earlier term")
                 .isNull();
         assertThat(reportState("n3", "leader", 3, ",'first':3,'log':[]"))
                 .as("in its snapshot")
@@ -91,7 +91,7 @@ final class RaftSafetyCheckerTest {
         String log = ",'log':[[1,'a'],[1,'b'],[1,'c'],[2,'d']]";
         reportState("n1", "follower", 1, ",'commit':0" + log);
         assertThat(reportState("n1", "leader", 2, ",'commit':1" + log))
-                .as("it heard of that as a follower")
+                .as("commit index learned as a follower")
                 .isNull();
         assertThat(reportState("n1", "leader", 2, ",'commit':3" + log))
                 .startsWith("n1, the leader of term 2, has committed entry 3, which is of term 1");

@@ -182,7 +182,7 @@ class DelayedMessageQueueTest {
         assertThat(fast.toSkewedMs(1200)).isEqualTo(6250);
         ClockSkew healed = fast.withRateAndJump(1200, 1000, 0);
         assertThat(healed.toSkewedMs(1200))
-                .as("the jump is taken back, what it ran ahead stays")
+                .as("the jump is undone, but the accumulated drift remains")
                 .isEqualTo(1250);
         assertThat(healed.toSkewedMs(1300)).isEqualTo(1350);
     }

@@ -97,7 +97,7 @@ final class PrometheusFormatterTest {
             Files.writeString(golden, formatSampleMetrics());
         }
         assertThat(formatSampleMetrics())
-                .as("-Dkvctl.write=true writes it again")
+                .as("-Dkvctl.write=true regenerates the golden file")
                 .isEqualTo(Files.readString(golden));
     }
 

@@ -145,10 +145,12 @@ class KvMachineTest {
         }
         assertThat(replica.getString("k")).isEqualTo("xy".repeat(20));
         replica.apply(append(Request.Tag.named(21, 0, 1), "k", "z"), append(Request.Tag.named(21, 0, 2), "k", "z"));
-        assertThat(replica.getString("k")).as("of a clock that is behind").isEqualTo("xy".repeat(20) + "z");
+        assertThat(replica.getString("k"))
+                .as("writes from a client whose clock is behind")
+                .isEqualTo("xy".repeat(20) + "z");
         int[] rows = new int[1];
         replica.tables().table("sessions").scan(new byte[0], 100, (key, row) -> ++rows[0] > 0);
-        assertThat(rows[0]).as("sessions, and those of them that have a name").isBetween(3, 6);
+        assertThat(rows[0]).as("session rows plus idempotency key rows").isBetween(3, 6);
     }
 
     /**
@@ -490,7 +492,9 @@ class KvMachineTest {
         replica.apply(put(tag(2, 1), "{b}", "of another shard"));
         int shard = shardOf("{a}");
         assertThat(count(shard, "", "").rows()).isEqualTo(many.length);
-        assertThat(count(shard, "", "").next()).as("it is known at once").isEmpty();
+        assertThat(count(shard, "", "").next())
+                .as("a whole shard is counted in one request")
+                .isEmpty();
         Response.Counted firstPage = count(shard, "{a}", "");
         assertThat(firstPage.rows()).isEqualTo(Limits.MAX_PAGE_ROWS);
         assertThat(firstPage.next()).isEqualTo(bytes("{a}01000"));
@@ -506,7 +510,7 @@ class KvMachineTest {
                 new Request.Put(tag(2, 2), bytes("{b}1"), new byte[Limits.TARGET_PAGE_BYTES]),
                 put(tag(2, 3), "{b}2", "x"));
         assertThat(count(shardOf("{b}"), "{b}", "").next())
-                .as("pieces have few bytes")
+                .as("each count request is limited in bytes")
                 .isEqualTo(bytes("{b}2"));
     }
 

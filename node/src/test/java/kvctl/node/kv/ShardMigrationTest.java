@@ -47,17 +47,17 @@ class ShardMigrationTest {
                 .isFalse();
         fixture.apply(put(tag(1, 1), "{a}", "x".repeat(3 << 20)));
         assertThat(fixture.machine().willTakeEffect(append(tag(1, 2), "{a}", "y"), SHARD))
-                .as("too large, with others on their way")
+                .as("concurrent appends could make the value too large")
                 .isFalse();
         fixture.apply(put(tag(2, 1), "{a}", "1"), put(tag(3, 1), "{a}", "1"));
         assertThat(fixture.machine().willTakeEffect(put, SHARD))
-                .as("its session is forgotten")
+                .as("its session has been evicted")
                 .isFalse();
         Request.Write other = put(tag(4, 1), "{a}", "1");
         assertThat(fixture.machine().willTakeEffect(other, SHARD)).isTrue();
         fixture.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
         assertThat(fixture.machine().willTakeEffect(other, SHARD))
-                .as("it may be frozen before")
+                .as("the shard may be frozen first")
                 .isFalse();
     }
 

@@ -58,7 +58,7 @@ class TxnModelTest {
             assertThat(group.lagging.machine().stateHash())
                     .isEqualTo(group.leader.machine().stateHash());
             group.leader.tables().table("ends").scan(new byte[0], (key, row) -> {
-                throw new AssertionError("an end is left without its key");
+                throw new AssertionError("an expiry index entry outlived its key");
             });
         }
     }

@@ -75,7 +75,9 @@ class InboxTest {
         assertThat(inbox.offer(request(10))).isFalse();
         drainAndListTerms(10, Long.MAX_VALUE);
         assertThat(requests).hasSize(2);
-        assertThat(inbox.offer(request(5000))).as("one big one still fits").isTrue();
+        assertThat(inbox.offer(request(5000)))
+                .as("one oversized request still fits")
+                .isTrue();
         assertThat(inbox.offer(request(1))).isFalse();
     }
 
@@ -112,7 +114,7 @@ class InboxTest {
         wakeUpTasks.remove().run();
         loop.join();
         inbox.offer(request(10));
-        assertThat(wakeUpTasks).as("nobody waits").isEmpty();
+        assertThat(wakeUpTasks).as("the loop is not waiting").isEmpty();
     }
 
     /**
@@ -172,7 +174,7 @@ class InboxTest {
         assertThat(nextEntry).containsOnly(itemsPerThread);
         assertThat(nextRequest).containsOnly(itemsPerThread);
         assertThat(largeInbox.offer(request(100_000)))
-                .as("all room is free again")
+                .as("the full capacity is available again")
                 .isTrue();
     }
 

@@ -106,6 +106,8 @@ class ShardMigratorTest {
         assertThat(written[0]).isGreaterThan(ITERATIONS - 10);
         assertThat(before).isBetween(1L, 20L);
         assertThat(migrator.scanCount()).isEqualTo(before);
-        assertThat(migrator.nextDeadlineMs()).as("it wants no turn of its own").isEqualTo(Long.MAX_VALUE);
+        assertThat(migrator.nextDeadlineMs())
+                .as("an idle migrator schedules no wake-up")
+                .isEqualTo(Long.MAX_VALUE);
     }
 }

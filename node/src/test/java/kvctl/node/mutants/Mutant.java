@@ -80,7 +80,7 @@ public record Mutant(
                 case '-' -> edit.before.add(line.substring(1).strip());
                 case '+' -> edit.after.add(line.substring(1).strip());
                 case '.' -> edits.add(new Edit(new ArrayList<>(), new ArrayList<>()));
-                default -> throw new IllegalArgumentException("neither $ nor - nor + nor ...: " + line);
+                default -> throw new IllegalArgumentException("line must start with $, -, + or ...: " + line);
             }
         }
         SimulatorKind simulator = SimulatorKind.valueOf(simulatorFields[0].toUpperCase(Locale.ROOT));
@@ -105,7 +105,7 @@ public record Mutant(
                 }
             }
             if (edit.before.isEmpty() || matches.size() != 1) {
-                throw new IllegalStateException("%s is to be planted at one place of %s, not at %d: %s"
+                throw new IllegalStateException("%s must match at one place in %s, but matches at %d: %s"
                         .formatted(this, file, matches.size(), String.join(" ", edit.before)));
             }
             List<String> matched = lines.subList(matches.get(0), matches.get(0) + edit.before.size());

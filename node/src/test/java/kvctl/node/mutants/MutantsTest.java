@@ -109,10 +109,10 @@ class MutantsTest {
         try {
             return task.get(SEED_TIMEOUT_S, TimeUnit.SECONDS);
         } catch (TimeoutException e) {
-            throw new AssertionError("seed %d of %s has no end".formatted(seed, mutant), e);
+            throw new AssertionError("seed %d of %s timed out".formatted(seed, mutant), e);
         } catch (ExecutionException e) {
             Throwable cause = SimulatorKind.unwrapCause(e.getCause());
-            throw new AssertionError("seed %d of %s ends in %s".formatted(seed, mutant, cause), cause);
+            throw new AssertionError("seed %d of %s threw %s".formatted(seed, mutant, cause), cause);
         }
     }
 

@@ -43,7 +43,7 @@ class ScheduleShrinkerTest {
             while (result == null && seed < SEEDS) {
                 result = (Map<?, ?>) shrinker.apply(++seed);
             }
-            assertThat(result).as("a seed that breaks").isNotNull();
+            assertThat(result).as("a failing seed").isNotNull();
             System.out.println(result.get("report"));
             List<?> remaining = (List<?>) result.get("left");
             assertThat(result.get("breaks")).isEqualTo(true);
@@ -60,7 +60,7 @@ class ScheduleShrinkerTest {
             ClusterRun.Options sameFaults =
                     ClusterRun.Options.of(seed, ClusterSize.RANDOM).withOnlyFaults(numbers);
             assertThat(ClusterRun.run(sameFaults, new FaultCoverage()).violation())
-                    .as("the same without the bug")
+                    .as("the same schedule without the bug")
                     .isNull();
             assertThat(new ScheduleShrinkerRunner().apply(seed))
                     .as("nothing to shorten")

@@ -309,12 +309,14 @@ class PeersTest {
             peers.flush();
             int alreadyDelivered = socket.getInputStream().available();
             assertThat(countBytesUntilClosed(socket))
-                    .as("what its system had already")
+                    .as("only the bytes that were delivered before the cut")
                     .isEqualTo(alreadyDelivered);
             await().untilAsserted(() -> assertThat(peers.queuedBytes(2)).isZero());
         }
         serverSocket.setSoTimeout(500);
-        assertThatThrownBy(serverSocket::accept).as("not dialled").isInstanceOf(SocketTimeoutException.class);
+        assertThatThrownBy(serverSocket::accept)
+                .as("no reconnect while the link is cut")
+                .isInstanceOf(SocketTimeoutException.class);
         serverSocket.setSoTimeout(0);
         sendFaultRequest(new Request.HealFaults("f1"));
         try (Socket reconnected = awaitConnection()) {

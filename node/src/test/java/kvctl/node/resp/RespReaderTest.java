@@ -50,7 +50,7 @@ final class RespReaderTest {
                 List.of("SET|a|1\r\n2", "PING", "set|a 'b|A\n\"|plain", "", "ECHO|" + "x".repeat(20_000));
         for (int chunkSize : new int[] {1, 2, 3, 7, 1000, bytes.length()}) {
             assertThat(readCommands(bytes, chunkSize))
-                    .as("pieces of %d", chunkSize)
+                    .as("chunks of %d", chunkSize)
                     .isEqualTo(expected);
         }
     }

@@ -93,7 +93,7 @@ class ClusterFaultsTest {
                     SHORT_TIMEOUT_MS);
             assertThat(campaigned[0]).isFalse();
         }
-        assertThat(recoveries).as("rounds that took something away").isGreaterThanOrEqualTo(4);
+        assertThat(recoveries).as("rounds in which the node lost data").isGreaterThanOrEqualTo(4);
         stopAndVerify(cluster, load);
     }
 
@@ -117,7 +117,7 @@ class ClusterFaultsTest {
         cluster.network().healAll();
         cluster.start(wiped);
         assertThat(cluster.runUntil(() -> cluster.leader(GROUP) != 0, 5_000))
-                .as("a leader without what was acknowledged; %s", cluster)
+                .as("a leader was elected without the acknowledged entry; %s", cluster)
                 .isFalse();
 
         cluster.start(leader);
@@ -127,7 +127,7 @@ class ClusterFaultsTest {
         assertThat(cluster.await(load.get("k"), SHORT_TIMEOUT_MS).value()).isEqualTo(SimWorkload.bytes("2"));
         cluster.awaitQuiescenceAndVerify(LONG_TIMEOUT_MS);
         assertThat(status(cluster.server(wiped)).members().voters())
-                .as("another replica has taken the place of the lost one")
+                .as("a new replica has replaced the wiped one")
                 .hasSize(3)
                 .anyMatch(member -> member.nodeId() == wiped && member.replicaId() != 0);
         cluster.crash(behind);
@@ -152,7 +152,7 @@ class ClusterFaultsTest {
                 () -> cluster.server(wiped).storage().groupIds().stream().anyMatch(groupId -> groupId == GROUP),
                 LONG_TIMEOUT_MS);
         assertThat(cluster.server(wiped).storage().replicaId(GROUP))
-                .as("its number")
+                .as("replica id")
                 .isNotZero();
         stopAndVerify(cluster, load);
     }
@@ -173,11 +173,11 @@ class ClusterFaultsTest {
         wiped.forEach(id -> cluster.server(id).crashAndWipeDisk());
         wiped.forEach(cluster::start);
         assertThat(cluster.runUntil(() -> cluster.leader(GROUP) != 0, 5_000))
-                .as("a leader while the node that has everything is away; %s", cluster)
+                .as("a leader was elected while the only node with data is down; %s", cluster)
                 .isFalse();
         cluster.start(survivor);
         assertThat(cluster.runUntil(() -> cluster.leader(GROUP) != 0, 5_000))
-                .as("a leader beside the node that has everything; %s", cluster)
+                .as("a leader was elected although only one node has data; %s", cluster)
                 .isFalse();
         assertThat(cluster.server(survivor).storage().groupIds()).contains(GROUP);
     }
@@ -488,7 +488,7 @@ class ClusterFaultsTest {
                 assertThat(value.value()).isEqualTo(SimWorkload.bytes("old"));
             }
             assertThat(second.response)
-                    .as("the first was asked %d us before the pause", waitUs)
+                    .as("the first read was sent %d us before the pause", waitUs)
                     .isInstanceOf(Response.Refused.class);
             stopAndVerify(cluster, load);
         }

@@ -45,7 +45,7 @@ class CoverageTrackerTest {
         tracker.operationFinished(Operation.PUT);
         tracker.onFaultStarted(Kind.PAUSE);
         assertThat(overlappingFaults(Operation.PUT))
-                .as("the first one is still under way")
+                .as("the first put is still in progress")
                 .contains(Kind.PAUSE);
     }
 

@@ -83,7 +83,7 @@ class DiskRollbackTest {
         assertThat(server.crashAndRollBackDisk(COMMITS_TO_ROLL_BACK)).isPositive();
         cluster.start(victim);
         assertThat(server.core().map().number())
-                .as("the map is not kept where commits are forgotten")
+                .as("the shard map is stored separately from the rolled-back commits")
                 .isEqualTo(2);
         cluster.network().healAll();
         cluster.await("replica", () -> server.core().groups().contains(GROUP), SHORT_TIMEOUT_MS);
@@ -98,7 +98,7 @@ class DiskRollbackTest {
             assertThat(after.votedFor()).isEqualTo(leader);
         }
         assertThat(cluster.runUntil(() -> cluster.leader(GROUP) != 0, SHORT_TIMEOUT_MS))
-                .as("a leader without what was acknowledged; %s", cluster)
+                .as("a leader was elected without the acknowledged entry; %s", cluster)
                 .isFalse();
 
         cluster.startAll();

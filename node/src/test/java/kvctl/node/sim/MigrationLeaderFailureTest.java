@@ -70,7 +70,7 @@ class MigrationLeaderFailureTest {
         return all.stream();
     }
 
-    @ParameterizedTest(name = "{0} leader {2} at {1}, one set of nodes for all: {3}")
+    @ParameterizedTest(name = "{0} leader {2} at {1}, groups share nodes: {3}")
     @MethodSource("all")
     void G12_migrationCompletesAfterLeaderFailsAtAnyStep(
             VictimGroup victim, MigrationStep step, FailureMode failureMode, boolean shared) {

@@ -112,7 +112,7 @@ class MigrationProgressTest {
         }
     }
 
-    @ParameterizedTest(name = "one set of nodes for all: {0}")
+    @ParameterizedTest(name = "groups share nodes: {0}")
     @ValueSource(booleans = {true, false})
     void G15_pausingMigrationAtAnyPointLeavesEachShardWithOneOwner(boolean shared) {
         KvCluster cluster = startCluster(
@@ -188,7 +188,7 @@ class MigrationProgressTest {
         }
     }
 
-    @ParameterizedTest(name = "its answers are lost, too: {0}")
+    @ParameterizedTest(name = "partitioned in both directions: {0}")
     @ValueSource(booleans = {true, false})
     void targetReachesPartitionedSourceLeaderThroughItsFollowers(boolean bothWays) {
         KvCluster cluster = startCluster(1, 7, List.of(List.of(4, 5, 6), List.of(7)));
@@ -214,7 +214,7 @@ class MigrationProgressTest {
      * The controller replica on the target node no longer follows the controller's leader, but the other replicas have
      * no reason to elect a new one.
      */
-    @ParameterizedTest(name = "it does not hear of the move: {0}")
+    @ParameterizedTest(name = "partitioned in both directions: {0}")
     @ValueSource(booleans = {true, false})
     void G12_targetReachesPartitionedControllerLeaderThroughItsFollowers(boolean bothWays) {
         KvCluster cluster = startCluster(1, 4, List.of(List.of(4), List.of(1), List.of(2), List.of(3)));
@@ -334,7 +334,9 @@ class MigrationProgressTest {
                     return outages.longestOutageMs() > 0;
                 },
                 20_000);
-        assertThat(copied[0]).as("the leader without a majority has begun").isTrue();
+        assertThat(copied[0])
+                .as("the leader without a majority has started the migration")
+                .isTrue();
         assertThat(outages.longestOutageMs()).isZero();
         cluster.network().healAll();
         cluster.startAll();
@@ -367,7 +369,9 @@ class MigrationProgressTest {
         KvException failure =
                 request.handle((response, thrown) -> KvClient.failure(thrown)).join();
         assertThat(failure.outcome()).isEqualTo(KvException.Outcome.UNKNOWN);
-        assertThat(cluster.shardMap().number()).as("the others have made it").isEqualTo(2);
+        assertThat(cluster.shardMap().number())
+                .as("the other replicas have committed the change")
+                .isEqualTo(2);
     }
 
     @Test

@@ -70,7 +70,9 @@ class ShardKvScenariosTest {
                 .filter(server -> server.nodeId() > 3)
                 .mapToLong(server -> server.disk().tableBytes())
                 .sum();
-        assertThat(bytes).as("bytes of 30,000 on three servers each").isLessThanOrEqualTo(117_000);
+        assertThat(bytes)
+                .as("stored bytes for 30,000 bytes of values with three replicas")
+                .isLessThanOrEqualTo(117_000);
         harness.stopAndVerify();
     }
 }

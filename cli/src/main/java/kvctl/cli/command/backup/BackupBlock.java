@@ -98,7 +98,7 @@ sealed interface BackupBlock {
             case 2 -> new ShardStart(in.varint(Limits.MAX_SHARDS - 1), in.varint());
             case 3, 5 -> readRows(in, kind == 5);
             case 4 -> new EndMarker();
-            default -> throw new ProtocolException("it has parts of the kind " + kind);
+            default -> throw new ProtocolException("it has blocks of type " + kind);
         };
         in.end();
         return block;
@@ -107,7 +107,7 @@ sealed interface BackupBlock {
     private static FileHeader readFileHeader(BytesReader in) throws ProtocolException {
         long format = in.varint();
         if (format != FORMAT_VERSION) {
-            throw new ProtocolException("its format is " + format);
+            throw new ProtocolException("its format version is " + format);
         }
         return new FileHeader(in.string(), in.string(), in.varint(), in.varint(Limits.MAX_SHARDS));
     }

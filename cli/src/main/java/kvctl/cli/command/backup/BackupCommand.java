@@ -40,11 +40,10 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "backup",
         header = "Save all keys with their values to a file.",
-        description =
-                "%nEach shard is saved as it was at one moment; reads and writes continue meanwhile. The file has "
-                        + "checksums, and an existing file is replaced only when the new one is complete. 'restore' "
-                        + "loads it into an empty cluster, which may have other groups, nodes or shards. A key with an end is "
-                        + "saved with the time that it has left.",
+        description = "%nEach shard is saved as a point-in-time snapshot; reads and writes continue meanwhile."
+                + " The file has checksums, and an existing file is replaced only when the new one is"
+                + " complete. 'restore' loads it into an empty cluster, which may have different groups,"
+                + " nodes or shards. Keys are saved with their remaining TTL.",
         footer = {
             "  Save all keys:",
             "    kvctl backup cities.backup",

@@ -31,7 +31,7 @@ final class BackupReader implements Closeable {
         this.fileName = fileName;
         byte[] magic = this.in.readNBytes(BackupBlock.MAGIC.length);
         if (!Arrays.equals(magic, BackupBlock.MAGIC)) {
-            throw invalidBackupError(fileName + " is not a backup made by kvctl, or its first line is damaged");
+            throw invalidBackupError(fileName + " is not a backup made by kvctl, or its first line is corrupt");
         }
         offset = magic.length;
     }
@@ -83,17 +83,17 @@ final class BackupReader implements Closeable {
             return block;
         } catch (ProtocolException e) {
             throw invalidBackupError(
-                    fileName + " was written by a release that this one can't read: " + e.getMessage());
+                    fileName + " was written in a format that this release can't read: " + e.getMessage());
         }
     }
 
     private UserException corruptFileError() {
-        return invalidBackupError(fileName + " is damaged in part " + blockIndex + ", which begins at byte " + offset);
+        return invalidBackupError(fileName + " is corrupt in block " + blockIndex + ", which begins at byte " + offset);
     }
 
     private UserException truncatedFileError() {
-        return invalidBackupError(fileName + " ends too early, in part " + blockIndex + " at byte " + offset
-                + ": the file was cut off or is damaged there");
+        return invalidBackupError(fileName + " ends too early, in block " + blockIndex + " at byte " + offset
+                + ": the file is truncated or corrupt");
     }
 
     private static UserException invalidBackupError(String problem) {

@@ -36,10 +36,10 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "restore",
         header = "Load the keys of a backup.",
-        description =
-                "%nThe cluster must be empty; it may have other groups, nodes and shards than the one that was saved. "
-                        + "The whole file is checked before anything is written. Restored keys and later writes get "
-                        + "higher versions than any before the restore, and running watches end with exit code 7. A key with an end gets the time that it had left when it was saved.",
+        description = "%nThe cluster must be empty; it may have different groups, nodes and shards than the one"
+                + " that was backed up. The whole file is checked before anything is written. Restored keys"
+                + " and later writes get higher versions than any before the restore, and running watches"
+                + " stop with exit code 7. A key with a TTL gets the TTL that remained when the backup was" + " taken.",
         footer = {
             "  Load a backup into an empty cluster:",
             "    kvctl restore cities.backup",
@@ -143,7 +143,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         boolean isStdin = file.equals("-");
         if (isStdin && shell.isStdinReserved()) {
             throw UserException.usage(
-                    "Standard input already holds the commands, so it can't hold a backup, too.", null);
+                    "Standard input is already used for the commands, so it can't supply a backup, too.", null);
         }
         Path copy = Files.createTempFile("kvctl-restore", ".backup");
         try (InputStream in = isStdin ? shell.console().in() : Files.newInputStream(Path.of(file))) {
@@ -172,7 +172,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         } catch (KvException e) {
             throw new UserException(
                     ExitCode.of(e.code().exitCode()),
-                    "No key was restored, but the watches of some shards may have ended. " + e.getMessage(),
+                    "No key was restored, but watches on some shards may have been stopped. " + e.getMessage(),
                     "run the restore again once all groups accept writes",
                     e);
         }
@@ -227,7 +227,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
             throw new UserException(
                             ExitCode.of(e.code().exitCode()),
                             sentKeys + " of " + summary.keys() + " keys were restored. " + e.getMessage(),
-                            "kvctl restore FILE --missing continues",
+                            "kvctl restore FILE --missing restores the rest",
                             e)
                     .partlyDone(sentKeys > 0);
         }

@@ -26,8 +26,10 @@ import picocli.CommandLine.Command;
         name = "verify",
         header = "Compare the replicas: read all keys on all nodes.",
         description = {
-            "%nReads and writes continue meanwhile. If a key differs, each node's copy of it is shown; keys that are just being",
-            "changed are skipped. The exit code is 11 if replicas differ, and 4 if a node could not be read. To test the",
+            "%nReads and writes continue meanwhile. If a key differs, each node's copy of it is shown;"
+                    + " keys that change during",
+            "the check are skipped. The exit code is 11 if replicas differ, and 4 if a node could not be"
+                    + " read. To test the",
             "cluster itself, use 'kvctl verify'."
         },
         footer = {
@@ -98,14 +100,14 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
             throw new UserException(
                     ExitCode.VIOLATED,
                     "The replicas of " + differences + " keys differ.",
-                    "kvctl cluster repair NODE replaces one copy: the node copies everything from the others");
+                    "kvctl cluster repair NODE replaces that node's data with a copy from the other nodes");
         }
         if (!errorsByNode.isEmpty()) {
             String node = errorsByNode.keySet().iterator().next();
             throw new UserException(
                     ExitCode.UNREACHABLE,
                     "Not compared: " + String.join(" ", errorsByNode.values()),
-                    "kvctl cluster logs " + node + " shows whether it found damaged data; kvctl cluster repair " + node
+                    "kvctl cluster logs " + node + " shows whether it found corrupt data; kvctl cluster repair " + node
                             + " makes it copy everything from the others");
         }
         shell.printInfo("All replicas are equal: " + keys + " keys, compared in "

@@ -37,7 +37,7 @@ final class VersionCheck {
             throw new UserException(
                     ExitCode.CONFLICT,
                     String.join(", ", outdatedNodes) + (outdatedNodes.size() == 1 ? " runs" : " run")
-                            + " a release without '" + command + "'.",
+                            + " an older release that does not support '" + command + "'.",
                     "kvctl cluster restart restarts the nodes with this release");
         }
     }

@@ -21,7 +21,7 @@ import picocli.CommandLine.Parameters;
         footer = {
             "  Delete a checkpoint:",
             "    kvctl checkpoint delete cut-off",
-            "  Without a question:",
+            "  Without confirmation:",
             "    kvctl checkpoint delete cut-off --yes"
         })
 final class CheckpointDeleteCommand implements Callable<Integer> {

@@ -40,13 +40,13 @@ import picocli.CommandLine.Parameters;
         description = {
             "%nRestores the data, the nodes, the leaders and the active faults, and which nodes were paused, killed or stopped.",
             "Everything written since then is lost. Ports stay as they are. The checkpoint is kept, so you can return to it",
-            "again. All keys get a new version, higher than any before, and watches from before end with exit code 7.",
-            "Programs that are connected meanwhile may have to reconnect."
+            "again. All keys get a new version, higher than any before, and existing watches exit with" + " code 7.",
+            "Clients that are connected during the restore may have to reconnect."
         },
         footer = {
             "  Return to a checkpoint:",
             "    kvctl checkpoint restore cut-off",
-            "  Without a question:",
+            "  Without confirmation:",
             "    kvctl checkpoint restore cut-off --yes"
         })
 final class CheckpointRestoreCommand implements Callable<Integer> {
@@ -126,7 +126,8 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
             if (!succeeded) {
                 shell.console()
                         .printErr("The data of checkpoint '" + name
-                                + "' is restored, but not everything else. Run the same command again to start over.");
+                                + "' was restored, but leaders, faults or node states may not have been."
+                                + " Run the same command again to start over.");
             }
         }
     }

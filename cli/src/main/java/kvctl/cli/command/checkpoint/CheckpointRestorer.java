@@ -236,8 +236,9 @@ final class CheckpointRestorer {
             return pending.isEmpty();
         });
         pending.forEach((group, node) -> shell.console()
-                .printErr(node.name() + " led " + group.name()
-                        + " then, but does not lead it yet. hint: kvctl transfer " + group.name() + " " + node.name()));
+                .printErr(node.name() + " was the leader of " + group.name()
+                        + " at the checkpoint, but does not lead it yet. hint: kvctl transfer " + group.name() + " "
+                        + node.name()));
     }
 
     /**

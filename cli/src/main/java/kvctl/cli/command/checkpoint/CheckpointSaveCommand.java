@@ -200,11 +200,10 @@ final class CheckpointSaveCommand implements Callable<Integer> {
     private void warnAboutUnsavedState(Map<String, State> states, Survey survey) {
         states.forEach((node, state) -> {
             if (state == State.PAUSED) {
-                shell.printInfo(node + " is paused and can't be asked: faults of its disk and clock are not saved.");
+                shell.printInfo(node + " is paused and can't be queried: its disk and clock faults are not saved.");
             } else if (state == State.RUNNING && !survey.answers().containsKey(node)) {
                 shell.printInfo(
-                        node + " does not respond: which groups it leads, and faults of its disk and clock, are not "
-                                + "saved.");
+                        node + " does not respond: its leaderships and its disk and clock faults are not saved.");
             }
         });
     }

@@ -47,18 +47,20 @@ import picocli.CommandLine.Option;
         description = {
             "%nCreates a certificate for each node, valid for its host name and addresses, one for clients, and the",
             "certificate authority that signs them; also a token for administrators and one for data. Existing files are",
-            "kept, so the command can be repeated to see when they end. --days renews the certificates. New tokens and a",
-            "new authority take three steps, add, switch and drop; restart the nodes after each step, and no client is",
+            "kept, so you can repeat the command to see when they expire. --days renews the certificates."
+                    + " Rotating the tokens",
+            "or the authority takes three steps: add, switch and drop. Restart the nodes after each step,"
+                    + " and no client is",
             "refused."
         },
         footer = {
-            "  Create everything in a folder certs beside the topology:",
+            "  Create everything in a certs directory next to the topology file:",
             "    kvctl cluster certs -f topology.yaml",
-            "  Use another folder:",
+            "  Use another directory:",
             "    kvctl cluster certs -f topology.yaml --out secrets",
             "  Renew the certificates of nodes and clients:",
             "    kvctl cluster certs -f topology.yaml --days 365",
-            "  Begin to change the tokens:",
+            "  Start rotating the tokens:",
             "    kvctl cluster certs -f topology.yaml --new-tokens add"
         })
 final class CertsCommand implements Callable<Integer> {
@@ -97,22 +99,22 @@ final class CertsCommand implements Callable<Integer> {
     @Option(
             names = "--out",
             paramLabel = "DIR",
-            description = "The folder to write to (default: the one in use, or certs beside the topology).")
+            description = "The output directory (default: the one in use, or certs next to the topology file).")
     private Path out;
 
     @Option(
             names = "--days",
             paramLabel = "N",
-            description = "For how many days the certificates are valid (default 365). Existing ones are renewed.")
+            description = "How many days the certificates are valid (default 365). Existing ones are renewed.")
     private Integer days;
 
-    @Option(names = "--new-tokens", paramLabel = "STEP", description = "Change both tokens: add, switch or drop.")
+    @Option(names = "--new-tokens", paramLabel = "STEP", description = "Rotate both tokens: add, switch or drop.")
     private String newTokens;
 
     @Option(
             names = "--new-authority",
             paramLabel = "STEP",
-            description = "Change the authority and all certificates: add, switch or drop.")
+            description = "Rotate the certificate authority and all certificates: add, switch or drop.")
     private String newAuthority;
 
     private Path certsDir;
@@ -159,7 +161,7 @@ final class CertsCommand implements Callable<Integer> {
         } catch (Certificates.MissingCaKeyException e) {
             throw new UserException(
                     ExitCode.CONFIG,
-                    "The authority's key is not here: " + e.getMessage() + ".",
+                    "The certificate authority's private key is missing: " + e.getMessage() + ".",
                     "run this command on the machine that has ca-key.pem, then copy the new files from there",
                     e);
         } catch (IOException e) {
@@ -168,7 +170,7 @@ final class CertsCommand implements Callable<Integer> {
         }
         if (isRotation) {
             printNextRotationStep(
-                    "--new-tokens", tokenStep, "admin.token and data.token", "the first line of their token's file");
+                    "--new-tokens", tokenStep, "admin.token and data.token", "the first line of their token file");
             printNextRotationStep(
                     "--new-authority",
                     caStep,
@@ -226,7 +228,7 @@ final class CertsCommand implements Callable<Integer> {
         if (days != null && caStep != null && caStep != RotationStep.SWITCH) {
             throw UserException.usage(
                     "--new-authority " + caStep.argumentName() + " renews no certificates, so it takes no --days.",
-                    "give --days with the step switch");
+                    "use --days with the switch step");
         }
     }
 
@@ -247,8 +249,8 @@ final class CertsCommand implements Callable<Integer> {
                                 + ", so its certificates can't last " + days + " days.",
                         index == 0
                                 ? commandForStep("--new-authority", RotationStep.ADD)
-                                        + " begins the change to a new one"
-                                : "ask for fewer days");
+                                        + " starts rotating to a new authority"
+                                : "use a smaller value for --days");
             }
         }
     }
@@ -330,14 +332,15 @@ final class CertsCommand implements Callable<Integer> {
         if (step != RotationStep.ADD && old.size() > 1 && added.isEmpty()) {
             throw new UserException(
                     ExitCode.CONFLICT,
-                    "Which token in " + name + " is the new one is not known: it was not added in this folder.",
-                    "move and delete its lines by hand, or begin again with "
+                    "Can't tell which token in " + name + " is the new one: it was not added in this directory.",
+                    "reorder and delete its lines by hand, or start over with "
                             + commandForStep("--new-tokens", RotationStep.ADD));
         }
         if (Tokens.looksLikeComment(old.get(0))) {
             throw new UserException(
                     ExitCode.CONFLICT,
-                    "The token in " + name + " begins with #, so it would be a comment beside a second one.",
+                    "The token in " + name
+                            + " starts with #, so it would be read as a comment once the file has a second token.",
                     "replace it by hand, and restart all nodes with --at-once");
         }
     }
@@ -369,8 +372,8 @@ final class CertsCommand implements Callable<Integer> {
     private UserException nothingToRotateError(String name) {
         return new UserException(
                 ExitCode.CONFIG,
-                "There is no " + name + " in " + certsDir + " to change.",
-                "name the cluster's folder of certificates and tokens with --out");
+                "There is no " + name + " in " + certsDir + " to rotate.",
+                "use --out to name the directory with the cluster's certificates and tokens");
     }
 
     private String commandForStep(String option, RotationStep step) {

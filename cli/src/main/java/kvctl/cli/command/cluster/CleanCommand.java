@@ -36,12 +36,12 @@ import picocli.CommandLine.Option;
  */
 @Command(
         name = "clean",
-        header = "Remove what failed commands left behind, such as unknown processes and records of dead ones.",
+        header = "Remove what failed commands left behind, such as orphaned processes and records of dead ones.",
         description = "%nThe data of existing clusters is never touched; use 'cluster down --purge' for that.",
         footer = {
             "  Show what would be removed:",
             "    kvctl cluster clean --dry-run",
-            "  Remove it without a question:",
+            "  Remove it without confirmation:",
             "    kvctl cluster clean --yes"
         })
 final class CleanCommand implements Callable<Integer> {
@@ -52,7 +52,7 @@ final class CleanCommand implements Callable<Integer> {
 
     @Option(
             names = {"-y", "--yes"},
-            description = "Don't ask before ending processes and deleting data that belongs to no cluster.")
+            description = "Don't ask before stopping processes and deleting data that belongs to no cluster.")
     private boolean yes;
 
     /** A leftover process or file, with the action that removes it and whether the user must confirm that action. */
@@ -80,7 +80,7 @@ final class CleanCommand implements Callable<Integer> {
             throw new UserException(
                     ExitCode.UNSAFE,
                     "Not confirmed: nothing was removed.",
-                    "kvctl cluster clean --dry-run shows what " + "there is; --yes removes it without asking");
+                    "kvctl cluster clean --dry-run lists the leftovers; --yes removes them without asking");
         }
         try (RowWriter rows =
                 shell.openRows("cluster-clean", Column.text("what"), Column.text("where"), Column.flag("cleaned"))) {

@@ -104,7 +104,7 @@ public final class ClusterLock implements AutoCloseable {
         if (!before.equals(dir.endpoints().nodes())) {
             throw new UserException(
                     ExitCode.CONFLICT,
-                    "Cluster '" + dir.name() + "' now has other nodes, so the command was not run.",
+                    "Cluster '" + dir.name() + "' now has different nodes, so the command was not run.",
                     "check with kvctl status, then run the command again");
         }
     }

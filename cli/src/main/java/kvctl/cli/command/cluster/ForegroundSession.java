@@ -135,7 +135,8 @@ final class ForegroundSession {
                 shell.printInfo(node + " died" + formatPidAndExitCode(pid) + ". hint: kvctl start " + node
                         + ", kvctl cluster logs " + node);
             case RUNNING ->
-                shell.printInfo(node + (from == State.PAUSED ? " continues" : " runs again") + " (pid " + pid + ").");
+                shell.printInfo(
+                        node + (from == State.PAUSED ? " was resumed" : " is running again") + " (pid " + pid + ").");
             case PAUSED, STOPPED, KILLED -> shell.printInfo(node + " was " + to.text() + " (pid " + pid + ").");
             case NEW -> shell.printInfo(node + " was removed.");
         }

@@ -11,8 +11,8 @@ final class ProgramOptions {
     @Option(
             names = "--program",
             paramLabel = "COMMAND",
-            description = "Run your own program on each node; see --speaks. {name} in COMMAND is the "
-                    + "node's name, {data} its data directory. The program can do whatever you can.")
+            description = "Run your own program on each node; see --speaks. {name} in COMMAND is the node's name,"
+                    + " {data} its data directory. The program runs with your privileges.")
     private String command;
 
     @Option(

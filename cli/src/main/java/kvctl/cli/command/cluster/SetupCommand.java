@@ -19,8 +19,10 @@ import picocli.CommandLine.Command;
         name = "setup",
         header = "Prepare kvctl for this version of Java, so that nodes and commands start faster.",
         description = {
-            "%nWrites archives of loaded classes below $XDG_CACHE_HOME/kvctl or ~/.cache/kvctl (about 60 MB). install.sh",
-            "runs it, and after an update of Java or kvctl the next 'cluster up' does, in the background. Deleting them is",
+            "%nWrites class data sharing archives to $XDG_CACHE_HOME/kvctl or ~/.cache/kvctl (about 60"
+                    + " MB). install.sh runs",
+            "this; after a Java or kvctl update, it runs in the background when a cluster is next"
+                    + " stopped. Deleting them is",
             "harmless."
         },
         footer = {"  Prepare it now:", "    kvctl setup"})

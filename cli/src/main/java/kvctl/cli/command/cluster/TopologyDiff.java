@@ -54,7 +54,8 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
             Topology desired = Topology.read(file);
             ClusterDir dir = ClusterDir.of(home, name == null ? desired.cluster() : name);
             if (desired.program() != null && force) {
-                throw UserException.usage("--apply can't change a cluster of programs.", "kvctl cluster down, then up");
+                throw UserException.usage(
+                        "--apply can't change a cluster that runs your own program.", "kvctl cluster down, then up");
             } else if (!dir.exists() || !dir.running() || desired.program() != null || ProgramHostDir.existsIn(dir)) {
                 return null;
             }
@@ -299,7 +300,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
         commands.forEach(command -> hint.add("  " + formatCommand(command)));
         return new UserException(
                 ExitCode.CONFIG,
-                "Cluster '" + dir.name() + "' has other nodes or groups than " + file + ".",
+                "The nodes or groups of cluster '" + dir.name() + "' differ from those in " + file + ".",
                 String.join("\n", hint));
     }
 

@@ -32,7 +32,7 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
                                         + applyHint(request),
                         secondClusterHint(request, running),
                         "kvctl cluster down " + name + " --purge deletes all data of '" + name
-                                + "' for good, so that you can use the name again"));
+                                + "' permanently, so that you can reuse the name"));
     }
 
     /**
@@ -53,8 +53,8 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
     private String describeFirstDifference() {
         if ((stored.program() == null) != (desired.program() == null)) {
             return stored.program() == null
-                    ? "nodes (kvctl's own; now a program)"
-                    : "nodes (a program; now kvctl's own)";
+                    ? "nodes (kvctl's own; now an external program)"
+                    : "nodes (an external program; now kvctl's own)";
         }
         List<String> before = immutableValues(stored);
         List<String> now = immutableValues(desired);
@@ -110,7 +110,7 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
             int firstPort = sortedPorts(desired).get(0);
             command.append(" --base-port ").append(collides ? usedPorts.get(usedPorts.size() - 1) + 1 : firstPort);
         }
-        command.append(" starts a new, empty cluster beside it");
+        command.append(" starts a new, empty cluster alongside it");
         return request.file() != null && collides
                 ? command
                         + "; both use the same ports, so first stop the old one, which keeps its data: kvctl cluster down "

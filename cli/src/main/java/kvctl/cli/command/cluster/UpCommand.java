@@ -41,15 +41,16 @@ import picocli.CommandLine.Parameters;
         header = "Start a cluster of node processes on this machine.",
         description = {
             "%nWithout a NAME the current cluster starts again ('cluster list' marks it). If there is none, three new nodes",
-            "start on ports 7101 to 7103. On a terminal a prompt opens, and the nodes stop when you leave it; otherwise the",
+            "start on ports 7101 to 7103. On a terminal a REPL opens, and the nodes stop when you leave"
+                    + " it; otherwise the",
             "command runs until SIGINT or SIGTERM and then stops the nodes. With --detach it returns at once, and the nodes",
             "keep running. The data is always kept. If the cluster is already running as requested, the exit code is 0 with",
             "--detach and 8 without."
         },
         footer = {
-            "  Start three nodes and a prompt:",
+            "  Start three nodes and an interactive shell (REPL):",
             "    kvctl cluster up",
-            "  Start a cluster again that you had before:",
+            "  Start an existing cluster again:",
             "    kvctl cluster up lab",
             "  Start a cluster from a topology file, in the background:",
             "    kvctl cluster up -f topology.yaml --detach",
@@ -61,12 +62,12 @@ import picocli.CommandLine.Parameters;
             "    kvctl cluster up --program './my-raft {data}' --nodes 5"
         })
 final class UpCommand implements Callable<Integer> {
-    private static final String ALL_STOPPED_MESSAGE = "All its nodes were stopped again.";
+    private static final String ALL_STOPPED_MESSAGE = "All its nodes were stopped.";
 
     private final Shell shell;
     private final CommandRunner commands;
 
-    @Parameters(paramLabel = "NAME", arity = "0..1", description = "A cluster that was started before.")
+    @Parameters(paramLabel = "NAME", arity = "0..1", description = "The name of an existing cluster.")
     private String existingName;
 
     @Option(
@@ -97,8 +98,8 @@ final class UpCommand implements Callable<Integer> {
 
     @Option(
             names = "--apply",
-            description =
-                    "Change the running cluster to match FILE: nodes and groups are added and removed while it serves.")
+            description = "Change the running cluster to match FILE: nodes and groups are added and removed"
+                    + " without downtime.")
     private boolean apply;
 
     @Option(names = "--nodes", paramLabel = "N", description = "The number of nodes, without a file (default 3).")
@@ -113,13 +114,13 @@ final class UpCommand implements Callable<Integer> {
     @Mixin
     private final ProgramOptions programOptions = new ProgramOptions();
 
-    @Option(names = "--no-repl", description = "Don't open a prompt; run until Ctrl-C.")
+    @Option(names = "--no-repl", description = "Don't open the REPL; run until Ctrl-C.")
     private boolean noRepl;
 
     @Option(
             names = "--jvm-arg",
             paramLabel = "ARG",
-            description = "An extra argument for the Java process of each node; can be repeated.")
+            description = "An extra argument for the JVM of each node; can be repeated.")
     private List<String> jvmArgs;
 
     @Option(names = "--insecure", description = "Accept connections from other machines even without TLS and tokens.")
@@ -199,7 +200,7 @@ final class UpCommand implements Callable<Integer> {
             return code;
         }
         if (shell.isRepl() || shouldOpenRepl()) {
-            shell.printInfo("The nodes stop when this prompt ends; --detach leaves them running.");
+            shell.printInfo("The nodes stop when you leave the REPL; --detach leaves them running.");
         }
         if (shell.isRepl()) {
             shell.console().setImpliedOption("--detach");
@@ -267,7 +268,7 @@ final class UpCommand implements Callable<Integer> {
         Program program = requested.topology().program();
         if (program != null) {
             shell.printInfo("Starting '" + program.command() + "' in " + program.folder()
-                    + ". It can do whatever you can: kvctl does not confine it.");
+                    + ". It runs with your privileges: kvctl does not sandbox it.");
         }
         Topology topology = NodeStarter.resetIfInMemory(
                 shell,
@@ -318,7 +319,7 @@ final class UpCommand implements Callable<Integer> {
                 .map(existingName -> existingName.launcher().isEmpty())
                 .orElse(false);
         if (allAlive && detach && detached && plan.matchesStoredTopology()) {
-            String restartHint = plan.topology().program() == null ? "" : " kvctl restart all starts its program anew.";
+            String restartHint = plan.topology().program() == null ? "" : " kvctl restart all restarts its program.";
             shell.printInfo("Cluster '" + plan.dir().name() + "' is already running." + restartHint);
             return true;
         }
@@ -326,13 +327,13 @@ final class UpCommand implements Callable<Integer> {
                 .filter(node -> !alive.contains(node))
                 .findFirst()
                 .map(node -> "kvctl start " + node + " -c " + plan.dir().name())
-                .orElse("kvctl -c " + plan.dir().name() + " talks to it");
+                .orElse("kvctl -c " + plan.dir().name() + " connects to it");
         throw new UserException(
                 ExitCode.CONFIG,
                 "Cluster '" + plan.dir().name() + "' is already running (" + alive.size() + " of "
                         + plan.nodeNames().size() + " nodes).",
                 hint + "; kvctl cluster down " + plan.dir().name()
-                        + " stops it; --name NAME with --base-port PORT starts another one beside it");
+                        + " stops it; --name NAME with --base-port PORT starts a second cluster");
     }
 
     private void abort(ProcessManager manager, UpPlan plan) {

@@ -74,7 +74,7 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean existing) {
         if (request.program() != null && (request.file() != null || request.groups() != null)) {
             throw UserException.usage(
                     "--program can't be combined with --groups or a topology file.",
-                    "a topology names its program itself: program: ./my-raft");
+                    "name the program in the topology file instead: program: ./my-raft");
         }
         try {
             String defaultName = request.program() == null ? DEFAULT_NAME : DEFAULT_PROGRAM_CLUSTER_NAME;

@@ -12,9 +12,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "use",
         header = "Choose the cluster that commands use if you name none.",
-        description =
-                "%nThe choice holds until you choose or start another cluster. -c NAME and KVCTL_CLUSTER override "
-                        + "it.",
+        description = "%nThe choice applies until you choose or start another cluster. -c NAME and"
+                + " KVCTL_CLUSTER override it.",
         footer = {
             "  Use the cluster lab from now on:",
             "    kvctl cluster use lab",
@@ -50,7 +49,7 @@ final class UseCommand implements Callable<Integer> {
             shell.printInfo("In this shell they still go to '" + envCluster + "', because KVCTL_CLUSTER is set.");
         } else if (scriptCluster != null && !scriptCluster.equals(name)) {
             shell.printInfo("In this script they still go to '" + scriptCluster
-                    + "', which it has named or started; -c " + name + " sends a command to the other.");
+                    + "', which the script named or started; -c " + name + " sends a command to the chosen cluster.");
         }
         return 0;
     }

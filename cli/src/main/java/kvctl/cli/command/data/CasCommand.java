@@ -26,13 +26,13 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "cas",
         header = "Store a value only if the key is still at a given version (compare and set).",
-        description = "%nVersion 0 means that the key must not exist. On a conflict nothing changes, the exit code is "
-                + "7, and the message names the key's current version. Your own program (cluster up --program) has no "
-                + "versions: there VERSION is the value that the key must hold.",
+        description = "%nVersion 0 means that the key must not exist. On a conflict nothing changes, the exit code is"
+                + " 7, and the message shows the key's current version. Your own program (cluster up --program) has"
+                + " no versions, so VERSION is then the value that the key must have.",
         footer = {
             "  Change the value if the key is still at version 7:",
             "    kvctl cas city 7 Agra",
-            "  Take a lock, which only one of many callers can get, for 30 seconds:",
+            "  Take a lock with a TTL of 30 seconds; only one caller can get it:",
             "    kvctl cas lock 0 mine --ttl 30s"
         })
 public final class CasCommand implements Callable<Integer> {
@@ -105,7 +105,7 @@ public final class CasCommand implements Callable<Integer> {
         } catch (NumberFormatException e) {
             throw new UserException(
                     ExitCode.USAGE,
-                    "'" + version + "' is not right for VERSION: it takes a number.",
+                    "'" + version + "' is not a valid VERSION: it must be a number.",
                     "kvctl get " + Keys.quoteForCommand(Keys.parse(key)) + " -o json",
                     e);
         }
@@ -114,7 +114,7 @@ public final class CasCommand implements Callable<Integer> {
     private int casByValue(byte[] k, byte[] v) {
         if (requestIdOption.id() != null) {
             throw UserException.usage(
-                    "A cas by value can't be repeated with --request-id.", "kvctl get " + Keys.quoteForCommand(k));
+                    "A cas by value can't be retried with --request-id.", "kvctl get " + Keys.quoteForCommand(k));
         }
         byte[] expected = Bytes.of(version);
         Result result = shell.dataConnection().write("cas", k, client -> Programs.cas(client, k, expected, v));
@@ -135,7 +135,7 @@ public final class CasCommand implements Callable<Integer> {
      */
     static int sendAndReport(Shell shell, String commandName, WriteRequest write) {
         if (write.version() < 0) {
-            throw UserException.usage("A version is 0 or more, not " + write.version() + ".", null);
+            throw UserException.usage("A version must be 0 or more, not " + write.version() + ".", null);
         }
         Result result = shell.dataConnection().write(write);
         if (!result.done()) {

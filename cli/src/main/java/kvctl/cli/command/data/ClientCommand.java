@@ -16,12 +16,11 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "client",
         header = "Place this client next to a node, so that faults on the node's links affect it, too.",
-        description =
-                "%nThis applies to the commands that follow in this script or at this prompt and read or write keys: "
-                        + "if the node is cut off from another one, so is the client. Commands about the whole "
-                        + "cluster, such as status, faults and heal, still reach every node.",
+        description = "%nThis applies to later commands that read or write keys in this script or interactive"
+                + " shell: if the node is cut off from another node, so is the client. Cluster-wide"
+                + " commands, such as status, faults and heal, still reach every node.",
         footer = {
-            "  Place the client next to n1 (in a script or at the prompt):",
+            "  Place the client next to n1 (in a script or the interactive shell):",
             "    client at n1",
             "  Let it reach every node again:",
             "    client anywhere",

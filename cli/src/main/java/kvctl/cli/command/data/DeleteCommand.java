@@ -24,10 +24,9 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "delete",
         header = "Delete one key, several keys, or all keys with a prefix.",
-        description =
-                "%nA key that does not exist is no error, unless --must-exist is given. Patterns such as * are not "
-                        + "supported; use --prefix. On a terminal, --prefix shows how many keys it would delete and "
-                        + "asks first; in a script or pipe it deletes at once.",
+        description = "%nA key that does not exist is not an error, unless --must-exist is given. Patterns such"
+                + " as * are not supported; use --prefix. On a terminal, --prefix shows how many keys it"
+                + " would delete and asks for confirmation; in a script or pipe it deletes without asking.",
         footer = {
             "  Delete a key:",
             "    kvctl delete city",
@@ -89,8 +88,8 @@ public final class DeleteCommand implements Callable<Integer> {
         }
         String keyWarning = result.done() || result.mayBeLost() ? null : Keys.notFoundHint(k);
         if (keyWarning != null) {
-            shell.printInfo(
-                    "Nothing was deleted, there is no key " + Keys.formatForMessage(k) + ": " + keyWarning + ".");
+            shell.printInfo("Nothing was deleted because there is no key " + Keys.formatForMessage(k) + ": "
+                    + keyWarning + ".");
         }
         return write.printResult(shell, "delete", result);
     }

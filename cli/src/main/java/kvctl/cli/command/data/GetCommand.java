@@ -26,13 +26,12 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "get",
         header = "Print the value of one key, or of several.",
-        description =
-                "%nA read is linearizable: it sees every write that was acknowledged before it. --read and --from "
-                        + "relax that, and the answer then says how fresh it is: in a note on a terminal, otherwise "
-                        + "in the columns read, node, term and heard_ms. Unprintable bytes are shown as \\xHH on a "
-                        + "terminal; piped, or with -o raw, the output is the exact bytes. With several keys, each "
-                        + "value is a line. A key that does not exist leaves an empty line and is named on standard "
-                        + "error, and the exit code is 3.",
+        description = "%nA read is linearizable: it sees every write that was acknowledged before it. --read"
+                + " and --from relax that. The output then shows how fresh the value is: in a note on a"
+                + " terminal, otherwise in the columns read, node, term and heard_ms. Unprintable bytes are"
+                + " shown as \\xHH on a terminal; piped, or with -o raw, the output is the exact bytes."
+                + " With several keys, each value is printed on its own line. A key that does not exist"
+                + " leaves an empty line and is reported on standard error, and the exit code is 3.",
         footer = {
             "  Print a value:",
             "    kvctl get city",
@@ -46,7 +45,7 @@ import picocli.CommandLine.Parameters;
             "    kvctl get city --read stale",
             "  Read from any replica, but accept nothing older than 500 ms:",
             "    kvctl get city --read stale:500ms",
-            "  Ask n3 for the answer; it first checks with its leader that it is up to date:",
+            "  Read from n3, which first checks with its leader that it is up to date:",
             "    kvctl get city --from n3"
         })
 public final class GetCommand implements Callable<Integer> {
@@ -118,7 +117,7 @@ public final class GetCommand implements Callable<Integer> {
             shell.printInfo("unprintable bytes are shown as \\xHH; -o raw prints them as they are");
         }
         if (result.ttlMs() != 0) {
-            shell.printInfo("ends in " + Durations.format(result.ttlMs()));
+            shell.printInfo("expires in " + Durations.format(result.ttlMs()));
         }
     }
 

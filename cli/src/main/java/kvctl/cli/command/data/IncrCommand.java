@@ -16,10 +16,9 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "incr",
         header = "Add to the integer that a key holds, and print the sum.",
-        description =
-                "%nA key that does not exist counts as 0, and a key with an end keeps it. No count is lost, however many "
-                        + "clients count at once. If the value is not a decimal integer, or the sum does not fit into 64 "
-                        + "bits, nothing changes and the exit code is 2.",
+        description = "%nA key that does not exist counts as 0, and a key with a TTL keeps it. The increment is"
+                + " atomic, so concurrent clients never lose an update. If the value is not a decimal"
+                + " integer, or the sum does not fit into 64 bits, nothing changes and the exit code is 2.",
         footer = {"  Count a visit:", "    kvctl incr visits", "  Subtract 5:", "    kvctl incr stock -5"})
 public final class IncrCommand implements Callable<Integer> {
     private final Shell shell;
@@ -31,7 +30,7 @@ public final class IncrCommand implements Callable<Integer> {
             index = "1",
             arity = "0..1",
             paramLabel = "N",
-            description = "The integer to add, which may be negative; 1 if missing.")
+            description = "The integer to add, which may be negative; 1 if omitted.")
     private long delta = 1;
 
     @Mixin

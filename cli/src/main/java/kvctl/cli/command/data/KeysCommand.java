@@ -23,10 +23,9 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "keys",
         header = "List keys by prefix, one per line.",
-        description =
-                "%nKeys come in order, as their exact bytes. On a terminal only the first 100 are shown; piped, all "
-                        + "of them. A key that contains a line feed can't be printed on one line: it is left out, "
-                        + "and the exit code is 13.",
+        description = "%nKeys are printed in order, as their exact bytes. On a terminal only the first 100 are"
+                + " shown; piped, all of them. A key that contains a line feed can't be printed on one"
+                + " line: it is left out, and the exit code is 13.",
         footer = {
             "  List the keys that begin with user:",
             "    kvctl keys user:",
@@ -43,7 +42,7 @@ public final class KeysCommand implements Callable<Integer> {
     @Parameters(
             arity = "0..1",
             paramLabel = "PREFIX",
-            description = "List only keys that begin with this; all keys " + "if missing.")
+            description = "List only keys that begin with this; all keys if omitted.")
     private String prefix = "";
 
     @Option(

@@ -119,7 +119,8 @@ final class MultiKeyDelete {
             throw new UserException(
                             error.code(),
                             error.getMessage(),
-                            formatKeyCount(deleted) + " deleted before that; the same again deletes the rest",
+                            formatKeyCount(deleted)
+                                    + " deleted before the failure; run the command again to delete the rest",
                             error)
                     .partlyDone(true);
         } else if (pipeline.failure() != null) {

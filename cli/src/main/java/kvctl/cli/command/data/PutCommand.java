@@ -19,23 +19,23 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "put",
         header = "Store a value under a key.",
-        description =
-                "%nOn a terminal it prints the key's new version; piped, it prints nothing unless -o names a format. "
-                        + "Versions count all writes of a shard, so a new key may begin with any number.",
+        description = "%nOn a terminal it prints the key's new version; piped, it prints nothing unless -o"
+                + " selects a format. All keys of a shard share one version counter, so a new key may start"
+                + " at any version.",
         footer = {
             "  Store a value:",
             "    kvctl put city Delhi",
-            "  Store a value that ends after half an hour:",
+            "  Store a value that expires after half an hour:",
             "    kvctl put session:ann 4711 --ttl 30m",
             "  Store a file:",
             "    kvctl put photo --from-file photo.jpg",
-            "  Store what another command prints:",
+            "  Store the output of another command:",
             "    date | kvctl put now -",
             "  Store a value that begins with a dash:",
             "    kvctl put offset -- -5",
             "  Store it only if the key is still at version 7:",
             "    kvctl put city Agra --if-version 7",
-            "  Return faster, at the risk of losing the write if the leader fails at once:",
+            "  Return faster, but risk losing the write if the leader fails right after:",
             "    kvctl put city Agra --ack leader"
         })
 public final class PutCommand implements Callable<Integer> {

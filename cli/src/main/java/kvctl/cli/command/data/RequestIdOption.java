@@ -11,8 +11,8 @@ final class RequestIdOption {
     @Option(
             names = "--request-id",
             paramLabel = "ID",
-            description = "Repeat an earlier write whose outcome was unknown, by the id in its message. The write "
-                    + "takes effect at most once.")
+            description = "Retry a write whose outcome was unknown, using the id from its error message. The write"
+                    + " takes effect at most once.")
     private String idText;
 
     /** Returns the request id that the user gave, or null if this is a new request and not a retry. */

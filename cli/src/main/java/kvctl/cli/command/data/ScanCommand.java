@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
             "    kvctl scan user:",
             "  Count them:",
             "    kvctl scan user: --count",
-            "  List 20 keys from a given key on:",
+            "  List 20 keys, starting at a given key:",
             "    kvctl scan log: --from log:2024 --limit 20 -o json",
             "  Read from the replicas on n3; the values may be old:",
             "    kvctl scan user: --read stale --from-node n3"
@@ -45,7 +45,7 @@ public final class ScanCommand implements Callable<Integer> {
     @Parameters(
             arity = "0..1",
             paramLabel = "PREFIX",
-            description = "List only keys that begin with this; all keys " + "if missing.")
+            description = "List only keys that begin with this; all keys if omitted.")
     private String prefix = "";
 
     @Option(names = "--from", paramLabel = "KEY", description = "Start at this key.")

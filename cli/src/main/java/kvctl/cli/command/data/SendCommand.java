@@ -20,9 +20,9 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "send",
         header = "Send a message to a node of your own program, and print the reply.",
-        description = "%nFor a cluster that was started with --program and speaks Maelstrom's protocol. kvctl adds "
-                + "msg_id, and prints the body of the reply as the program wrote it, also if that is an error.",
-        footer = {"  Ask for an echo:", "    kvctl send n1 '{\"type\": \"echo\", \"echo\": \"hello\"}'"})
+        description = "%nThe cluster must have been started with --program and use the Maelstrom protocol. kvctl adds"
+                + " msg_id and prints the body of the reply unchanged, even if it is an error.",
+        footer = {"  Send an echo request:", "    kvctl send n1 '{\"type\": \"echo\", \"echo\": \"hello\"}'"})
 public final class SendCommand implements Callable<Integer> {
     private final Shell shell;
 

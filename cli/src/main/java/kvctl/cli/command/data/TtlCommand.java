@@ -20,15 +20,14 @@ import picocli.CommandLine.Parameters;
 /** Implements {@code kvctl ttl}, which shows or sets the time to live of a key. */
 @Command(
         name = "ttl",
-        header = "Show or set the time until a key ends (its time to live).",
-        description =
-                "%nPiped, it prints the seconds that are left, rounded up, or none; -o json has the milliseconds. A new "
-                        + "end gives the key a new version. A key never ends early, but an outage can make it end late. "
-                        + "If the key does not exist, the exit code is 3.",
+        header = "Show or set a key's TTL (time to live): the time until it expires.",
+        description = "%nPiped, it prints the remaining seconds, rounded up, or none; -o json has milliseconds."
+                + " Setting a TTL gives the key a new version. A key never expires early, but an outage can"
+                + " make it expire late. If the key does not exist, the exit code is 3.",
         footer = {
-            "  Show how long a key has left:",
+            "  Show the remaining TTL of a key:",
             "    kvctl ttl session:ann",
-            "  Let it end in half an hour:",
+            "  Expire it in half an hour:",
             "    kvctl ttl session:ann 30m"
         })
 public final class TtlCommand implements Callable<Integer> {
@@ -41,7 +40,7 @@ public final class TtlCommand implements Callable<Integer> {
             index = "1",
             arity = "0..1",
             paramLabel = "TIME",
-            description = "Let the key end this long from now, such as 500ms, 30s, 2h or 7d.")
+            description = "Expire the key after this time, such as 500ms, 30s, 2h or 7d.")
     private String time;
 
     @Mixin
@@ -59,7 +58,7 @@ public final class TtlCommand implements Callable<Integer> {
             return updateTtl(shell, "expire", txn, requestIdOption);
         }
         if (requestIdOption.id() != null) {
-            throw UserException.usage("--request-id repeats a write, but 'ttl' without TIME only reads.", null);
+            throw UserException.usage("--request-id retries a write, but 'ttl' without TIME only reads.", null);
         }
         Result result = shell.dataConnection().get(k, shell.settings().reads());
         if (!result.done()) {
@@ -103,8 +102,8 @@ public final class TtlCommand implements Callable<Integer> {
     /** Implements {@code kvctl persist}, which removes the TTL of a key. */
     @Command(
             name = "persist",
-            header = "Take a key's end away, so that it stays.",
-            description = "%nA key without an end stays as it is. If the key does not exist, the exit code is 3.",
+            header = "Remove a key's TTL, so it never expires.",
+            description = "%nA key without a TTL is not changed. If the key does not exist, the exit code is 3.",
             footer = {"  Keep a key that was stored with --ttl:", "    kvctl persist session:ann"})
     static final class Persist implements Callable<Integer> {
         private final Shell shell;

@@ -26,20 +26,19 @@ import picocli.CommandLine.Parameters;
 /** Implements {@code kvctl txn}, which runs a conditional transaction on the keys of one shard. */
 @Command(
         name = "txn",
-        header = "Change several keys at once, if conditions hold (a transaction).",
-        description =
-                "%nIt reads: txn if CONDITION and CONDITION then WRITE WRITE. There may be any number of each, or none. "
-                        + "Either all writes take effect, in their order and under one version, or none does. If a "
-                        + "condition does not hold, the message names it and the exit code is 7. All keys must be in one "
-                        + "shard: give them the same {tag}.",
+        header = "Change several keys atomically if conditions hold (a transaction).",
+        description = "%nSyntax: txn if CONDITION and CONDITION then WRITE WRITE. There may be any number of"
+                + " conditions and writes, or none. Either all writes take effect, in order and with the"
+                + " same version, or none does. If a condition does not hold, the error message shows which"
+                + " one, and the exit code is 7. All keys must be in one shard: give them the same {tag}.",
         footer = {
             "  Move 10 from one account to another:",
             "    kvctl txn incr {bank}ann -10 incr {bank}bob 10",
-            "  Write two keys if nobody has changed the first since version 7:",
+            "  Write two keys only if the first is still at version 7:",
             "    kvctl txn if {u}name version 7 then put {u}name Ann put {u}city Agra",
             "  Release a lock only if it is still yours:",
             "    kvctl txn if lock is ann then delete lock",
-            "  Create two keys, one of them with an end:",
+            "  Create two keys, one of them with a TTL:",
             "    kvctl txn if {u}a absent then put {u}a 1 --ttl 30s put {u}b 2"
         })
 public final class TxnCommand implements Callable<Integer> {
@@ -61,7 +60,7 @@ public final class TxnCommand implements Callable<Integer> {
             names = TxnParser.TTL_OPTION,
             paramLabel = "TIME",
             parameterConsumer = InlineTtlConsumer.class,
-            description = "Let the key of the put before it end after this time.")
+            description = "Expire the key of the preceding put after this time.")
     List<String> ttls;
 
     @Mixin

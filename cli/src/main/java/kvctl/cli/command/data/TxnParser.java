@@ -70,11 +70,12 @@ final class TxnParser {
             case "put" -> Txn.Write.put(parseKey(), parseValue(), tryConsume(TTL_OPTION) ? parseTtlMs() : 0);
             case "append" -> Txn.Write.append(parseKey(), parseValue());
             case "delete" -> Txn.Write.delete(parseKey());
-            case "incr" -> Txn.Write.incr(parseKey(), isAtNumber() ? parseNumber("an integer of 64 bits") : 1);
+            case "incr" ->
+                Txn.Write.incr(parseKey(), isAtNumber() ? parseNumber("an integer that fits into 64 bits") : 1);
             case "ttl" -> Txn.Write.expire(parseKey(), parseTtlMs());
             case "persist" -> Txn.Write.persist(parseKey());
             case TTL_OPTION -> throw misplacedTtlError();
-            case "if" -> throw usageError("The conditions of a transaction stand before all its writes.");
+            case "if" -> throw usageError("The conditions of a transaction must come before all its writes.");
             default -> throw unexpectedTokenError("a write: " + WRITE_KEYWORDS);
         };
     }
@@ -132,7 +133,7 @@ final class TxnParser {
     }
 
     static UserException misplacedTtlError() {
-        return usageError("In a transaction, --ttl stands directly after the put KEY VALUE that it is meant for.");
+        return usageError("In a transaction, --ttl must come directly after the put KEY VALUE that it applies to.");
     }
 
     private static UserException usageError(String message) {

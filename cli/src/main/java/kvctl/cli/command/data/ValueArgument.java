@@ -90,7 +90,7 @@ final class ValueArgument {
     private static byte[] readStdin(Shell shell) {
         if (shell.isStdinReserved()) {
             throw UserException.usage(
-                    "Standard input already holds the commands, so it can't hold a value, too.",
+                    "Standard input is already used for the commands, so it can't supply a value, too.",
                     "use --from-file FILE");
         }
         try {

@@ -33,16 +33,17 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "watch",
         header = "Print the changes of a key, or of all keys with a prefix, as they happen.",
-        description =
-                "%nEach change is a line: its version, put, delete or expire, the key, and the new value. The changes of "
-                        + "a shard come in their order and none is missed, also when a leader fails or the shard moves. "
-                        + "Ctrl-C ends it, and a note says how to go on from there. Nodes keep only their latest changes: "
-                        + "if some are gone, the exit code is 7. While the cluster is unavailable, the watch reports that "
-                        + "and keeps trying; if --for ends meanwhile, the exit code is 4 or 5. To repeat a command at the prompt, use \\watch.",
+        description = "%nEach change is printed as a line: its version, the event (put, delete or expire), the"
+                + " key, and the new value. The changes of a shard arrive in order and none is missed, even"
+                + " if a leader fails or the shard moves. Ctrl-C stops the watch, and a note shows how to"
+                + " resume it. Nodes retain only recent changes: if some that the watch needs were"
+                + " discarded, the exit code is 7. While the cluster is unavailable, the watch reports that"
+                + " and keeps retrying; if the --for time runs out meanwhile, the exit code is 4 or 5. To"
+                + " repeat a command in the interactive shell, use \\watch.",
         footer = {
-            "  Follow a key:",
+            "  Watch a key:",
             "    kvctl watch city",
-            "  Follow all keys that begin with user:",
+            "  Watch all keys that begin with user:",
             "    kvctl watch --prefix user: -o ndjson",
             "  Wait at most a minute for the first change after version 7:",
             "    kvctl watch lock --from 7 --count 1 --for 1m"
@@ -56,27 +57,27 @@ public final class WatchCommand implements Callable<Integer> {
     @Parameters(paramLabel = "KEY", description = "The key, or with --prefix the prefix; '' is the prefix of all keys.")
     private String key;
 
-    @Option(names = "--prefix", description = "Follow all keys that begin with KEY.")
+    @Option(names = "--prefix", description = "Watch all keys that begin with KEY.")
     private boolean isPrefix;
 
     @Option(
             names = "--from",
             paramLabel = "POSITION",
-            description = "Begin after this version of the key, or at the position that an earlier watch printed. "
-                    + "Without it, the watch begins now.")
+            description = "Start after this version of the key, or at the position that an earlier watch printed. By"
+                    + " default, the watch starts now.")
     private String from;
 
     @Option(
             names = "--count",
             paramLabel = "N",
-            description = "End after N changes; those of a transaction are never split.")
+            description = "Stop after N changes; the changes of one transaction are never split.")
     private Long count;
 
     @Option(
             names = "--for",
             paramLabel = "TIME",
             converter = DurationConverter.class,
-            description = "End after this time.")
+            description = "Stop after this time.")
     private Long durationMs;
 
     public WatchCommand(Shell shell) {
@@ -90,7 +91,8 @@ public final class WatchCommand implements Callable<Integer> {
         }
         if (shell.settings().format() == Format.JSON && count == null && durationMs == null) {
             throw UserException.usage(
-                    "'watch' without --count or --for never ends, so it can't be one JSON document.", "-o ndjson");
+                    "'watch' without --count or --for never stops, so its output can't be one JSON" + " document.",
+                    "-o ndjson");
         }
         byte[] watched = isPrefix && key.isEmpty() ? new byte[0] : Keys.parse(key);
         RowWriter rows = shell.isTableOutput()
@@ -113,7 +115,7 @@ public final class WatchCommand implements Callable<Integer> {
                     rows.writeTrailingField("position", watch.position());
                     rows.close();
                 }
-                shell.printInfo("To go on from here: " + shell.commandPrefix() + " watch --from " + watch.position()
+                shell.printInfo("To resume from here: " + shell.commandPrefix() + " watch --from " + watch.position()
                         + (isPrefix ? " --prefix" : "") + (key.startsWith("-") ? " -- " : " ")
                         + Keys.quoteForCommand(watched));
                 if (!reachedCount && !stop.isStopRequested()) {
@@ -140,11 +142,11 @@ public final class WatchCommand implements Callable<Integer> {
                 : key.isEmpty() ? "all keys" : "the keys that begin with " + Keys.formatForMessage(watched);
         String hint = "";
         if (Keys.prefixBeforeWildcard(key) != null) {
-            hint = " This is no pattern; --prefix follows all keys with the same beginning.";
+            hint = " Patterns are not supported; use --prefix to watch all keys with a prefix.";
         } else if (shell.isRepl() && CommandTable.isTopLevelCommand(key)) {
             hint = " \\watch " + key + " would repeat the command.";
         }
-        shell.printInfo("Watching " + target + (shell.console().isInteractive() ? "; Ctrl-C ends it." : ".") + hint);
+        shell.printInfo("Watching " + target + (shell.console().isInteractive() ? "; Ctrl-C stops it." : ".") + hint);
     }
 
     /** Prints events until the watch stops, and returns whether it stopped because {@code --count} was reached. */

@@ -89,7 +89,8 @@ final class SystemdExporter {
                 false,
                 List.of(
                         "kvctl cluster certs -f DIR/topology.yaml",
-                        "then, as here for " + first.name() + " on " + first.host() + ", for each node on its machine:",
+                        "then do the following for each node on its machine, shown here for " + first.name() + " on "
+                                + first.host() + ":",
                         "  copy kvctl to /usr/local/bin, and DIR/" + DeploymentBundle.TOPOLOGY_FILE + " and DIR/"
                                 + UNIT_FILE + " to /etc/kvctl",
                         "  copy only these from DIR/certs to /etc/kvctl/certs: "

@@ -36,11 +36,12 @@ import picocli.CommandLine.Option;
  */
 @Command(
         name = "export",
-        header = "Write the files that run such a cluster in containers or as services.",
+        header = "Write the files that deploy a cluster in containers or as services.",
         description = {
-            "%nThe folder has everything that Docker Compose, Kubernetes (kubectl apply -k) or systemd needs, except the",
+            "%nThe directory has everything that Docker Compose, Kubernetes (kubectl apply -k) or systemd"
+                    + " needs, except the",
             "secrets, which 'kvctl cluster certs' creates. The new cluster has the same nodes and groups, but no data,",
-            "and it refuses faults."
+            "and fault injection is disabled."
         },
         footer = {
             "  For Docker Compose:",
@@ -74,7 +75,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
             names = "--format",
             required = true,
             paramLabel = "PLACE",
-            description = "What the files are for: " + "compose, k8s or systemd.")
+            description = "The target platform: compose, k8s or systemd.")
     private Platform platform;
 
     @Option(
@@ -86,7 +87,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
     @Option(
             names = "--out",
             paramLabel = "DIR",
-            description = "The folder to write to (default: CLUSTER-FORMAT, such " + "as demo-compose).")
+            description = "The output directory (default: CLUSTER-FORMAT, such as demo-compose).")
     private Path out;
 
     @Option(
@@ -103,7 +104,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
     /** The {@code topology} parent command, which only groups subcommands and provides help text. */
     @Command(
             name = "topology",
-            header = "Run a cluster of the same shape elsewhere.",
+            header = "Deploy a cluster with the same topology elsewhere.",
             footer = {"  Write the files for Docker Compose:", "    kvctl topology export --format compose"})
     static final class ParentCommand {}
 
@@ -115,7 +116,8 @@ public final class TopologyExportCommand implements Callable<Integer> {
         Topology topology = loadTopology();
         if (topology.program() != null) {
             throw UserException.usage(
-                    "A cluster of programs runs on this machine only, so it can't be exported.", null);
+                    "A cluster that runs your own program works on this machine only, so it can't be" + " exported.",
+                    null);
         }
         DeploymentBundle bundle =
                 platform.export(platform == Platform.SYSTEMD ? HostAssigner.assignHosts(topology, hosts) : topology);
@@ -186,7 +188,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
                 throw new UserException(
                         ExitCode.CONFLICT,
                         path + " already exists with other content, so nothing was written.",
-                        "delete it, or choose another folder: --out DIR");
+                        "delete it, or choose another directory: --out DIR");
             }
         }
     }

@@ -16,15 +16,14 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "clock",
         header = "Make the clock of a node jump, or run faster or slower.",
-        description =
-                "%nTimers of elections, heartbeats and leases run by it. Nothing that is promised by default depends on "
-                        + "it.",
+        description = "%nElection, heartbeat and lease timers use this clock. None of the default guarantees"
+                + " depend on it.",
         footer = {
             "  Move the clock of n1 forward by 5 seconds:",
             "    kvctl clock n1 +5s",
             "  Move it back:",
             "    kvctl clock n1 back 5s",
-            "  Let the clock of a leader run 50 percent faster for 30 seconds:",
+            "  Make the clock of a leader run 50 percent faster for 30 seconds:",
             "    kvctl clock leader:g1 rate 1.5 --for 30s"
         })
 public final class ClockCommand implements Callable<Integer> {

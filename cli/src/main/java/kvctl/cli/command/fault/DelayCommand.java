@@ -15,7 +15,7 @@ import picocli.CommandLine.Parameters;
 /** The {@code delay} command, which adds latency to links without reordering their messages. */
 @Command(
         name = "delay",
-        header = "Delay the messages on links, in order.",
+        header = "Delay the messages on links, keeping their order.",
         footer = {
             "  Delay what n1 sends to n2:",
             "    kvctl delay 'n1>n2' 80ms --jitter 20ms",

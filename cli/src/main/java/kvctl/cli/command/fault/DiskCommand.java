@@ -25,7 +25,7 @@ import picocli.CommandLine.Parameters;
             "    kvctl disk n2 slow 50ms",
             "  Fill the disk of a leader for 10 seconds:",
             "    kvctl disk leader:g1 full --for 10s",
-            "  Let the next sync of n2 fail:",
+            "  Make the next sync of n2 fail:",
             "    kvctl disk n2 error"
         })
 public final class DiskCommand implements Callable<Integer> {
@@ -70,7 +70,7 @@ public final class DiskCommand implements Callable<Integer> {
     private IntFunction<Fault> parseRuleFactory() {
         if (kind.equals("slow") == (time == null)) {
             throw UserException.usage(
-                    time == null ? "'disk NODE slow' needs a time." : "'disk NODE " + kind + "' takes no time.",
+                    time == null ? "'disk NODE slow' needs a time." : "'disk NODE " + kind + "' does not take a time.",
                     "kvctl disk n2 slow 50ms");
         }
         if (kind.equals("slow")) {

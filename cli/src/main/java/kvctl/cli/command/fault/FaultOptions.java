@@ -9,7 +9,7 @@ import picocli.CommandLine.Option;
 final class FaultOptions {
     private static final int RANDOM_SEED_BOUND = 1_000_000;
 
-    @Option(names = "--for", paramLabel = "TIME", description = "Heal the fault after this time (default: it stays).")
+    @Option(names = "--for", paramLabel = "TIME", description = "Heal the fault after this time (default: never).")
     private String durationArg;
 
     @Option(names = "--seed", paramLabel = "N", description = "Determines all random choices (default: random).")
@@ -17,8 +17,8 @@ final class FaultOptions {
 
     @Option(
             names = "--follow",
-            description = "If leaders or followers are named: keep running, and move the fault whenever the role "
-                    + "moves, until --for is over or on Ctrl-C; then heal it.")
+            description = "If leaders or followers are named: keep running and move the fault whenever the role moves,"
+                    + " until --for elapses or you press Ctrl-C; then heal it.")
     private boolean follow;
 
     long durationMs() {

@@ -25,13 +25,13 @@ import picocli.CommandLine.Option;
         footer = {
             "  List the faults:",
             "    kvctl faults",
-            "  Save them as a script that makes them again:",
+            "  Save them as a script that recreates them:",
             "    kvctl faults --as-script > faults.kv"
         })
 public final class FaultsCommand implements Callable<Integer> {
     private final Shell shell;
 
-    @Option(names = "--as-script", description = "Print the commands that make the same faults again.")
+    @Option(names = "--as-script", description = "Print the commands that recreate the same faults.")
     private boolean asScript;
 
     public FaultsCommand(Shell shell) {

@@ -16,17 +16,17 @@ import picocli.CommandLine.Parameters;
 /** The {@code heal} command, which removes all injected faults or only those with the given ids. */
 @Command(
         name = "heal",
-        header = "End faults: all of them, or only those named.",
-        description = "%nFaults that were made in other terminals end, too. Nodes that were killed or "
-                + "paused are not affected; use 'start' and 'resume' for them.",
-        footer = {"  End all faults:", "    kvctl heal", "  End a single one:", "    kvctl heal f3"})
+        header = "Remove faults: all of them, or only those named.",
+        description = "%nFaults injected from other terminals are removed, too. Nodes that were killed or paused are"
+                + " not affected; use 'start' and 'resume' for them.",
+        footer = {"  Remove all faults:", "    kvctl heal", "  Remove a single one:", "    kvctl heal f3"})
 public final class HealCommand implements Callable<Integer> {
     private final Shell shell;
 
     @Parameters(
             arity = "0..*",
             paramLabel = "ID",
-            description = "The ids of the faults, as 'faults' shows them; all " + "faults if missing.")
+            description = "The ids of the faults, as 'faults' shows them (default: all faults).")
     private List<String> ids = List.of();
 
     public HealCommand(Shell shell) {
@@ -59,7 +59,7 @@ public final class HealCommand implements Callable<Integer> {
         if (shell.console().outIsTty()) {
             shell.printInfo(
                     healed.isEmpty()
-                            ? "There were no active faults. Nodes that are down: 'start all' starts them."
+                            ? "There were no active faults. If nodes are down, 'start all' starts them."
                             : "Healed " + CliText.formatCount(healed.size(), "fault") + ".");
         }
         return 0;

@@ -16,7 +16,7 @@ enum LinkFaultType {
                     "    kvctl cut 'n1>n2'",
                     "  Cut two links, in both directions:",
                     "    kvctl cut n1-n2,n3",
-                    "  Let nobody hear the leader of g1:",
+                    "  Cut everything that the leader of g1 sends:",
                     "    kvctl cut 'leader:g1>all'")),
     CLOG(
             "Hold back messages on links, and deliver them when the fault is healed.",
@@ -26,11 +26,11 @@ enum LinkFaultType {
                     "  Hold back both directions:",
                     "    kvctl clog n1-n2")),
     DROP(
-            "Lose some of the messages on links.",
+            "Drop some of the messages on links.",
             List.of(
-                    "  Lose 10 percent of the messages between n1 and n2:",
+                    "  Drop 10 percent of the messages between n1 and n2:",
                     "    kvctl drop n1-n2 10%%",
-                    "  Lose 5 percent of all messages, for a minute:",
+                    "  Drop 5 percent of all messages, for a minute:",
                     "    kvctl drop all 5%% --seed 42 --for 1m")),
     DUPLICATE(
             "Deliver some of the messages on links twice.",

@@ -21,17 +21,16 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "partition",
         header = "Split the cluster: cut all links between groups of nodes.",
-        description =
-                "%nThe sides are separated by |, in quotes in a shell; all nodes that are not named form one more "
-                        + "side. A shape is drawn at random: halves (two sides), bridge (two halves that share one "
-                        + "node), ring (each node reaches a majority, but each a different one). Clients still "
-                        + "reach every node.",
+        description = "%nThe sides are separated by |, in quotes in a shell; all nodes that are not named form"
+                + " one more side. A shape assigns the nodes at random: halves (two sides), bridge (two"
+                + " halves that share one node), ring (each node reaches a majority, but each a different"
+                + " one). Clients still reach every node.",
         footer = {
             "  Separate n1 and n2 from the rest:",
             "    kvctl partition n1,n2",
             "  Name both sides:",
             "    kvctl partition 'n1,n2 | n3,n4'",
-            "  Let the leader hear the others, but not answer them:",
+            "  Let the leader receive messages, but not send any:",
             "    kvctl partition leader:g1 --one-way --for 30s",
             "  Choose a shape:",
             "    kvctl partition ring --seed 7"
@@ -66,7 +65,7 @@ public final class PartitionCommand implements Callable<Integer> {
         String text = String.join(",", args).trim();
         boolean isShape = text.equals("bridge") || text.equals("ring") || text.equals("halves");
         if (isShape && oneWay) {
-            throw UserException.usage("--one-way needs named sides, but '" + text + "' is drawn at random.", null);
+            throw UserException.usage("--one-way needs named sides, but '" + text + "' chooses them at random.", null);
         }
         if (text.equals("bridge")) {
             return createCutFault("partition bridge", links.bridgeCuts(options.seed()), resolver);

@@ -15,9 +15,9 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "slow",
         header = "Run the cluster in slow motion, so that you can follow an election.",
-        description =
-                "%nThe clocks of all nodes run slower, and each message between nodes takes 150 ms. Nodes that are started "
-                        + "later are slowed down, too. It is listed as the fault 'slow'; 'heal' and 'mend' end it.",
+        description = "%nThe clocks of all nodes run slower, and each message between nodes takes 150 ms. Nodes"
+                + " that are started later are slowed down, too. It is listed as the fault 'slow'; 'heal'"
+                + " and 'mend' remove it.",
         footer = {"  Run ten times slower:", "    kvctl slow", "  Go back to normal speed:", "    kvctl slow off"})
 public final class SlowCommand implements Callable<Integer> {
     private final Shell shell;

@@ -17,11 +17,11 @@ import picocli.CommandLine.Parameters;
  */
 @Command(
         name = "throttle",
-        header = "Limit the bytes per second on links between programs with a port of their own.",
+        header = "Limit the bandwidth of links between external programs that have their own port.",
         footer = {
             "  Let 64 KiB per second pass in each direction between n1 and n2:",
             "    kvctl throttle n1-n2 64KiB/s",
-            "  Slow down all that the leader sends, for a minute:",
+            "  Slow down everything that the leader sends, for a minute:",
             "    kvctl throttle 'leader:g1>all' 1KiB/s --for 1m"
         })
 public final class ThrottleCommand implements Callable<Integer> {
@@ -51,7 +51,8 @@ public final class ThrottleCommand implements Callable<Integer> {
         if (!shell.targetsExternalProgram()) {
             // Nodes of earlier releases would close the connection on receiving an unknown fault type.
             throw UserException.usage(
-                    "'throttle' needs programs with a port of their own, and this cluster has kvctl's own nodes.",
+                    "'throttle' needs external programs that have their own port, but this cluster runs"
+                            + " kvctl nodes.",
                     "kvctl delay n1-n2 80ms slows down a link of any cluster");
         }
         List<String> links = args.subList(0, args.size() - 1);

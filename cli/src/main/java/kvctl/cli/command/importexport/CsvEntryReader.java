@@ -146,7 +146,7 @@ final class CsvEntryReader implements EntryReader {
         }
         String plain = dialect.isPadded() ? SourceReader.stripSpaces(cell.toString()) : cell.toString();
         if (plain.stripLeading().startsWith("\"") && !dialect.hasBorders()) {
-            throw text.syntaxError(start, "A quote must follow the separator directly.", "remove the blank before it");
+            throw text.syntaxError(start, "A quote must follow the separator directly.", "remove the space before it");
         }
         plain = escapes.unescape(start, plain, false);
         if (!dialect.isExplicit()) {
@@ -167,7 +167,7 @@ final class CsvEntryReader implements EntryReader {
             throw text.syntaxError(
                     start,
                     "Does " + SourceReader.describeChar(cell.charAt(0)) + " belong to the text?"
-                            + (dialect.hasBorders() ? "" : " Only \" can stand around a cell."),
+                            + (dialect.hasBorders() ? "" : " Only \" can enclose a cell."),
                     separatorOption() + " reads it as it is");
         }
         if (cell.startsWith("# ")) {
@@ -245,8 +245,8 @@ final class CsvEntryReader implements EntryReader {
                         throw text.syntaxError(
                                 position,
                                 "A backslash before " + SourceReader.describeChar(kind) + " has no meaning.",
-                                "known are \\\\ \\t \\n \\r \\xHH; --separator tab reads backslashes as plain "
-                                        + "characters");
+                                "the valid escapes are \\\\ \\t \\n \\r \\xHH; --separator tab reads"
+                                        + " backslashes as plain characters");
                 };
             }
             text.appendToCell(cell, c, start);

@@ -30,12 +30,11 @@ import picocli.CommandLine.Parameters;
 /** Implements {@code kvctl export}, which writes keys, values and TTLs in a format that {@code import} can read. */
 @Command(
         name = "export",
-        header = "Write keys and values in a form that 'import' can read.",
-        description =
-                "%nWrites all keys, or those with a prefix, in order, to standard output or a file. The format is "
-                        + "TSV, unless -o or the file's name says json, ndjson or csv. Each shard is read "
-                        + "linearizably; different shards may be read at different moments. A key with an end is written "
-                        + "with the milliseconds that it has left, as ttl_ms.",
+        header = "Write keys and values in a format 'import' can read.",
+        description = "%nWrites all keys, or those with a prefix, in order, to standard output or a file. The"
+                + " format is TSV, unless -o or the file extension selects json, ndjson or csv. Each shard"
+                + " is read linearizably; different shards may be read at different moments. The remaining"
+                + " TTL of a key is written as ttl_ms, in milliseconds.",
         footer = {
             "  Save all keys to a file:",
             "    kvctl export --out all.tsv",
@@ -70,7 +69,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
     @Parameters(
             arity = "0..1",
             paramLabel = "PREFIX",
-            description = "Write only keys that begin with this; all keys " + "if missing.")
+            description = "Write only keys that begin with this; all keys if omitted.")
     private String prefix = "";
 
     @Option(

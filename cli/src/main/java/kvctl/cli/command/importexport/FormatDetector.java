@@ -213,7 +213,8 @@ final class FormatDetector {
             if (!first.strip().toLowerCase(Locale.ROOT).matches("key +value")) {
                 throw text.syntaxError(
                         start,
-                        "Are these column names? With only blanks between them, it is unclear where each one ends.",
+                        "Are these column names? With only spaces between them, it is unclear where each"
+                                + " one ends.",
                         "kvctl export writes what import can read; --format lines reads this line as a key and its "
                                 + "value");
             }
@@ -321,7 +322,7 @@ final class FormatDetector {
                 && separator != ' '
                 && splitCells(first, separator).stream().anyMatch(cell -> !cell.equals(cell.strip()));
         if (isPadded) {
-            warnings.add("Blanks around cells were removed, as the first line suggests.");
+            warnings.add("Spaces around cells were removed, as the first line suggests.");
         }
         return isPadded;
     }
@@ -354,14 +355,14 @@ final class FormatDetector {
                     text.position(),
                     line,
                     "Nothing separates the key from its value here.",
-                    "use a blank, a comma, a semicolon or a tab; --separator = names another character");
+                    "use a space, a comma, a semicolon or a tab; --separator = selects another character");
         }
         List<String> names = new ArrayList<>();
         found.chars().forEach(c -> names.add(SourceReader.describeChar(c)));
         throw text.syntaxError(
                 text.position(),
                 "Where does the key end: at " + String.join(" or ", names) + "?",
-                (found.indexOf(" ") < 0 ? "" : "--format lines: at the first blank; ") + "--separator '"
+                (found.indexOf(" ") < 0 ? "" : "--format lines: at the first space; ") + "--separator '"
                         + found.charAt(0) + "': " + found.charAt(0));
     }
 

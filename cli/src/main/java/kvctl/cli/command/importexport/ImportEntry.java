@@ -39,7 +39,7 @@ record ImportEntry(byte[] key, byte[] value, long ttlMs, int line) {
                     start,
                     TTL_FIELD + " is " + Keys.formatForMessage(Bytes.of(ttl))
                             + ", which is not a number of milliseconds.",
-                    "a key without an end has no " + TTL_FIELD + ", or 0");
+                    "for a key that never expires, leave out " + TTL_FIELD + " or use 0");
         }
         return new ImportEntry(key, value, ttl.isEmpty() ? 0 : parseTtl(text, start, ttl), start.line());
     }

@@ -36,13 +36,12 @@ import picocli.CommandLine.Parameters;
  */
 @Command(
         name = "import",
-        header = "Store the keys and values of a file.",
-        description = "%nReads CSV, TSV and JSON as 'export' and spreadsheets write them, Markdown tables, .env and "
-                + ".properties files, and lines with a key, a blank and its value. "
-                + "A header must name the columns key and value; without a "
-                + "header there may be only these two. The whole file is checked first: if one line is "
-                + "wrong, nothing is written. It is safe to import a file again. A column or field ttl_ms lets "
-                + "a key end so many milliseconds after the import.",
+        header = "Import keys and values from a file.",
+        description = "%nReads CSV, TSV and JSON as 'export' and spreadsheets write them, Markdown tables, .env and"
+                + " .properties files, and lines with a key, a space and a value. A header must name the columns"
+                + " key and value; a table without a header may have only these two columns. The whole file is"
+                + " checked first: if any line is invalid, nothing is written. It is safe to import a file again. A"
+                + " column or field ttl_ms sets a TTL: the key expires that many milliseconds after the import.",
         footer = {
             "  Import a table:",
             "    kvctl import users.csv",
@@ -79,8 +78,8 @@ public final class ImportKeysCommand implements Callable<Integer> {
     @Option(
             names = "--separator",
             paramLabel = "CHARACTER",
-            description = "The character between cells, for tables that may use quotes, such as CSV; tab is allowed, "
-                    + "too.")
+            description = "The character between cells, for tables that may use quotes, such as CSV; write tab for a"
+                    + " tab.")
     private String separator;
 
     @Option(names = "--dry-run", description = "Check the file and write nothing.")
@@ -102,7 +101,8 @@ public final class ImportKeysCommand implements Callable<Integer> {
         boolean isStdin = file == null || file.equals("-");
         if (isStdin && shell.isStdinReserved()) {
             throw UserException.usage(
-                    "Standard input already holds the commands, so it can't hold the data, too.", "import FILE");
+                    "Standard input is already used for the commands, so it can't supply the data, too.",
+                    "import FILE");
         }
         if (file == null && shell.console().inIsTty()) {
             throw UserException.usage("'import' needs FILE; - is standard input.", "kvctl help import");
@@ -210,10 +210,10 @@ public final class ImportKeysCommand implements Callable<Integer> {
                     warnOnce(
                             "Key ",
                             Keys.formatForMessage(entry.key()) + " is in line " + previousLine + " and again in line "
-                                    + entry.line() + ": if a key occurs several times, its last value counts.");
+                                    + entry.line() + ": if a key occurs several times, its last value wins.");
                 }
                 if (isSpaceOrTab(entry.key()[0]) || isSpaceOrTab(entry.key()[entry.key().length - 1])) {
-                    warnOnce("The blanks ", "around the key in line " + entry.line() + " are part of it.");
+                    warnOnce("The spaces ", "around the key in line " + entry.line() + " are part of it.");
                 }
             }
             return count;

@@ -221,7 +221,7 @@ final class JsonEntryReader implements EntryReader {
                 text.next();
             } else if (readFieldName().equals("more") && text.peek() == 't') {
                 readRawValue();
-                warnings.add("The file does not hold all keys: the scan that made it stopped at --limit.");
+                warnings.add("The file does not contain all keys: the scan that wrote it stopped at --limit.");
             } else {
                 readRawValue();
             }
@@ -283,7 +283,7 @@ final class JsonEntryReader implements EntryReader {
         text.next();
         if (string.codePoints().anyMatch(c -> c >= Character.MIN_SURROGATE && c <= Character.MAX_SURROGATE)) {
             throw text.syntaxError(
-                    start, "The text has half a character: \\ud800 to \\udfff must come in pairs.", null);
+                    start, "The text has an unpaired surrogate: \\ud800 to \\udfff must come in pairs.", null);
         }
         return string.toString();
     }
@@ -336,7 +336,8 @@ final class JsonEntryReader implements EntryReader {
             int last = closers.length() - 1;
             boolean isInString = last >= 0 && closers.charAt(last) == '"';
             if (c == SourceReader.EOF) {
-                throw text.syntaxError(start, "The value that begins here never ends. Is the file complete?", null);
+                throw text.syntaxError(
+                        start, "The value that begins here is never closed. Is the file complete?", null);
             }
             text.appendToCell(raw, c, start);
             if (isInString && c == '\\') {

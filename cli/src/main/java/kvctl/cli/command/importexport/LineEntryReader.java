@@ -103,14 +103,12 @@ final class LineEntryReader implements EntryReader {
     static void rejectLineMarker(SourceReader text, SourceReader.Position start, String first, String rest) {
         if (isCommand(rest.split("[ \t]", 2)[0]) && first.matches(".*[$%>]|.+#")) {
             throw text.syntaxError(
-                    start,
-                    "Is '" + first + "' the prompt of a terminal, or a key?",
-                    RUN_SCRIPT_HINT + FORMAT_LINES_HINT);
+                    start, "Is '" + first + "' a shell prompt or a key?", RUN_SCRIPT_HINT + FORMAT_LINES_HINT);
         } else if (LINE_MARKER.matcher(first).matches()) {
             throw text.syntaxError(
                     start,
-                    "Is '" + first + "' a key, or a mark in front of the line, as in lists, mails and terminals?",
-                    "remove it if it is only a mark; --format lines, csv or tsv reads every line as it is");
+                    "Is '" + first + "' a key, or a marker such as a list bullet, an email quote or a prompt?",
+                    "remove it if it is only a marker; --format lines, csv or tsv reads every line as it" + " is");
         }
     }
 
@@ -154,7 +152,7 @@ final class LineEntryReader implements EntryReader {
         } else if (key.indexOf('=') >= 0) {
             throw text.syntaxError(
                     start,
-                    "Does the key end at the = or at the blank?",
+                    "Does the key end at the = or at the space?",
                     "if at the =, add --separator =; " + FORMAT_LINES_HINT);
         } else if (key.endsWith(":")) {
             throw text.syntaxError(

@@ -187,7 +187,11 @@ final class SourceReader implements Closeable {
      */
     void appendToCell(StringBuilder cell, int c, Position start) {
         if (cell.length() == MAX_CELL_CHARS) {
-            throw syntaxError(start, "What begins here is longer than any value can be. Is its end missing?", null);
+            throw syntaxError(
+                    start,
+                    "The text that begins here is longer than any value can be. Is a closing quote or line break"
+                            + " missing?",
+                    null);
         }
         cell.append((char) c);
     }
@@ -288,7 +292,7 @@ final class SourceReader implements Closeable {
             case EOF -> "the end of the file";
             case '\n', '\r' -> "the end of the line";
             case '\t' -> "a tab";
-            case ' ' -> "a blank";
+            case ' ' -> "a space";
             case ',' -> "a comma";
             case ';' -> "a semicolon";
             default -> c > ' ' && c < 0x7f ? "" + (char) c : Confusables.formatCodePoint(c);

@@ -31,8 +31,10 @@ import picocli.CommandLine.Parameters;
         header = "Show the node processes of a cluster.",
         description = {
             "%nSTATE is running, silent (the process runs, but the node does not respond), paused, stopped, killed, died",
-            "(it ended by itself) or new (never started). LEADS and HOLDS list groups. APART lists groups whose current",
-            "leader the node does not follow, with the node's own role and term; an old leader that was cut off is one."
+            "(it exited unexpectedly) or new (never started). LEADS and HOLDS list groups. APART lists"
+                    + " groups whose current",
+            "leader the node does not follow, with the node's own role and term; an example is a"
+                    + " partitioned former leader."
         },
         footer = {
             "  Show the current cluster:",

@@ -87,7 +87,8 @@ final class LocalMembership {
             if (dir.restoredMs() != restoredMs) {
                 throw new UserException(
                         ExitCode.CONFLICT,
-                        "Cluster '" + dir.name() + "' was returned to a checkpoint meanwhile, so nothing was done.",
+                        "Cluster '" + dir.name()
+                                + "' was restored from a checkpoint in the meantime, so nothing was done.",
                         "check with kvctl status, then run the command again");
             }
             topology = StoredTopology.read(dir);

@@ -50,7 +50,7 @@ final class LogsCommand implements Callable<Integer> {
             names = "-n",
             paramLabel = "LINES",
             defaultValue = "50",
-            description = "How many lines to show of each node (default 50).")
+            description = "How many lines to show for each node (default 50).")
     private int count;
 
     @Option(names = "--follow", description = "Keep showing new lines, until Ctrl-C.")

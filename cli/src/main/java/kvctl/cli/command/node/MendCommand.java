@@ -31,11 +31,10 @@ import picocli.CommandLine.Option;
  */
 @Command(
         name = "mend",
-        header = "Set everything right: end all faults, resume and start all nodes.",
-        description =
-                "%nReturns when the cluster is healthy. Keys, groups and shards stay as they are. Nodes of other machines "
-                        + "can't be resumed or started from here; only their faults end.",
-        footer = {"  After an experiment, or when somebody else has left the cluster broken:", "    kvctl mend"})
+        header = "Remove all faults, resume paused nodes and start stopped ones.",
+        description = "%nReturns when the cluster is healthy. Keys, groups and shards are not changed. Nodes on"
+                + " other machines can't be resumed or started from here; only their faults are removed.",
+        footer = {"  Repair the cluster after an experiment with faults:", "    kvctl mend"})
 public final class MendCommand implements Callable<Integer> {
     private static final long POLL_INTERVAL_MS = 50;
 

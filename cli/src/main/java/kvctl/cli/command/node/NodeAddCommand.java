@@ -30,9 +30,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "add",
         header = "Add a node to the running cluster; it takes over its share of the replicas.",
-        description =
-                "%nThe node starts on this machine, unless --host names another one. It copies everything before it "
-                        + "votes, and the cluster keeps serving meanwhile.",
+        description = "%nThe node starts on this machine, unless --host names another one. It copies all data"
+                + " before it votes, and the cluster keeps serving requests.",
         footer = {
             "  Add a node:",
             "    kvctl node add n4",

@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
  */
 @Command(
         name = "remove",
-        header = "Remove a node from the running cluster for good.",
+        header = "Permanently remove a node from the running cluster.",
         description =
                 "%nIts leaderships and replicas move to the other nodes first, even if the node is down. Then it is "
                         + "stopped and its data is deleted. A node on another machine must be stopped there.",
@@ -43,7 +43,8 @@ final class NodeRemoveCommand implements Callable<Integer> {
 
     @Option(
             names = {"-y", "--yes"},
-            description = "Remove it even if fewer than three nodes remain: then the loss of one node stops groups.")
+            description = "Remove it even if fewer than three nodes remain: losing one more node then makes groups"
+                    + " unavailable.")
     private boolean yes;
 
     NodeRemoveCommand(Shell shell) {
@@ -96,7 +97,7 @@ final class NodeRemoveCommand implements Callable<Integer> {
             throw new UserException(
                     ExitCode.UNSAFE,
                     "Only " + CliText.formatCount(remaining, "node")
-                            + " would remain: the loss of one more would stop groups.",
+                            + " would remain: losing one more would make groups unavailable.",
                     "add another node first: kvctl node add NAME; --yes removes it anyway");
         }
         if (shell.connection().fetchMap().groups().stream()

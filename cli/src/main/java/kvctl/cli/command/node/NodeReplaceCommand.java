@@ -26,7 +26,7 @@ import picocli.CommandLine.Parameters;
  */
 @Command(
         name = "replace",
-        header = "Let a node start again with an empty disk, because its disk was lost or can't be trusted.",
+        header = "Restart a node with an empty disk, because its disk was lost or can't be trusted.",
         description =
                 "%nAll data on the node is deleted. The node then copies everything from the others, and votes again "
                         + "when it has done so. This needs a majority of the other nodes in each of its groups.",

@@ -18,7 +18,8 @@ import picocli.CommandLine.Option;
         header = "Run one node of a topology in this process, until SIGTERM.",
         description = {
             "%nFor services, containers and nodes on several machines; 'kvctl topology export' writes the files that start",
-            "them. On SIGTERM the node hands over its leaderships and ends with exit code 0. Missing options are taken from",
+            "them. On SIGTERM the node hands over its leaderships and exits with code 0. Missing options"
+                    + " are taken from",
             "the environment: KVCTL_TOPOLOGY (a file or the text itself), KVCTL_NODE, KVCTL_DATA, KVCTL_LISTEN,",
             "KVCTL_ADVERTISE, KVCTL_TOKENS, KVCTL_TLS, or the tokens themselves in KVCTL_ADMIN_TOKEN and KVCTL_DATA_TOKEN."
         },
@@ -37,14 +38,14 @@ public final class NodeRunCommand implements Callable<Integer> {
     @Option(names = "--node", paramLabel = "NAME", description = "The name of the node in the topology.")
     private String node;
 
-    @Option(names = "--data", paramLabel = "DIR", description = "The folder for the node's data; created if missing.")
+    @Option(names = "--data", paramLabel = "DIR", description = "The node's data directory; created if missing.")
     private String data;
 
     @Option(
             names = "--log",
             paramLabel = "DIR",
-            description = "Write the log to node.log in this folder, in three files of 10 MB at most (default: "
-                    + "standard output).")
+            description = "Write the log to node.log in this directory, rotated over at most three 10 MB files"
+                    + " (default: standard output).")
     private Path log;
 
     @Option(
@@ -56,21 +57,20 @@ public final class NodeRunCommand implements Callable<Integer> {
     @Option(
             names = "--advertise",
             paramLabel = "HOST[:PORT]",
-            description = "The address that clients are told, if it differs from the one in the topology.")
+            description = "The address advertised to clients, if it differs from the one in the topology.")
     private String advertise;
 
     @Option(
             names = "--tokens",
             paramLabel = "DIR",
-            description =
-                    "The folder with admin.token and, unless data is open to everybody, data.token (default: the one "
-                            + "in the topology). --tls names the folder with the certificates.")
+            description = "The directory with admin.token and, unless data access needs no token, data.token"
+                    + " (default: the one in the topology). --tls names the directory with the" + " certificates.")
     private String tokens;
 
     @Option(
             names = "--launcher",
             paramLabel = "PID:STARTMS",
-            description = "Stop when this process ends; STARTMS is its start time, in ms since 1970.")
+            description = "Stop when the given process exits; STARTMS is its start time, in ms since 1970.")
     private String launcher;
 
     @Option(names = "--insecure", description = "Accept connections from other machines even without TLS and tokens.")

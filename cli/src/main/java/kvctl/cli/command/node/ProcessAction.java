@@ -13,11 +13,11 @@ enum ProcessAction {
      * Sends SIGKILL. This simulates a process crash, not a power failure: writes that have not been synced survive in
      * the operating system's page cache.
      */
-    KILL("Kill nodes at once (SIGKILL), as a power cut would.", "killed"),
+    KILL("Kill nodes at once (SIGKILL), as in a process crash.", "killed"),
     /** Sends SIGTERM, followed by SIGKILL if the process does not exit in time. */
     STOP("Stop nodes cleanly; after 10 seconds they are killed.", "stopped"),
     /** Starts a new process with the node's existing data directory and port. */
-    START("Start nodes that are not running, with their data.", "started"),
+    START("Start nodes that are not running, keeping their data.", "started"),
     /** Stops the process if it is running, and then starts a new one. */
     RESTART("Restart nodes cleanly, one after the other.", "restarted"),
     /** Suspends the process with SIGSTOP. */

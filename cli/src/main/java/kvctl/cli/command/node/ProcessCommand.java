@@ -360,8 +360,8 @@ public final class ProcessCommand implements Callable<Integer> {
                     + " is gone: a new one must be elected.");
         }
         if (!impact.groupsLosingQuorum().isEmpty()) {
-            shell.printInfo(
-                    "No majority now in " + String.join(", ", impact.groupsLosingQuorum()) + ": writes there wait.");
+            shell.printInfo("No majority is left in " + String.join(", ", impact.groupsLosingQuorum())
+                    + ": writes there will block.");
         }
         if (action.inverse() != null) {
             shell.printInfo("undo: kvctl " + action.inverse().commandName() + " " + String.join(" ", oldPids.keySet()));

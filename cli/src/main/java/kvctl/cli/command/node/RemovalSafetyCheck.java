@@ -98,13 +98,13 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
         if (!lost.isEmpty()) {
             throw new UserException(
                     ExitCode.UNSAFE,
-                    node.name() + " can't be spared: " + lost.describe(),
+                    node.name() + " is still needed: " + lost.describe(),
                     lost.recoveryHint(shell.connection().target().name()));
         }
         throw new UserException(
                 ExitCode.UNSAFE,
-                group.name() + " has no majority without " + node.name() + ": what only that node has would be lost."
-                        + detail,
+                group.name() + " has no majority without " + node.name()
+                        + ": data that only this node has would be lost." + detail,
                 check.hasRunningMajorityWithout(dir, group, node.nodeId())
                         ? "kvctl wait healthy, then run the same command again"
                         : "kvctl start all, or kvctl replica add " + group.name() + " NODE");
@@ -191,7 +191,7 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
                 }
             }
             if (losesDataOnStop && !downMembers.isEmpty() && !hasReadyMajorityWithout(group, nodeId)) {
-                String prefix = "without " + now.map().nodeName(nodeId) + " as well, no majority has what ";
+                String prefix = "if " + now.map().nodeName(nodeId) + " stops too, no majority holds the data that ";
                 return new BlockingNode(downMembers.get(0), prefix + group.name() + " keeps in memory");
             }
         }

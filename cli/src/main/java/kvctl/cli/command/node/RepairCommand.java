@@ -27,10 +27,12 @@ import picocli.CommandLine.Parameters;
  */
 @Command(
         name = "repair",
-        header = "Let a node on this machine copy all its data again from the others.",
+        header = "Rebuild the data of a node on this machine from the other nodes.",
         description = {
-            "%nUse it for a node with damaged data: such a node stops when it reads a damaged row, and 'cluster verify' finds",
-            "others. The old data is moved aside, not deleted. Refused unless the other nodes have all data."
+            "%nUse it for a node with corrupt data: a node stops when it reads a corrupt row, and"
+                    + " 'cluster verify' finds other",
+            "corruption. The old data is moved aside, not deleted. The command is refused unless the"
+                    + " other nodes have all data."
         },
         footer = {"  Repair the data of n2:", "    kvctl cluster repair n2"})
 final class RepairCommand implements Callable<Integer> {

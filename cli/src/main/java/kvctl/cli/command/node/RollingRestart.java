@@ -171,7 +171,8 @@ final class RollingRestart implements AutoCloseable {
             throw new UserException(
                     ExitCode.NO_QUORUM,
                     "No node responds. " + next.name() + " was not restarted.",
-                    "kvctl status says why; --at-once restarts nodes without asking them, as after their certificates have ended");
+                    "kvctl status shows why; --at-once restarts nodes without contacting them, for"
+                            + " example after their certificates have expired");
         }
         boolean wasRestarted = restarted.contains(blocker.nodeId());
         throw new UserException(
@@ -180,7 +181,7 @@ final class RollingRestart implements AutoCloseable {
                         + (wasRestarted ? " was restarted, but has not caught up after " : " has not caught up after ")
                         + Durations.format(waitMs)
                         + suffix,
-                "kvctl status" + (wasRestarted ? "; kvctl restart " + next.name() + " continues" : ""));
+                "kvctl status" + (wasRestarted ? "; kvctl restart " + next.name() + " continues the restart" : ""));
     }
 
     /**

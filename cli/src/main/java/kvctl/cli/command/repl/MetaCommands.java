@@ -37,17 +37,17 @@ public final class MetaCommands {
 
     static {
         HELP_TEXTS.put("\\?", "Show this list.");
-        HELP_TEXTS.put("\\q", "Leave the prompt; so do exit and Ctrl-D.");
+        HELP_TEXTS.put("\\q", "Quit the REPL; so do exit and Ctrl-D.");
         HELP_TEXTS.put("\\history", "[N]  Show the last commands; so does history.");
         HELP_TEXTS.put("\\clear", "Clear the screen; so do clear and Ctrl-L.");
         HELP_TEXTS.put("\\watch", "[TIME] COMMAND  Repeat a command every second, or every TIME.");
-        HELP_TEXTS.put("\\timing", "[on|off]  Show time, shard, node and log index of answers.");
+        HELP_TEXTS.put("\\timing", "[on|off]  Show latency, shard, node and log index of results.");
         HELP_TEXTS.put("\\format", "[FORMAT]  Choose the format of results, such as json.");
         HELP_TEXTS.put("\\x", "[on|off]  Show each cell of a table on a line of its own.");
         HELP_TEXTS.put("\\o", "[FILE]  Write results to a file; without FILE to the terminal.");
         HELP_TEXTS.put("\\i", "FILE  Run the commands in a file.");
         HELP_TEXTS.put("\\e", "Edit the last command in $EDITOR, then run it.");
-        HELP_TEXTS.put("\\!", "[COMMAND]  Run a command of the shell.");
+        HELP_TEXTS.put("\\!", "[COMMAND]  Run a shell command.");
         HELP_TEXTS.put("\\set", "[NAME [VALUE]]  Show the settings, or change one.");
     }
 
@@ -113,17 +113,17 @@ public final class MetaCommands {
 
     private void printHelp() {
         Console console = shell.console();
-        console.println("Commands, by what they are for:");
+        console.println("Commands by category:");
         HelpOverview.printGroups(console, List.of());
-        console.println("Commands of this prompt:");
+        console.println("REPL commands:");
         HELP_TEXTS.forEach((name, text) -> {
             int gap = text.indexOf("  ");
             String arguments = gap < 0 ? "" : " " + text.substring(0, gap);
             printHelpEntry(name + arguments, gap < 0 ? text : text.substring(gap + 2));
         });
-        printHelpEntry("COMMAND \\| SHELL", "Send the result of a command to a command of the shell.");
-        console.println("TAB completes, Ctrl-R searches, Up finds lines that begin like yours, and Right");
-        console.println("takes the grey suggestion. 'help COMMAND' explains a command.");
+        printHelpEntry("COMMAND \\| SHELL", "Pipe the output of a command to a shell command.");
+        console.println("TAB completes, Ctrl-R searches, Up finds commands with the same prefix, and");
+        console.println("Right accepts the grey suggestion. 'help COMMAND' explains a command.");
     }
 
     private void printHelpEntry(String usage, String description) {
@@ -217,7 +217,7 @@ public final class MetaCommands {
             try {
                 old.close();
             } catch (IOException e) {
-                throw UserException.usage("The file is not complete: " + e.getMessage() + ".", null);
+                throw UserException.usage("The output file is incomplete: " + e.getMessage() + ".", null);
             }
         }
         if (file == null) {
@@ -227,7 +227,7 @@ public final class MetaCommands {
         try {
             OutputStream fileStream = new BufferedOutputStream(Files.newOutputStream(Path.of(file)));
             terminalTarget = console.redirect(new Console.Destination(fileStream, false));
-            shell.printInfo("results go to " + file + "; \\o ends it");
+            shell.printInfo("results go to " + file + "; \\o stops this");
         } catch (IOException e) {
             throw UserException.usage("Cannot write " + file + ": " + FileError.reason(e) + ".", null);
         }
@@ -258,7 +258,7 @@ public final class MetaCommands {
             }
             LocalTime now = LocalTime.now().truncatedTo(ChronoUnit.SECONDS);
             shell.printInfo(
-                    "every " + Durations.format(intervalMs) + ": " + command + "   " + now + "   Ctrl-C ends it");
+                    "every " + Durations.format(intervalMs) + ": " + command + "   " + now + "   Ctrl-C to stop");
             exitCode = repl.runCommand(command, watched);
             if (exitCode == ExitCode.USAGE.code()) {
                 // Only a usage error stops the watch. Any other error may be the condition that the user is watching.

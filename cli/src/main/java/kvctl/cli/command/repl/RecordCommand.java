@@ -14,20 +14,20 @@ import picocli.CommandLine.Parameters;
  */
 @Command(
         name = "record",
-        header = "Write what you type at the prompt into a script that runs again.",
-        description =
-                "%nA command that fails is recorded with its error, and must fail so again. Where you waited, the script "
-                        + "waits. Left out are mistyped lines, lines that begin with a space, and what only shows something to you: "
-                        + "help, ui, top, lesson. The end of the prompt ends the recording, too.",
+        header = "Record the commands that you type in the REPL as a script.",
+        description = "%nA command that fails is recorded with its exit code, and must fail the same way on"
+                + " replay. Where you waited for the cluster, the script waits too. Not recorded are"
+                + " mistyped lines, lines that begin with a space, and interactive commands: help, ui, top,"
+                + " lesson. Leaving the REPL also stops the recording.",
         footer = {
             "  Record what you type into session.kv, or the next free name:",
             "    record on",
-            "  Record it into a file of your choice:",
+            "  Record into a file of your choice:",
             "    record on crash.kv",
-            "  Show whether and where it is recorded, and end it:",
+            "  Show the state of the recording, then stop it:",
             "    record",
             "    record off",
-            "  Run it again, in a shell:",
+            "  Replay the script from a shell:",
             "    kvctl -f crash.kv"
         })
 public final class RecordCommand implements Callable<Integer> {
@@ -38,14 +38,14 @@ public final class RecordCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "on|off",
             completionCandidates = OnOffCandidates.class,
-            description = "Without a word it says whether recording is on.")
+            description = "Start or stop recording. If omitted, show whether recording is on.")
     private String action;
 
     @Parameters(
             index = "1",
             arity = "0..1",
             paramLabel = "FILE",
-            description = "A new file; else session.kv, or the next free name.")
+            description = "A new file. Default: session.kv, or the next free name.")
     private String file;
 
     /** The tab completion candidates for the {@code on|off} argument. */
@@ -64,8 +64,8 @@ public final class RecordCommand implements Callable<Integer> {
     public Integer call() {
         if (!shell.isRepl()) {
             throw UserException.usage(
-                    "'record' works at the prompt, where it writes down what you type.",
-                    "open the prompt with kvctl, and type there: record on");
+                    "'record' works only in the REPL, where it records what you type.",
+                    "run kvctl to open the REPL, then type: record on");
         }
         SessionRecorder recorder = shell.replListener() instanceof SessionRecorder running ? running : null;
         if (action == null) {
@@ -74,12 +74,12 @@ public final class RecordCommand implements Callable<Integer> {
             if (recorder != null) {
                 throw new UserException(
                         ExitCode.CONFLICT,
-                        "Recording is on already: " + recorder.describeProgress() + ".",
+                        "Recording is already on: " + recorder.describeProgress() + ".",
                         "record off");
             }
             SessionRecorder newRecorder = new SessionRecorder(shell, file);
             shell.setReplListener(newRecorder);
-            shell.printInfo("recording to " + newRecorder.file() + "; record off ends it");
+            shell.printInfo("recording to " + newRecorder.file() + "; record off stops it");
         } else if (action.equals("off") && file == null) {
             if (recorder == null) {
                 shell.printInfo("Recording is off.");

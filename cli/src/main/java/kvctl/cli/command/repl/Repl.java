@@ -333,7 +333,7 @@ public final class Repl {
                                         result.view().map().dataGroups().size(), "group");
         console.println(console.colorize(Color.BOLD, "kvctl " + Build.CURRENT.version()) + "  " + cluster);
         console.println(console.colorize(
-                Color.DIM, "Type ? for help, 'help prompt' for the next line, TAB to complete, \\q to leave."));
+                Color.DIM, "Type ? for help, 'help prompt' to explain the prompt, TAB completes, \\q quits."));
     }
 
     private String renderPrompt() {
@@ -576,7 +576,7 @@ public final class Repl {
             }
             if (noticesShown == MAX_NOTICES_PER_WINDOW && pendingNotices.size() > 0) {
                 noticesShown++;
-                taken.add("... and " + pendingNotices.size() + " more changes; 'status' shows how the cluster is now");
+                taken.add("... and " + pendingNotices.size() + " more changes; 'status' shows the current state");
             }
             if (noticesShown > MAX_NOTICES_PER_WINDOW) {
                 pendingNotices.clear();

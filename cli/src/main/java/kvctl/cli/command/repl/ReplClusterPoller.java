@@ -192,7 +192,7 @@ final class ReplClusterPoller implements AutoCloseable {
         boolean isReachable = now != null && now.upCount() > 0;
         if (before != null && before.upCount() > 0 && !isReachable && !connectionLost) {
             connectionLost = true;
-            notices.add("connection lost: no node responds; trying again");
+            notices.add("connection lost: no node responds; retrying");
             return notices;
         }
         if (connectionLost && isReachable) {
@@ -226,7 +226,7 @@ final class ReplClusterPoller implements AutoCloseable {
         }
         if (now.number() > before.number()) {
             notices.add("configuration " + now.number() + ": "
-                    + (now.moves() == 0 ? "in force" : CliText.formatCount(now.moves(), "shard") + " to move"));
+                    + (now.moves() == 0 ? "in effect" : CliText.formatCount(now.moves(), "shard") + " to move"));
         } else if (now.moves() == 0 && before.moves() > 0) {
             notices.add("configuration " + now.number() + ": all shards have moved");
         }

@@ -9,8 +9,13 @@ import picocli.CommandLine.Command;
 /** The {@code repl} command, which opens the interactive shell. Standard input and output must be a terminal. */
 @Command(
         name = "repl",
-        header = "Open the prompt, as kvctl without a command does on a terminal.",
-        footer = {"  Talk to the current cluster:", "    kvctl repl", "  Talk to another one:", "    kvctl -c demo"})
+        header = "Open the interactive shell (REPL), the default on a terminal.",
+        footer = {
+            "  Connect to the current cluster:",
+            "    kvctl repl",
+            "  Connect to another cluster:",
+            "    kvctl -c demo"
+        })
 public final class ReplCommand implements Callable<Integer> {
     private final Shell shell;
     private final CommandRunner commands;
@@ -23,11 +28,11 @@ public final class ReplCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         if (shell.isRepl()) {
-            throw UserException.usage("This is the prompt already.", "? lists its commands");
+            throw UserException.usage("You are already in the REPL.", "? lists its commands");
         }
         if (!shell.console().inIsTty() || !shell.console().outIsTty()) {
             throw UserException.usage(
-                    "The prompt needs a terminal.", "kvctl -e 'COMMAND', kvctl -f FILE, or commands on stdin");
+                    "The REPL needs a terminal.", "kvctl -e 'COMMAND', kvctl -f FILE, or commands on stdin");
         }
         shell.setBaseSettings(shell.settings());
         return Repl.run(shell, commands);

@@ -120,16 +120,18 @@ final class ReplCompleter implements Completer {
         } else if (!spec.subcommands().isEmpty() && positional == 0) {
             addSubcommandCandidates(spec, candidates);
             if (spec == root.getCommandSpec() && tokens.size() - first == 1 && first == 0) {
-                candidates.add(createCandidate("exit", "repl", "Leave."));
+                candidates.add(createCandidate("exit", "repl", "Quit."));
             }
         } else {
             int at = positional;
             spec.positionalParameters().stream()
                     .filter(each -> each.index().contains(at))
-                    .filter(each -> at > 0
-                            || !each.paramLabel()
-                                    .equals("GROUP NODE")) // The first argument is the name of a new group,
-                    // which cannot be completed.
+                    .filter(
+                            each -> at > 0
+                                    || !each.paramLabel()
+                                            .equals(
+                                                    "GROUP NODE")) // The first argument is the name of a new group,
+                                                                   // which cannot be completed.
                     .findFirst()
                     .ifPresent(each -> addValueCandidates(each, partial, candidates));
         }

@@ -16,7 +16,7 @@ final class ReplParser implements Parser {
     public ParsedLine parse(String line, int cursor, ParseContext context) {
         if (context == ParseContext.ACCEPT_LINE || context == ParseContext.UNSPECIFIED) {
             if (lastCommand(line).isIncomplete()) {
-                throw new EOFError(-1, -1, "the command goes on", null);
+                throw new EOFError(-1, -1, "the command is incomplete", null);
             }
         }
         return new CompletionLine(line, cursor);
@@ -50,8 +50,9 @@ final class ReplParser implements Parser {
             int length = typed.text().length();
             List<Tokenizer.Token> tokens = typed.text()
                             .strip()
-                            .equals("\\") // A lone backslash is the start of a backslash command, not a line
-                    // continuation.
+                            .equals(
+                                    "\\") // A lone backslash is the start of a backslash command, not a line
+                                          // continuation.
                     ? List.of(new Tokenizer.Token("\\", length - 1, length, (char) 0))
                     : typed.parsed().tokens();
             Tokenizer.Token lastToken = tokens.isEmpty() ? null : tokens.get(tokens.size() - 1);

@@ -78,7 +78,7 @@ final class ReplSettings {
             case "timing", "notices", "suggest", "vertical" -> {
                 String lowerCase = value.toLowerCase(Locale.ROOT);
                 if (!lowerCase.equals("on") && !lowerCase.equals("off")) {
-                    throw UserException.usage("'" + name + "' is on or off, not '" + value + "'.", null);
+                    throw UserException.usage("'" + name + "' must be on or off, not '" + value + "'.", null);
                 }
                 values.put(name, lowerCase);
             }

@@ -81,11 +81,11 @@ final class SessionRecorder implements ReplListener {
         try {
             out = Files.newOutputStream(
                     SymbolicLinks.resolve(file), StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
-            out.write(Bytes.of("# Typed at the prompt of kvctl on " + LocalDate.now()
-                    + ". To run it again, on a fresh cluster:\n" + "#   " + replayCommand() + "\n"));
+            out.write(Bytes.of("# Recorded in the kvctl REPL on " + LocalDate.now()
+                    + ". To replay it on a fresh cluster:\n#   " + replayCommand() + "\n"));
         } catch (FileAlreadyExistsException e) {
             throw new UserException(
-                    ExitCode.CONFLICT, "The file " + file + " exists already.", "record on OTHER-FILE", e);
+                    ExitCode.CONFLICT, "The file " + file + " already exists.", "record on OTHER-FILE", e);
         } catch (IOException e) {
             throw new UserException(
                     ExitCode.CONFIG, "Cannot write " + file + ": " + FileError.reason(e) + ".", null, e);
@@ -139,9 +139,9 @@ final class SessionRecorder implements ReplListener {
         if (name.startsWith("\\")) {
             recordMetaCommand(text, args);
         } else if (shell.isCancelled() || code == ExitCode.INTERRUPTED.code()) {
-            writeLine("# ended by Ctrl-C: " + text.replace("\n", "\n# "));
+            writeLine("# interrupted by Ctrl-C: " + text.replace("\n", "\n# "));
         } else if (purgesCurrentCluster(args)) {
-            writeLine("# left out, because it deletes the cluster that runs: " + text.replace("\n", "\n# "));
+            writeLine("# omitted because it deletes the current cluster: " + text.replace("\n", "\n# "));
         } else {
             takeWaitCommands().forEach(this::writeLine);
             String scriptLine = code == 0
@@ -229,7 +229,7 @@ final class SessionRecorder implements ReplListener {
             pendingChange = Effect.CHANGES;
             lastChangeNs = System.nanoTime();
         } catch (IOException e) {
-            writeLine("# the file is gone");
+            writeLine("# the file could not be read");
         }
     }
 
@@ -294,7 +294,7 @@ final class SessionRecorder implements ReplListener {
         } catch (IOException e) {
             shell.printInfo("cannot write " + file + ": " + FileError.reason(e));
         }
-        shell.printInfo("recorded " + CliText.formatCount(lineCount, "line")
-                + "; to run them again, on a fresh cluster: " + replayCommand());
+        shell.printInfo("recorded " + CliText.formatCount(lineCount, "line") + "; to replay on a fresh cluster: "
+                + replayCommand());
     }
 }

@@ -20,9 +20,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "expect",
         header = "Run a command and check what it prints.",
-        description =
-                "%nThe last word is the expected output, without the line feed at its end. If the output differs, the "
-                        + "exit code is 10 and the script stops.",
+        description = "%nThe last argument is the expected output, without the trailing newline. If the output"
+                + " differs, the exit code is 10 and the script stops.",
         footer = {
             "  Stop the script unless the value of city is Delhi:",
             "    expect get city Delhi",

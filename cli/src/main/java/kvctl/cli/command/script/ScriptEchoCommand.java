@@ -9,12 +9,12 @@ import picocli.CommandLine.Parameters;
 /** The {@code echo} command, which prints its arguments on one line. */
 @Command(
         name = "echo",
-        header = "Print some words.",
-        footer = {"  Print a line (in a script or at the prompt):", "    echo Now the leader dies"})
+        header = "Print a line of text.",
+        footer = {"  Print a line (in a script or in the REPL):", "    echo Now the leader dies"})
 public final class ScriptEchoCommand implements Callable<Integer> {
     private final Shell shell;
 
-    @Parameters(paramLabel = "WORD", arity = "0..*", description = "The words; one blank is printed between them.")
+    @Parameters(paramLabel = "WORD", arity = "0..*", description = "The words to print, separated by single spaces.")
     private List<String> args;
 
     public ScriptEchoCommand(Shell shell) {

@@ -236,7 +236,8 @@ public final class ScriptRunner {
             return shell.errors()
                     .report(new UserException(
                             ExitCode.OUTPUT,
-                            "The program that reads the output has ended, so the remaining commands were not run.",
+                            "The program that reads the output has exited, so the remaining commands were"
+                                    + " not run.",
                             null));
         }
         switch (line.state()) {

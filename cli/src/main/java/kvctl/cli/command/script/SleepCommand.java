@@ -10,7 +10,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "sleep",
         header = "Wait for some time.",
-        footer = {"  Wait for two seconds (in a script or at the prompt):", "    sleep 2s"})
+        footer = {"  Wait for two seconds (in a script or in the REPL):", "    sleep 2s"})
 public final class SleepCommand implements Callable<Integer> {
     private final Shell shell;
 

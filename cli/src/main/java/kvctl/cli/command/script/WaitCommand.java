@@ -29,7 +29,7 @@ import picocli.CommandLine.Parameters;
                 + "the leaders of its groups and has caught up with them. migrated: no shard and no replica is "
                 + "moving. The default --timeout is 30s. The command fails at once if waiting can't help.",
         footer = {
-            "  Wait until all nodes and groups work:",
+            "  Wait until all nodes and groups are healthy:",
             "    kvctl wait healthy",
             "  Wait until g1 has a leader, for 5 seconds at most:",
             "    kvctl wait leader:g1 --timeout 5s",

@@ -18,11 +18,10 @@ import picocli.CommandLine.Parameters;
 /** The {@code campaign} command, which forces the given replicas of a group to start a Raft election immediately. */
 @Command(
         name = "campaign",
-        header = "Make followers stand for election now.",
-        description =
-                "%nEach node begins a new term and asks for votes, even if its leader is well. It wins only if its log is "
-                        + "recent enough. This is a fault: like a wrong clock, it can make '--read lease' return an old value. "
-                        + "To change the leader safely, use 'transfer'.",
+        header = "Make followers start an election now.",
+        description = "%nEach node starts a new term and requests votes, even if its leader is healthy. It wins"
+                + " only if its log is recent enough. This is a fault: like a wrong clock, it can make"
+                + " '--read lease' return a stale value. To change the leader safely, use 'transfer'.",
         footer = {
             "  Let n2 challenge the leader of g1:",
             "    kvctl campaign g1 n2",
@@ -39,7 +38,7 @@ public final class CampaignCommand implements Callable<Integer> {
             index = "1..*",
             arity = "1..*",
             paramLabel = "NODE",
-            description = "The nodes that stand, all at the same time: names, or follower:GROUP.")
+            description = "The candidates, which all start at the same time: names, or follower:GROUP.")
     private List<String> nodeArgs;
 
     public CampaignCommand(Shell shell) {

@@ -118,7 +118,8 @@ final class ExplainJoinCommand implements Callable<Integer> {
         long number = change.after().number();
         boolean table = shell.isTableOutput();
         if (table) {
-            shell.console().println("controller -> configuration " + number + ", decided after " + committedMs + " ms");
+            shell.console()
+                    .println("controller -> configuration " + number + ", committed after " + committedMs + " ms");
         }
         try (RowWriter rows = shell.openRows(
                 "explain",

@@ -25,17 +25,17 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "join",
         header = "Add a group of nodes; it takes over its share of the shards.",
-        description =
-                "%nThe first word is the new group's name, the following ones are its nodes; any word that is not a "
-                        + "node of the cluster begins another group. Only as many shards move as balance requires, "
-                        + "and the old groups serve them while they are copied. Prints the number of the new "
-                        + "configuration. On a terminal it then shows the progress; Ctrl-C ends only the display.",
+        description = "%nThe first argument is the new group's name, the following ones are its nodes; any"
+                + " argument that is not a node of the cluster starts another group. Only as many shards"
+                + " move as balance requires, and the old groups serve them while they are copied. Prints"
+                + " the number of the new configuration. On a terminal it then shows the progress; Ctrl-C"
+                + " stops only the display.",
         footer = {
             "  Add group g3 on three nodes:",
             "    kvctl join g3 n1 n2 n3",
             "  Only show what would move:",
             "    kvctl join g3 n1 n2 n3 --plan",
-            "  Add two groups that take twice the usual share of shards:",
+            "  Add two groups that take twice the default share of shards:",
             "    kvctl join g3 n1 n2 n3 g4 n3 n4 n5 --weight 2",
             "  Join only if nobody else has changed configuration 1, and wait for the moves:",
             "    kvctl join g3 n1 n2 n3 --expect 1 && kvctl wait migrated"

@@ -14,10 +14,10 @@ import picocli.CommandLine.Parameters;
 /** The {@code migrate} command, whose subcommands pause, resume and throttle all shard migrations. */
 @Command(
         name = "migrate",
-        header = "Pause, resume or slow down the moves of shards.",
-        description = "%nThis applies to all moves, including those of later changes, until you change it again.",
+        header = "Pause, resume or throttle shard migrations.",
+        description = "%nThis applies to all migrations, including those of later changes, until you change it again.",
         footer = {
-            "  Pause all moves:",
+            "  Pause all migrations:",
             "    kvctl migrate pause",
             "  Let each group copy at most 4 MiB per second:",
             "    kvctl migrate throttle 4MiB",
@@ -46,10 +46,10 @@ public final class MigrateCommand {
 
     @Command(
             name = "pause",
-            header = "Pause all moves until 'migrate resume'.",
-            description = "%nA shard that is just being handed over is still finished, because no group serves it at "
-                    + "that moment.",
-            footer = {"  Pause all moves:", "    kvctl migrate pause"})
+            header = "Pause all migrations until 'migrate resume'.",
+            description = "%nA shard that is in its final handover still completes it, because no group serves it at"
+                    + " that moment.",
+            footer = {"  Pause all migrations:", "    kvctl migrate pause"})
     static final class Pause implements Callable<Integer> {
         private final Shell shell;
 

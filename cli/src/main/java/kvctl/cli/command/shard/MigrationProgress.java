@@ -95,7 +95,7 @@ final class MigrationProgress {
                     () -> shell.retry(
                             UNRESPONSIVE_TIMEOUT_MS, intervalMs, Connection::isRetryable, last -> isDone.get()));
         } catch (Shell.CancelledException e) {
-            shell.printInfo("The moves continue in the background; kvctl migrations shows them.");
+            shell.printInfo("The migrations continue in the background; kvctl migrations shows them.");
             throw e;
         }
     }

@@ -21,11 +21,11 @@ import picocli.CommandLine.Command;
                         + "last changes are being copied; no group serves the shard for a moment), installed (the "
                         + "new group serves it). The command measures for a moment to show the rate.",
         footer = {
-            "  Show all moves:",
+            "  Show all migrations:",
             "    kvctl migrations",
             "  As JSON:",
             "    kvctl migrations -o json",
-            "  Repeat it every second, at the prompt:",
+            "  Repeat it every second, in the interactive shell:",
             "    \\watch 1 migrations"
         })
 public final class MigrationsCommand implements Callable<Integer> {

@@ -22,10 +22,9 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "query",
         header = "Show a configuration: the groups, their nodes and their shards.",
-        description =
-                "%nA configuration assigns each shard to a group. Every change makes a new one with the next number, "
-                        + "and the old ones can still be read. 'kvctl migrations' shows the shards that are still "
-                        + "moving into the newest one.",
+        description = "%nA configuration assigns each shard to a group. Every change creates a new one with the"
+                + " next number, and the old ones can still be read. 'kvctl migrations' shows the shards"
+                + " that are still moving to reach the newest one.",
         footer = {
             "  Show the newest configuration:",
             "    kvctl query",
@@ -37,10 +36,7 @@ import picocli.CommandLine.Parameters;
 public final class QueryCommand implements Callable<Integer> {
     private final Shell shell;
 
-    @Parameters(
-            arity = "0..1",
-            paramLabel = "N",
-            description = "The number of a configuration; the newest one if " + "missing.")
+    @Parameters(arity = "0..1", paramLabel = "N", description = "The number of a configuration (default: the newest).")
     private Long number;
 
     public QueryCommand(Shell shell) {

@@ -41,7 +41,7 @@ final class ReconfigurationRunner {
     @Option(names = "--wait", description = "Wait until everything has moved, even if the output is piped.")
     private boolean wait;
 
-    @Option(names = "--no-wait", description = "Return as soon as the change is decided, even on a terminal.")
+    @Option(names = "--no-wait", description = "Return as soon as the change is committed, even on a terminal.")
     private boolean noWait;
 
     boolean isPlanOnly() {
@@ -163,7 +163,7 @@ final class ReconfigurationRunner {
             remaining = shell.connection().awaitReplicas(Time.FOREVER_MS, count -> count != before);
             if (remaining > 0) {
                 shell.printInfo(CliText.formatCount(remaining, "group")
-                        + (remaining == 1 ? " still copies" : " still copy") + " data to other nodes");
+                        + (remaining == 1 ? " is still copying" : " are still copying") + " data to other nodes");
             }
         }
         shell.printInfo("All replicas are in place after "

@@ -9,7 +9,7 @@ import picocli.CommandLine.Option;
 final class SkipQuorumCheckOption {
     @Option(
             names = {"-y", "--yes"},
-            description = "Make the change even if a group that gives or takes shards has no quorum now. These "
-                    + "shards, and all later changes, then wait for that group.")
+            description = "Make the change even if a source or target group has no quorum now. Its shards, and all"
+                    + " later changes, then wait for that group.")
     boolean yes;
 }

@@ -163,12 +163,12 @@ final class DoctorChecks {
                     case UNREACHABLE -> quotedCommand("start " + name) + " starts it.";
                     case FORBIDDEN ->
                         "If its certificate or its tokens were changed, "
-                                + quotedCommand("restart " + name + " --at-once") + " has it read them.";
-                    default -> "If it is paused, " + quotedCommand("resume " + name) + " ends that.";
+                                + quotedCommand("restart " + name + " --at-once") + " reloads them.";
+                    default -> "If it is paused, " + quotedCommand("resume " + name) + " resumes it.";
                 };
                 String advice = local.isLocal()
                         ? remedy + " " + quotedCommand("cluster logs " + name) + " shows what happened."
-                        : "Look at its process and its log on " + node.info().host() + ".";
+                        : "Check its process and its log on " + node.info().host() + ".";
                 addFinding(PROBLEM, name, node.problem().getMessage(), advice);
             } else if (WipedNode.isWiped(node.status()) || WipedNode.isNew(node.status())) {
                 addFinding(
@@ -176,14 +176,15 @@ final class DoctorChecks {
                         name,
                         name + " has an empty disk, and the others have not accepted it yet.",
                         view.lostQuorums().isEmpty()
-                                ? "They do that by themselves once enough of them run: start those that do not."
+                                ? "They accept it automatically once enough of them are running: start"
+                                        + " those that are down."
                                 : null);
             } else if (!samples.containsKey(name)) {
                 addFinding(
                         WARNING,
                         name,
-                        name + " tells nothing of its machine, so most checks leave it out.",
-                        "Upgrade it if it runs an older release. Otherwise look at its disk and its name server.");
+                        name + " sent no health report, so most checks skip it.",
+                        "Upgrade it if it runs an older release. Otherwise check its disk and its DNS" + " server.");
             }
         }
         passIfNoFindings(view.upCount() == 1 ? "The node responds." : "All " + view.upCount() + " nodes respond.");
@@ -231,7 +232,7 @@ final class DoctorChecks {
                     WARNING,
                     null,
                     view.unhealthyReason() + ".",
-                    "If that lasts, " + quotedCommand("status") + " tells more.");
+                    "If this persists, " + quotedCommand("status") + " shows more.");
         }
         passIfNoFindings(String.join(" ", FaultTolerance.describe(all)));
     }
@@ -287,7 +288,7 @@ final class DoctorChecks {
                 (node, problems) -> problems.forEach(problem -> reportPermissionProblem(node, problem)));
         local.exposedSecrets().forEach(problem -> reportPermissionProblem(null, problem));
         if (!dataDirProblems.isEmpty()) {
-            passIfNoFindings("The data directories have the right owner and rights.");
+            passIfNoFindings("The data directories have the correct owner and permissions.");
         }
     }
 
@@ -358,7 +359,7 @@ final class DoctorChecks {
                 addFinding(
                         PROBLEM,
                         node,
-                        node + " has " + vitals.openFiles() + " files and sockets open, and may have "
+                        node + " has " + vitals.openFiles() + " files and sockets open; its limit is "
                                 + vitals.mostFiles() + ".",
                         advice);
             } else if (vitals.mostFiles() > 0 && vitals.mostFiles() < MIN_OPEN_FILE_LIMIT) {
@@ -385,7 +386,8 @@ final class DoctorChecks {
                         node,
                         "The clock of " + node + " is " + Durations.format(Math.abs(clockSkewMs))
                                 + (clockSkewMs > 0 ? " ahead of" : " behind") + " this machine's.",
-                        "Run NTP on both. The data is safe, but times in logs mislead, and certificates may be refused.");
+                        "Run NTP on both. The data is safe, but log timestamps are misleading and"
+                                + " certificates may be rejected.");
             }
         });
         passIfSampledAndNoFindings(
@@ -409,7 +411,7 @@ final class DoctorChecks {
             passIfSampledAndNoFindings("There are none: connections are not encrypted.");
         } else {
             long earliestMs = all.stream().mapToLong(Tls.Ends::firstMs).min().orElseThrow();
-            passIfNoFindings("The first one ends " + formatExpiry(earliestMs) + ".");
+            passIfNoFindings("The first one expires " + formatExpiry(earliestMs) + ".");
         }
     }
 
@@ -424,14 +426,15 @@ final class DoctorChecks {
         }
         long remainingMs = certificateExpiry.firstMs() - local.nowMs();
         String subject = (certificateExpiry.authorityMs() <= certificateExpiry.certificateMs()
-                        ? "The authority of "
+                        ? "The certificate authority of "
                         : "The certificate of ")
                 + (node == null ? "this client" : node);
         addFinding(
                 remainingMs < URGENT_EXPIRY_THRESHOLD_MS ? PROBLEM : WARNING,
                 node,
-                subject + (remainingMs < 0 ? " ended " : " ends ") + formatExpiry(certificateExpiry.firstMs()) + ".",
-                "Renew it: 'kvctl help cluster certs' tells how.");
+                subject + (remainingMs < 0 ? " expired " : " expires ") + formatExpiry(certificateExpiry.firstMs())
+                        + ".",
+                "Renew it: 'kvctl help cluster certs' explains how.");
     }
 
     private String formatExpiry(long expiryMs) {
@@ -474,8 +477,8 @@ final class DoctorChecks {
             addFinding(
                     WARNING,
                     null,
-                    "Faults that were made on purpose are active: " + String.join(", ", view.faultIds()) + ".",
-                    quotedCommand("faults") + " lists them, and " + quotedCommand("heal") + " ends them.");
+                    "Injected faults are active: " + String.join(", ", view.faultIds()) + ".",
+                    quotedCommand("faults") + " lists them, and " + quotedCommand("heal") + " removes them.");
         }
         passIfNoFindings("None is active.");
     }
@@ -489,8 +492,9 @@ final class DoctorChecks {
                 .mapToLong(vitals -> Math.max(0, vitals.nowMs() - vitals.backupMs()))
                 .min()
                 .orElse(-1);
-        String text =
-                ageMs < 0 ? "The nodes know of no backup." : "The last backup is " + Durations.format(ageMs) + " old.";
+        String text = ageMs < 0
+                ? "The nodes have no record of a backup."
+                : "The last backup is " + Durations.format(ageMs) + " old.";
         if (!samples.isEmpty() && (ageMs < 0 || ageMs > MAX_BACKUP_AGE_MS)) {
             addFinding(WARNING, null, text, "If the data matters, run " + quotedCommand("backup FILE") + " every day.");
         }

@@ -40,12 +40,11 @@ import picocli.CommandLine.Command;
 @Command(
         name = "doctor",
         header = "Check a cluster and its machines, and say what to do about each finding.",
-        description =
-                "%nIt checks the nodes, their groups and links, the owner and rights of folders, free space, open files, "
-                        + "clocks, certificates, versions, active faults and the age of the last backup. It changes "
-                        + "nothing.%n%nA finding is ok, a warning (the cluster serves, but needs attention) or a problem "
-                        + "(something has failed, or is about to). The exit code is 10 if there is a problem, and 0 "
-                        + "otherwise.",
+        description = "%nIt checks the nodes, their groups and links, the owner and permissions of directories,"
+                + " free space, open files, clocks, certificates, versions, active faults and the age of"
+                + " the last backup. It changes nothing.%n%nA finding is ok, a warning (the cluster works,"
+                + " but needs attention) or a problem (something has failed, or is about to). The exit code"
+                + " is 10 if there is a problem, and 0 otherwise.",
         footer = {
             "  Check the current cluster:",
             "    kvctl doctor",
@@ -89,7 +88,7 @@ public final class DoctorCommand implements Callable<Integer> {
         } catch (KvException | UserException e) {
             UserException error = shell.errors().toUserException(e);
             String advice = error.hint() == null
-                    ? "Look at the processes of the nodes, and at their logs."
+                    ? "Check the nodes' processes and their logs."
                     : DoctorChecks.hintToSentence(error.hint());
             return DoctorChecks.runOfflineChecks(collectLocalInfo(target, List.of()), error.getMessage(), advice);
         }

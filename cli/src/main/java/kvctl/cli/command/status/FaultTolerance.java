@@ -71,7 +71,7 @@ public record FaultTolerance(String group, QuorumHealth quorum, String partition
      */
     public static String describeWithoutRoles(QuorumHealth quorum) {
         return quorum.connectedVoters() + " of " + quorum.memberCount()
-                + " nodes run and reach each other; the program tells no roles";
+                + " nodes are running and connected; the program does not report roles";
     }
 
     private String describeUnavailability() {

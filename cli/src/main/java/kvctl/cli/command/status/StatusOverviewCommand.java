@@ -33,26 +33,27 @@ import picocli.CommandLine.Command;
 @Command(
         name = "status",
         header = "Show the cluster's nodes and groups, as the nodes themselves report them.",
-        description =
-                "%nThe first table has a line for each node, the second one for each group of nodes that share data. The "
-                        + "group 'controller' stores no keys; it knows which group has which shard. * marks a leader, x a "
-                        + "node that does not respond, ~ a node that does not follow its group's leader, such as an old "
-                        + "leader that was cut off, and ! a group without a leader. The last lines say how many more nodes "
-                        + "each group can lose.%n%nNodes: STATE is up, down, silent (it does not respond), full (it has "
-                        + "no room for writes), wiped (its data is gone) or new (it waits for the others). GROUPS 3/3 "
-                        + "means that the node leads 3 of its 3 groups. TERM is the highest of them; COMMIT and APPLIED are sums "
-                        + "of the log entries that are committed and that it has carried out. LAG is how many entries it "
-                        + "is behind its leaders. DATA is what it stores on disk or in memory, and LIVE%% the part of it "
-                        + "that is in use; the rest is freed gradually.%n%nGroups: LEADER accepts the writes, TERM "
-                        + "counts its elections, COMMIT its log entries, and REPLICAS are the nodes with a copy of its "
-                        + "data.%n%nPiped, each row ends with the groups that the node leads, follows, or is apart from "
-                        + "(GROUP:ROLE:TERM). 'kvctl cluster status' shows the processes instead.",
+        description = "%nThe first table has a line for each node, the second one for each group of nodes that"
+                + " share data. The group 'controller' stores no keys; it records which group has which"
+                + " shard. * marks a leader, x a node that does not respond, ~ a node that does not follow"
+                + " its group's leader, such as an old leader that was cut off, and ! a group without a"
+                + " leader. The last lines say how many more nodes each group can lose.%n%nNodes: STATE is"
+                + " up, down, silent (it does not respond), full (it has no space for writes), wiped (its"
+                + " data is lost) or new (it waits for the others). GROUPS 3/3 means that the node leads 3"
+                + " of its 3 groups. TERM is the highest term of its groups; COMMIT and APPLIED are the"
+                + " total numbers of log entries that are committed and that it has applied. LAG is how"
+                + " many entries it is behind its leaders. DATA is what it stores on disk or in memory, and"
+                + " LIVE%% the part of it that is in use; the rest is freed gradually.%n%nGroups: LEADER"
+                + " accepts the writes, TERM counts its elections, COMMIT its log entries, and REPLICAS are"
+                + " the nodes with a copy of its data.%n%nIn piped output, each row also lists the groups"
+                + " in which the node leads, follows, or does not follow the leader (column 'apart', as"
+                + " GROUP:ROLE:TERM). 'kvctl cluster status' shows the processes instead.",
         footer = {
             "  Show nodes and groups:",
             "    kvctl status",
             "  As JSON:",
             "    kvctl status -o json",
-            "  Repeat it every second, at the prompt:",
+            "  Repeat it every second, in the interactive shell:",
             "    \\watch 1 status"
         })
 public final class StatusOverviewCommand implements Callable<Integer> {
@@ -209,8 +210,8 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         }
         List<String> faults = view.faultIds();
         if (!faults.isEmpty()) {
-            shell.printInfo("Active faults: " + String.join(" ", faults) + ". 'kvctl faults' shows them, "
-                    + "'kvctl heal' ends them.");
+            shell.printInfo("Active faults: " + String.join(" ", faults)
+                    + ". 'kvctl faults' shows them, 'kvctl heal' removes them.");
         }
     }
 

@@ -62,7 +62,7 @@ public final class EventFormatter {
             case "fault" -> "fault " + formatFault(event);
             case "healed" -> "healed " + formatFault(event);
             case "silence" -> "got no heartbeat for " + event.value() + " ms";
-            case "stands" -> "stands for election in term " + event.term();
+            case "stands" -> "starts an election in term " + event.term();
             case "votes" -> "votes for " + peer;
             case "refuses" -> "refuses to vote for " + peer;
             case "leads" -> event.term() == 0 ? "leads" : "leads in term " + event.term();

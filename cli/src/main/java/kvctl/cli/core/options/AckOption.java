@@ -12,9 +12,8 @@ public final class AckOption {
     @Option(
             names = "--ack",
             paramLabel = "WHO",
-            description =
-                    "When the write is acknowledged. quorum: a majority has it on disk. leader: the leader has it, "
-                            + "and it may still be lost (KVCTL_ACK).")
+            description = "When to acknowledge the write. quorum: once a majority has it on disk. leader: once"
+                    + " the leader has it, so it may still be lost (KVCTL_ACK).")
     private String mode;
 
     public Ack requireQuorum(String operation) {

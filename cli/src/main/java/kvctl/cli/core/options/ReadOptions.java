@@ -15,12 +15,13 @@ import picocli.CommandLine.Option;
  */
 public final class ReadOptions {
     public static final String LEVEL_DESCRIPTION =
-            "What the read has to see. linearizable: every write that was acknowledged before it. lease: the same, as long "
-                    + "as the clocks of nodes run at rates that differ by 10 %% at most. stale: what any replica has. "
-                    + "stale:500ms: every write that was acknowledged more than 500 ms before it (KVCTL_READ).";
+            "Read consistency. linearizable: sees every write acknowledged before the read. lease: the"
+                    + " same, if the nodes' clock rates differ by at most 10 %%. stale: sees whatever any replica"
+                    + " has. stale:500ms: sees every write acknowledged more than 500 ms before the read"
+                    + " (KVCTL_READ).";
     public static final String NODE_DESCRIPTION =
-            "Read from this node, whether it leads or not: a name, leader:GROUP, follower:GROUP, "
-                    + "leader-of:KEY or follower-of:KEY. each: from the replicas in turn.";
+            "Read from this node, even if it is not the leader: a name, leader:GROUP, follower:GROUP,"
+                    + " leader-of:KEY or follower-of:KEY. each: rotate through the replicas.";
 
     @Option(names = "--read", paramLabel = "LEVEL", description = LEVEL_DESCRIPTION)
     private String level;

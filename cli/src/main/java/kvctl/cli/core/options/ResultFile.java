@@ -70,7 +70,7 @@ public final class ResultFile {
 
     private static String formatWriteError(Path file, IOException e) {
         String reason = e instanceof NoSuchFileException
-                ? "there is no folder " + (file.getParent() == null ? "." : file.getParent())
+                ? "there is no directory " + (file.getParent() == null ? "." : file.getParent())
                 : FileError.reason(e);
         return "Cannot write " + file + ": " + reason + ".";
     }

@@ -11,8 +11,8 @@ public final class TtlOption {
     @Option(
             names = "--ttl",
             paramLabel = "TIME",
-            description =
-                    "Let the key end after this time, such as 500ms, 30s, 2h or 7d. Without it, the key has no end.")
+            description = "Expire the key after this time, such as 500ms, 30s, 2h or 7d. By default, the key"
+                    + " never expires.")
     private String text;
 
     /** Returns the TTL in milliseconds, or 0 if the key should not expire. */
@@ -35,7 +35,7 @@ public final class TtlOption {
             throw UserException.usage(
                     "'" + text + "' is not a time to live.",
                     ms == 0
-                            ? "a key lives for at least 1ms; delete ends it now, and persist takes its end away"
+                            ? "a TTL must be at least 1ms; delete removes a key now, and persist removes" + " its TTL"
                             : "write for example 500ms, 30s, 2h or 7d");
         }
         return ms;

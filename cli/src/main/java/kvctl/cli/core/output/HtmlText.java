@@ -23,7 +23,7 @@ public final class HtmlText {
         }
         int head = maxChars / 3;
         int tail = maxChars - head - 30; // Keep more of the tail, because appends change the end of a value.
-        String ellipsis = String.format(Locale.ROOT, "…[%,d characters in all]…", text.length());
+        String ellipsis = String.format(Locale.ROOT, "…[%,d characters total]…", text.length());
         return escapeNonPrinting(text.substring(0, head))
                 + ellipsis
                 + escapeNonPrinting(text.substring(text.length() - tail));

@@ -52,10 +52,10 @@ public final class Keys {
             return null;
         }
         byte[] prefix = Bytes.of(literalPrefix);
-        return "keys are found by prefix, not by pattern: kvctl keys "
+        return "keys are matched by prefix, not by pattern: kvctl keys "
                 + (literalPrefix.isEmpty()
-                        ? "lists all"
-                        : quoteForCommand(prefix) + " lists all that begin with " + formatForMessage(prefix));
+                        ? "lists all keys"
+                        : quoteForCommand(prefix) + " lists all keys that start with " + formatForMessage(prefix));
     }
 
     /** Returns the text before the first {@code *} or {@code ?}, or null if the key contains neither. */

@@ -155,7 +155,8 @@ public final class Connection implements AutoCloseable {
     /** Sends a write without waiting. Use {@link #awaitWrite} to wait for the response. */
     public CompletableFuture<Result> send(WriteRequest write) {
         if (write.id() != null && ProgramHostDir.existsIn(target.dir())) {
-            throw UserException.usage("A program does not remember writes, so --request-id doesn't apply.", null);
+            throw UserException.usage(
+                    "An external program does not deduplicate writes, so --request-id doesn't apply.", null);
         }
         if (write.ttlMs() != 0) {
             return client().txnAsync(write.toTransaction(), write.id());

@@ -31,8 +31,8 @@ public final class Consistency {
         Reads reads = Reads.of(text);
         if (reads == null) {
             throw UserException.usage(
-                    "'" + text + "' is not a way to read.",
-                    "linearizable, lease, stale, or with a limit of age stale:500ms");
+                    "'" + text + "' is not a read consistency level.",
+                    "linearizable, lease, stale, or stale with a maximum age such as stale:500ms");
         }
         return reads;
     }

@@ -98,13 +98,13 @@ public final class ErrorReporter {
         if (System.getProperty("sun.jnu.encoding", "UTF-8").equalsIgnoreCase("UTF-8")) {
             return new UserException(
                     ExitCode.USAGE,
-                    "'" + error.getInput() + "' can't be the name of a file: " + error.getReason() + ".",
+                    "'" + error.getInput() + "' is not a valid file name: " + error.getReason() + ".",
                     null,
                     error);
         }
         return new UserException(
                 ExitCode.CONFIG,
-                "Java can't name the file '" + error.getInput() + "' in this locale: " + localeAdvice() + ".",
+                "Java can't encode the file name '" + error.getInput() + "' in this locale: " + localeAdvice() + ".",
                 null,
                 error);
     }
@@ -126,7 +126,7 @@ public final class ErrorReporter {
         boolean isWorkingDirGarbled =
                 !isAlreadyExplained && System.getProperty("user.dir", "").indexOf('\ufffd') >= 0;
         return error.hint() == null && isWorkingDirGarbled
-                ? "Java can't name the working folder in this locale: " + localeAdvice()
+                ? "Java can't decode the name of the working directory in this locale: " + localeAdvice()
                 : error.hint();
     }
 
@@ -194,7 +194,7 @@ public final class ErrorReporter {
      */
     private UserException internalError(Throwable error) {
         String summary = error.toString().lines().findFirst().orElse("");
-        String hint = shell.settings().debug() ? null : "run it again with --debug to see where";
+        String hint = shell.settings().debug() ? null : "run it again with --debug to see the stack trace";
         try {
             Path dir = KvctlHome.resolve(shell.console().env()).resolve("reports");
             KvctlHome.createPrivateDirectory(dir);

@@ -26,12 +26,12 @@ public final class HelpOverview {
         }
         List<CommandTable.StarterCommand> starters = CommandTable.starterCommands();
         starters.forEach(each -> printEntry(console, each.commandLine(), 20, each.description()));
-        console.println("All other commands, by what they are for:");
+        console.println("All other commands, by purpose:");
         printGroups(
                 console,
                 starters.stream().map(CommandTable.StarterCommand::commandLine).toList());
         if (isRepl) {
-            printEntry(console, "prompt", 9, "TAB completes, Ctrl-R searches, \\? lists the commands of the prompt");
+            printEntry(console, "prompt", 9, "TAB completes, Ctrl-R searches, \\? lists the backslash commands");
         }
         String kvctl = isRepl ? "" : "kvctl ";
         console.println("\nFor more, type '" + kvctl + "help COMMAND', '" + kvctl + "help GROUP' or '" + kvctl

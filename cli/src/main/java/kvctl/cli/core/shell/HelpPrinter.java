@@ -100,7 +100,7 @@ public final class HelpPrinter {
             usage.sectionMap().put(blank, help -> "\n");
         }
         usage.sectionMap().put("groups", HelpPrinter::renderGroups);
-        usage.sectionMap().put("options", help -> "Options of all commands, and of scripts:\n");
+        usage.sectionMap().put("options", help -> "Global options and script options:\n");
         usage.sectionMap().put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, help -> renderOptions(help, isRoot));
         usage.sectionMap()
                 .put(

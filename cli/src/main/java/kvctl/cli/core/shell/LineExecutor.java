@@ -98,7 +98,7 @@ public final class LineExecutor {
         boolean inScript = shell.position() != null;
         int pipeExitCode = code == 0 && inScript && !process.isAlive() ? process.exitValue() : 0;
         if (pipeExitCode != 0) {
-            shell.printInfo(shell.position() + ": '" + pipe.strip() + "' ended with exit code " + pipeExitCode + ".");
+            shell.printInfo(shell.position() + ": '" + pipe.strip() + "' exited with code " + pipeExitCode + ".");
         }
         return code == 0 ? pipeExitCode : code;
     }

@@ -245,7 +245,7 @@ public final class Shell implements AutoCloseable {
     public void requireBuiltInStore(String name) {
         if (targetsExternalProgram()) {
             throw UserException.usage(
-                    "'" + name + "' needs kvctl's own nodes, and this cluster runs a program.",
+                    "'" + name + "' needs kvctl's own nodes, but this cluster runs an external program.",
                     "kvctl cluster list shows the other clusters; -c NAME chooses one");
         }
     }

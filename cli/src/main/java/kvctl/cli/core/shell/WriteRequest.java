@@ -118,7 +118,7 @@ public record WriteRequest(Op op, byte[] key, long version, byte[] value, Reques
     private static String describeResult(Result result) {
         if (result.mayBeLost()) {
             return "on the disk of " + result.node() + " alone (index " + result.index()
-                    + "): it is lost if another node takes over before it has a copy";
+                    + "): it is lost if another node takes over before it is replicated";
         }
         if (!result.done()) {
             return result.version() == 0 ? "there was no such key" : "nothing to change";

@@ -56,10 +56,10 @@ public final class CommandTable {
      * </ul>
      */
     private static final String TABLE = """
-            = start : clusters of this machine, and this command itself
+            = start : local clusters and kvctl itself
             cluster       reads    command.cluster.ParentCommands$Cluster
               up          changes  command.cluster.UpCommand                        : up run serve / start run create new
-              > cluster up : Start three nodes and a prompt. Leaving it stops them.
+              > cluster up : Start three nodes and a shell. Exiting stops them.
               down        changes  command.cluster.DownCommand                      : down shutdown halt / stop halt shutdown
               restart     changes  command.node.ClusterRestartCommand
               repair      changes  command.node.RepairCommand*
@@ -94,7 +94,7 @@ public final class CommandTable {
             send          writes   command.data.SendCommand
             = look : what the cluster is doing
             status        reads    command.status.StatusOverviewCommand             : ps info nodes member members leader leaders state stat stats health healthy ping endpoint
-              > status : Show which nodes run, and which of them lead.
+              > status : Show which nodes are running and which are leaders.
             doctor        reads    command.status.DoctorCommand*                    : diagnose checkup
             ui            reads    ui.web.UiCommand                          person : browser gui page web
               > ui : Watch the cluster at work, in a browser.
@@ -110,12 +110,12 @@ public final class CommandTable {
             shards        reads    command.status.ShardsCommand*                    : partitions slots regions
             locate        reads    command.status.LocateCommand*
             query         reads    command.shard.QueryCommand*
-            = break : faults on purpose, and their end
+            = break : inject and remove faults
             kill          changes  command.node.ProcessCommand              page
               > kill leader-of:KEY : Kill the leader of a key. Another node takes over.
             stop          changes  command.node.ProcessCommand              page
             start         changes  command.node.ProcessCommand              page
-              > start all : Start the nodes that do not run.
+              > start all : Start all nodes that are not running.
             restart       changes  command.node.ProcessCommand              page
             pause         breaks   command.node.ProcessCommand              page
             resume        changes  command.node.ProcessCommand              page
@@ -135,7 +135,7 @@ public final class CommandTable {
             faults        reads    command.fault.FaultsCommand
             heal          changes  command.fault.HealCommand                 page
             mend          changes  command.node.MendCommand                  page   : fix recover reset undo
-            = judge : does the cluster keep its promises, and how fast is it?
+            = judge : check the cluster's guarantees and measure its performance
             check         changes  verify.check.CheckCommand
               run         changes  verify.check.CheckCommand$Run
               start       changes  verify.check.CheckCommand$Start
@@ -150,12 +150,12 @@ public final class CommandTable {
             verify        changes  verify.suite.VerifyCommand*
             bench         writes   verify.bench.BenchCommand                        : benchmark
               compare     writes   verify.bench.CompareCommand
-            = learn : what Raft and less consistency do, shown on the running cluster
+            = learn : Raft and weaker consistency, demonstrated on the running cluster
             lesson        writes   ui.lesson.LessonCommand                   class
-              > lesson : Learn Raft on this cluster: you guess, then it happens.
+              > lesson : Learn Raft on this cluster: predict, then watch.
             slow          breaks   command.fault.SlowCommand*                page
             demo          writes   verify.suite.DemoCommand*
-            = nodes : nodes and shards that come, go and move
+            = nodes : add, remove and move nodes and shards
             node          moves    command.cluster.ParentCommands$Node
               add         moves    command.node.NodeAddCommand*
               remove      moves    command.node.NodeRemoveCommand*
@@ -175,7 +175,7 @@ public final class CommandTable {
               resume      moves    command.shard.MigrateCommand$Resume       plain
               throttle    moves    command.shard.MigrateCommand$Throttle     plain
             migrations    reads    command.shard.MigrationsCommand*
-            = care : copies of the data, and clusters elsewhere
+            = care : backups, checkpoints and deployment to other machines
             backup        reads    command.backup.BackupCommand*
             restore       moves    command.backup.RestoreBackupCommand*
             checkpoint    changes  command.cluster.ParentCommands$Checkpoint
@@ -185,7 +185,7 @@ public final class CommandTable {
               delete      changes  command.checkpoint.CheckpointDeleteCommand    plain
             topology      writes   command.deploy.TopologyExportCommand$ParentCommand
               export      writes   command.deploy.TopologyExportCommand
-            = scripts : what scripts need besides
+            = scripts : helper commands for scripts
             wait          reads    command.script.WaitCommand
             expect        reads    command.script.ExpectCommand
             expect-error  reads    command.script.ExpectErrorCommand

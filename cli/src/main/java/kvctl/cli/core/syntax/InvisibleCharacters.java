@@ -12,8 +12,8 @@ public final class InvisibleCharacters {
      */
     public static String describe(String text) {
         if (text.endsWith("\r")) {
-            return "it ends with a carriage return (U+000D), as in a script with Windows line ends"
-                    + " (tr -d '\\r' removes them)";
+            return "it ends with a carriage return (U+000D), as in a script with Windows line endings (tr -d"
+                    + " '\\r' removes them)";
         }
         for (int i = 0; i < text.length(); i++) {
             char c = text.charAt(i);

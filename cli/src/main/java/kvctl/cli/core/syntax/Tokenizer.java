@@ -37,9 +37,9 @@ public final class Tokenizer {
     private static final String CODE_FENCE = "```";
     private static final String TYPOGRAPHIC_QUOTES =
             "\u2018\u2019\u201a\u201b\u201c\u201d\u201e\u201f\u00ab\u00bb\uff02\uff07";
-    private static final String TYPOGRAPHIC_DASH_ERROR = " does not begin an option: write - or --";
+    private static final String TYPOGRAPHIC_DASH_ERROR = " does not start an option: use - or --";
     private static final String TYPOGRAPHIC_QUOTE_ERROR =
-            " is not a quote here: write ' or \" instead; if it belongs to the word, put the word in quotes";
+            " is not a quote here: write ' or \" instead; if it is part of the argument, quote the" + " argument";
 
     /** The Unicode dashes that word processors substitute for {@code -} and {@code --}. */
     public static final String TYPOGRAPHIC_DASHES = "\u2010\u2011\u2012\u2013\u2014\u2015\u2212\uff0d";
@@ -135,7 +135,7 @@ public final class Tokenizer {
                 return;
             }
             if (tokens.size() == MAX_TOKENS) {
-                setError("the line is too long: a command can have " + MAX_TOKENS + " words", position);
+                setError("the line is too long: a command can have at most " + MAX_TOKENS + " arguments", position);
                 return;
             }
             readToken();
@@ -228,7 +228,7 @@ public final class Tokenizer {
         boolean isTooLong = tokenText.length() >= MAX_TOKEN_CHARS;
         if (isTooLong) {
             setError(
-                    "this word is too long; the limit for a value is " + SizeText.format(Limits.MAX_VALUE_BYTES),
+                    "this argument is too long; the limit for a value is " + SizeText.format(Limits.MAX_VALUE_BYTES),
                     start);
         }
         return isTooLong;
@@ -239,7 +239,7 @@ public final class Tokenizer {
         if (dashIndex >= 0) {
             setError(
                     Confusables.formatCodePoint(source.charAt(dashIndex)) + TYPOGRAPHIC_DASH_ERROR
-                            + ", or the word in quotes",
+                            + ", or quote the argument",
                     dashIndex);
         }
     }
@@ -276,8 +276,7 @@ public final class Tokenizer {
         boolean isInvisible = InvisibleCharacters.isInvisible(c);
         if (isInvisible) {
             setError(
-                    "an invisible " + Confusables.formatCodePoint(c)
-                            + " is here: delete it, or write the word in quotes",
+                    "an invisible " + Confusables.formatCodePoint(c) + " is here: delete it, or quote the argument",
                     position);
         }
         return isInvisible;
@@ -383,13 +382,16 @@ public final class Tokenizer {
             value = value * 16 + digit;
         }
         if (digits == 4 && Character.isLowSurrogate((char) value) != endsWithHighSurrogate()) {
-            setError("half a character: \\u" + Integer.toHexString(value) + " and its neighbour are no pair", position);
+            setError(
+                    "unpaired surrogate: \\u" + Integer.toHexString(value)
+                            + " and the preceding character do not form a pair",
+                    position);
             return false;
         }
         tokenText.append(digits == 2 && value >= 0x80 ? (char) (0xdc00 + value) : (char) value);
         position += 2 + digits;
         if (digits == 4 && Character.isHighSurrogate((char) value) && !source.startsWith("\\u", position)) {
-            setError("half a character: the other half must follow", position - 2 - digits);
+            setError("unpaired surrogate: a low surrogate must follow", position - 2 - digits);
             return false;
         }
         return true;

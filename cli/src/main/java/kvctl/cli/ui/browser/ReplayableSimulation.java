@@ -74,8 +74,8 @@ final class ReplayableSimulation {
 
     /** Rewinds to an earlier tick by replaying the run from the start. Pending commands fail as interrupted. */
     void rewindTo(int tick) {
-        CommandResult interrupted =
-                SimulatedGroupClient.errorResult(ExitCode.INTERRUPTED, "Time went back before the command had ended.");
+        CommandResult interrupted = SimulatedGroupClient.errorResult(
+                ExitCode.INTERRUPTED, "The simulation was rewound before the command finished.");
         List.copyOf(inFlight).forEach(each -> each.callback().accept(interrupted));
         reset();
         while (group.ticks() < tick) {

@@ -86,14 +86,14 @@ final class SimulatedCommandRunner {
     PendingCommand startCommand(String line, long timeoutMs) {
         try {
             if (line.length() > MAX_COMMAND_LENGTH) {
-                throw usageError("A command may have " + MAX_COMMAND_LENGTH + " characters here.");
+                throw usageError("A command in the simulation is limited to " + MAX_COMMAND_LENGTH + " characters.");
             }
             Tokenizer.Line split = Tokenizer.tokenize(line);
             List<String> args = new ArrayList<>(Arrays.asList(split.args()));
             if (split.state() != Tokenizer.State.COMPLETE
                     || args.isEmpty()
                     || !SUPPORTED_COMMANDS.contains(args.get(0))) {
-                throw usageError("That is no command of this page. It has "
+                throw usageError("The simulation does not support that command. It supports "
                         + String.join(", ", SUPPORTED_COMMANDS.subList(0, SUPPORTED_COMMANDS.size() - 1)) + ".");
             }
             String timeout = takeOption(args, "--timeout");
@@ -145,7 +145,7 @@ final class SimulatedCommandRunner {
             case "delay" -> {
                 int ms = (int) Math.min(Fault.MS_MAX, Durations.parseMs(requireArg(args, 1, "a link and a time")));
                 if (ms == 0) {
-                    throw usageError("A delay is 1ms at least.");
+                    throw usageError("A delay must be at least 1ms.");
                 }
                 injectFault(
                         "delay " + args.get(0) + " " + args.get(1),
@@ -210,7 +210,8 @@ final class SimulatedCommandRunner {
         if (leaderId != 0) {
             group.cluster().transferLeadership(leaderId, nodeId);
         }
-        return completeWhen(() -> group.cluster().leader() == nodeId, timeoutMs, "n" + nodeId + " does not lead yet.");
+        return completeWhen(
+                () -> group.cluster().leader() == nodeId, timeoutMs, "n" + nodeId + " is not the leader yet.");
     }
 
     private PendingCommand completeWhen(BooleanSupplier condition, long timeoutMs, String timeoutMessage) {
@@ -295,7 +296,7 @@ final class SimulatedCommandRunner {
             throw usageError(
                     nodeId == 0
                             ? "There is no leader at the moment."
-                            : "There is no node '" + arg + "': they are n1 to n5.");
+                            : "There is no node '" + arg + "': the nodes are n1 to n5.");
         }
         return nodeId;
     }
@@ -327,8 +328,8 @@ final class SimulatedCommandRunner {
     private static boolean takeBinaryOption(List<String> args, String name, String value, String defaultValue) {
         String given = takeOption(args, name);
         if (given != null && !given.equals(value) && !given.equals(defaultValue)) {
-            throw usageError(
-                    "Here " + name + " is " + defaultValue + " or " + value + ". Other values need a real cluster.");
+            throw usageError("In the simulation, " + name + " must be " + defaultValue + " or " + value
+                    + ". Other values need a real cluster.");
         }
         return value.equals(given);
     }
@@ -342,7 +343,7 @@ final class SimulatedCommandRunner {
     private static List<String> rejectExtraArgs(String command, List<String> args) {
         for (int i = 0; i < args.size(); i++) {
             if (args.get(i).startsWith("--") || i >= MAX_ARGS_BY_COMMAND.getOrDefault(command, args.size())) {
-                throw usageError("'" + command + "' does not take '" + args.get(i) + "' on this page.");
+                throw usageError("'" + command + "' does not take '" + args.get(i) + "' in the simulation.");
             }
         }
         return args;

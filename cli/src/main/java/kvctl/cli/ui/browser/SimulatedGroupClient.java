@@ -146,7 +146,7 @@ final class SimulatedGroupClient {
             if (result == null && group.nowMs() >= deadlineMs) {
                 result = mayHaveTakenEffect
                         ? errorResult(
-                                ExitCode.UNKNOWN_OUTCOME, description + " got no answer; it may still be applied.")
+                                ExitCode.UNKNOWN_OUTCOME, description + " got no response; it may still be applied.")
                         : errorResult(ExitCode.NO_QUORUM, description + " found no leader with a majority.");
             }
             int nodeId = targetNodeId == 0 ? group.cluster().leader() : targetNodeId;

@@ -109,7 +109,7 @@ final class LessonAssertion {
                 return check.getValue().test(new LessonAssertion(state, groupId), match);
             }
         }
-        throw new IllegalArgumentException("no claim: " + sentence);
+        throw new IllegalArgumentException("unknown assertion: " + sentence);
     }
 
     private boolean allReplicasMatch(String nodes, Predicate<Replica> condition) {

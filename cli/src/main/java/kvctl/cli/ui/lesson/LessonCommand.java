@@ -19,11 +19,12 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "lesson",
         header = "Learn Raft on your cluster: guess what happens next, then watch it.",
-        description =
-                "%nA lesson takes a few minutes. It breaks the cluster on purpose and repairs it afterwards, also after Ctrl-C. It "
-                        + "writes and deletes keys that begin with 'lesson' or '{lesson}'. Without a name, the lessons are listed. Exits with 10 if "
-                        + "the cluster did not behave as the lesson expects; a script goes on with its next line. The page of 'kvctl ui' "
-                        + "has the same lessons. The lesson 'mistake' is for a cluster of examples/programs/mistakes.py.",
+        description = "%nA lesson takes a few minutes. It breaks the cluster on purpose and repairs it"
+                + " afterwards, even after Ctrl-C. It writes and deletes keys that begin with 'lesson' or"
+                + " '{lesson}'. Without a name, the lessons are listed. Exits with 10 if the cluster did"
+                + " not behave as the lesson expects; a script continues with its next line. The web UI"
+                + " ('kvctl ui') has the same lessons. The lesson 'mistake' is for a cluster that runs"
+                + " examples/programs/mistakes.py.",
         footer = {
             "  List the lessons:",
             "    kvctl lesson",

@@ -48,7 +48,7 @@ final class LessonFixture {
     String findClusterProblem() {
         String healthProblem = cluster.findHealthProblem();
         int faultCount = healthProblem == null ? activeFaultIds().size() : 0;
-        return faultCount > 0 ? CliText.formatCount(faultCount, "fault") + " in force" : healthProblem;
+        return faultCount > 0 ? CliText.formatCount(faultCount, "active fault") : healthProblem;
     }
 
     /** Records all current faults and unresponsive nodes as caused by the lesson itself. */

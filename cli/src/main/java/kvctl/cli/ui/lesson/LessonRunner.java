@@ -83,7 +83,7 @@ public final class LessonRunner {
         ShardMap map = lesson.needsTwoGroups() ? cluster.shardMap() : null;
         if (map != null && map.steering().paused()) {
             throw new UserException(
-                    ExitCode.CONFLICT, "This lesson moves a shard, but moves are paused.", "kvctl migrate resume");
+                    ExitCode.CONFLICT, "This lesson moves a shard, but migrations are paused.", "kvctl migrate resume");
         }
     }
 
@@ -201,7 +201,7 @@ public final class LessonRunner {
             case "still" -> fixture.setSlowFactor(SlowMotion.FACTOR_MOST);
             case "hold" -> view.freezeVisualization();
             case "shards" -> view.showShards();
-            default -> throw new IllegalArgumentException("no direction: " + directive);
+            default -> throw new IllegalArgumentException("unknown directive: " + directive);
         }
     }
 
@@ -253,6 +253,6 @@ public final class LessonRunner {
         return new UserException(
                 ExitCode.EXPECTATION,
                 "The cluster did not behave as this lesson expects: " + detail,
-                "it is set right again; to start over: kvctl lesson " + lesson.name());
+                "the cluster has been repaired; to start over: kvctl lesson " + lesson.name());
     }
 }

@@ -46,11 +46,11 @@ final class TerminalLessonView implements LessonView {
     @Override
     public boolean confirmRepair(String problem) {
         if (isUnattended || !console.inIsTty()) {
-            printLine(problem + " It is set right first.\n");
+            printLine(problem + " Repairing it first.\n");
             return true;
         }
         printLine(problem);
-        String input = promptForInput("Enter: set it right · q: quit");
+        String input = promptForInput("Enter: repair it · q: quit");
         return input == null || !input.matches("q|no?");
     }
 

@@ -69,7 +69,7 @@ final class WebLessonView implements LessonView {
         isStopped = true;
         replies.offer("");
         if (!promptState.equals("done") && !promptState.equals("failed")) {
-            showFinalSlide("", "The lesson ends, and the cluster is set right …");
+            showFinalSlide("", "Ending the lesson and repairing the cluster …");
         }
     }
 
@@ -112,7 +112,7 @@ final class WebLessonView implements LessonView {
     public boolean confirmRepair(String problem) {
         text = problem;
         awaitReply("agree");
-        showText("The cluster is set right …");
+        showText("Repairing the cluster …");
         return !isStopped;
     }
 
@@ -176,7 +176,7 @@ final class WebLessonView implements LessonView {
         awaitReply("next");
         if (step == lesson.steps().size()) {
             isFrozen = false;
-            showText("The cluster is set right again …");
+            showText("Repairing the cluster …");
         }
         return isStopped ? Navigation.QUIT : Navigation.CONTINUE;
     }

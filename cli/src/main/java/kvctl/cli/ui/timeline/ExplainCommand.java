@@ -33,10 +33,9 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "explain",
         header = "Run a put, append, get or join, and show each step with its time.",
-        description =
-                "%nShows the key's shard, group and leader, the entry in the log, and how long each step took. The steps add up to "
-                        + "the time that this command waited for the answer. If a write gets no answer, it shows which nodes have the "
-                        + "entry. For a join, it shows which shards move.",
+        description = "%nShows the key's shard, group and leader, the log entry, and how long each step took."
+                + " The steps add up to the time that this command waited for the response. If a write gets"
+                + " no response, it shows which nodes have the entry. For a join, it shows which shards" + " move.",
         footer = {
             "  Write a value, and see where the time goes:",
             "    kvctl explain put city delhi",
@@ -218,7 +217,7 @@ public final class ExplainCommand {
             printTrace(key, List.of("shard " + result.shardId(), group, leader, outcome), map, spans);
             if (result.attempts() > 1) {
                 shell.printInfo("The request was sent " + result.attempts() + " times; '" + TraceRenderer.NETWORK_LABEL
-                        + "' has the time of all attempts.");
+                        + "' includes the time of all attempts.");
             }
             Consistency.printFreshness(shell, result);
             return;

@@ -28,10 +28,9 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "log",
         header = "Show the Raft logs of a group's replicas side by side.",
-        description =
-                "%nEach entry is shown by its term, the last ones also with what they hold; ? marks one that is not committed "
-                        + "yet, x one that will be overwritten. A node that is cut off shows the log as it has it. The nodes' log files are "
-                        + "something else: see 'kvctl cluster logs'.",
+        description = "%nEach entry is shown as its term, and the last entries also with their contents; ?"
+                + " marks an entry that is not committed yet, x one that will be overwritten. A node that"
+                + " is cut off shows its own copy of the log. For the nodes' log files, see 'kvctl cluster" + " logs'.",
         footer = {
             "  Compare the logs of a group:",
             "    kvctl log g1",
@@ -72,12 +71,12 @@ public final class LogCommand implements Callable<Integer> {
             description = "Number of entries, counted from the end (default: as many as fit; in a pipe, 20).")
     private Integer count;
 
-    @Option(names = "--follow", description = "Keep the picture up to date, until Ctrl-C.")
+    @Option(names = "--follow", description = "Keep the display up to date, until Ctrl-C.")
     private boolean follow;
 
     @Option(
             names = "--contents",
-            description = "In a pipe or a format for programs, add a column with what each entry holds.")
+            description = "In a pipe or a machine-readable format, add a column with each entry's contents.")
     private boolean contents;
 
     public LogCommand(Shell shell) {

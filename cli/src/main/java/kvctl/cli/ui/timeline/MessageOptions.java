@@ -8,7 +8,9 @@ import picocli.CommandLine.Option;
 
 /** The options of {@code timeline} that select messages exchanged by external programs. */
 final class MessageOptions {
-    @Option(names = "--messages", description = "Show the messages of a cluster of programs, as a sequence diagram.")
+    @Option(
+            names = "--messages",
+            description = "Show the messages of a cluster of external programs as a sequence diagram.")
     boolean showMessages;
 
     @Option(
@@ -36,10 +38,10 @@ final class MessageOptions {
     void validate(boolean follow) {
         String filterOption = lanes != null ? "--node" : types != null ? "--type" : until != null ? "--until" : null;
         if (filterOption != null && !showMessages) {
-            throw UserException.usage(filterOption + " chooses among messages, so it needs --messages.", null);
+            throw UserException.usage(filterOption + " filters messages, so it needs --messages.", null);
         }
         if (until != null && follow) {
-            throw UserException.usage("--follow shows new messages, so it can't go with --until.", null);
+            throw UserException.usage("--follow shows new messages, so it can't be combined with --until.", null);
         }
     }
 

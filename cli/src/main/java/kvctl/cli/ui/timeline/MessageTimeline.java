@@ -51,9 +51,10 @@ final class MessageTimeline {
         if (!ProgramHostDir.existsIn(dir)) {
             throw UserException.usage(
                     dir == null
-                            ? "The message log is in the files of a cluster of programs: name the cluster, not its addresses."
-                            : "Only a cluster of programs (cluster up --program) has a message log; '" + dir.name()
-                                    + "' runs kvctl's own nodes.",
+                            ? "The message log is stored in the cluster's directory: select the cluster by"
+                                    + " name, not by address."
+                            : "Only a cluster of external programs (cluster up --program) has a message" + " log; '"
+                                    + dir.name() + "' runs kvctl's own nodes.",
                     null);
         }
         this.shell = shell;

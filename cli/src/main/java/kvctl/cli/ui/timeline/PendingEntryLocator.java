@@ -42,7 +42,7 @@ final class PendingEntryLocator {
         unreachable.retainAll(group.nodeIds());
         String holderNames = String.join(", ", holders);
         if (committed) {
-            return "Entry " + trace.index() + " is committed: the write took effect, only its answer was lost.";
+            return "Entry " + trace.index() + " is committed: the write took effect, only its response was lost.";
         } else if (holders.isEmpty()) {
             return "No node that responds has entry " + trace.index() + " of term " + trace.term() + ".";
         } else if (lost) {

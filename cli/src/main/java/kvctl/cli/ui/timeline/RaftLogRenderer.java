@@ -68,7 +68,7 @@ final class RaftLogRenderer {
 
         if (isRaftStateUnreported(pollResults)) {
             return List.of(
-                    console.colorize(Color.BOLD, group.name()) + ": the program tells no roles and no logs",
+                    console.colorize(Color.BOLD, group.name()) + ": the program reports no roles and no logs",
                     console.colorize(Color.DIM, "kvctl timeline --messages shows what its nodes send"));
         }
         lines.add(console.colorize(Color.BOLD, group.name()) + ": " + formatHeadline(logs));
@@ -147,7 +147,7 @@ final class RaftLogRenderer {
             return "no leader, " + committed;
         }
         String leader = map.nodeName(logs.leader().leaderId());
-        return leader + " leads in term " + logs.leader().term() + ", " + committed;
+        return leader + " is leader in term " + logs.leader().term() + ", " + committed;
     }
 
     private String renderNodeRow(NodePollResult pollResult, GroupLogs logs, long first, long last, int width) {
@@ -164,7 +164,7 @@ final class RaftLogRenderer {
         String state = replica.role()
                 + (logs.leader() != null && replica.term() < logs.leader().term() ? ", term " + replica.term() : "");
         if (reportsNoEntries(replica)) {
-            return replica.is(Role.UNTOLD) ? "  tells no role and no log" : "  " + state + ", tells no entries";
+            return replica.is(Role.UNTOLD) ? "  reports no role and no log" : "  " + state + ", reports no entries";
         }
         if (replica.lastIndex() < first) {
             return "  " + state + ", ends at entry " + replica.lastIndex();

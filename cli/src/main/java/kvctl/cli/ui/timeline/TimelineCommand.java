@@ -31,13 +31,13 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "timeline",
         header = "Show what happened: elections, votes, leaders, faults, killed and paused nodes.",
-        description =
-                "%nEach node remembers its last 256 events until it stops. This command puts the events of all nodes in order, "
-                        + "by the time on each node's own clock. Nodes that are cut off are included. In a pipe, each event is a row."
-                        + "%n%nFor a cluster of programs, --messages shows the messages instead, also after the cluster has stopped. "
-                        + "A lost message ends in x. A held one is dotted, and is shown again when it arrives.",
+        description = "%nEach node keeps its last 256 events until it stops. This command sorts the events of"
+                + " all nodes by the time on each node's own clock. Nodes that are cut off are included. In"
+                + " a pipe, each event is a row.%n%nFor a cluster of external programs, --messages shows"
+                + " the messages instead, even after the cluster has stopped. A lost message ends in x. A"
+                + " held message is dotted, and is shown again when it arrives.",
         footer = {
-            "  Show what happened last:",
+            "  Show the most recent events:",
             "    kvctl timeline",
             "  Only one group, only the last five minutes:",
             "    kvctl timeline g1 --since 5m",
@@ -110,8 +110,8 @@ public final class TimelineCommand implements Callable<Integer> {
             MessageTimeline timeline = new MessageTimeline(shell, messages, sinceMs, follow);
             if (name != null && !name.equals(Program.GROUP)) {
                 throw UserException.usage(
-                        "A cluster of programs has one group, " + Program.GROUP + ", and no '" + name + "'.",
-                        "--node chooses nodes, and --type types");
+                        "A cluster of external programs has only the group " + Program.GROUP + ", not '" + name + "'.",
+                        "to filter messages, use --node or --type");
             }
             timeline.printMessages(useDefaultCount ? Integer.valueOf(DEFAULT_EVENT_COUNT) : count);
             return 0;
@@ -232,7 +232,7 @@ public final class TimelineCommand implements Callable<Integer> {
     /** Prints why a node provides no events, unless the same reason was printed last time. */
     private void reportMissingEvents(ShardMap.Node node, NodePollResult pollResult) {
         String problem = pollResult.isOlderRelease()
-                ? " runs an older release, which does not remember events."
+                ? " runs an older release, which does not record events."
                 : pollResult.diagnostics() != null
                         ? ""
                         : pollResult.isTimedOut() ? " does not respond." : " is down, and its events are gone.";

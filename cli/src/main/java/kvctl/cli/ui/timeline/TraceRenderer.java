@@ -91,7 +91,7 @@ final class TraceRenderer {
             String line = formatDuration(span.durationUs()) + "  " + name + " ".repeat(nameWidth - name.length()) + "  "
                     + text;
             if (span.isAfterResponse()) {
-                lines.add(console.colorize(Color.DIM, line + " (time since the answer)"));
+                lines.add(console.colorize(Color.DIM, line + " (time since the response)"));
             } else {
                 int bar = totalUs == 0 ? 0 : (int) Math.round((double) span.durationUs() * maxBarWidth / totalUs);
                 String gap = bar == 0 ? "" : " ".repeat(labelWidth - text.length() + 2);
@@ -117,9 +117,9 @@ final class TraceRenderer {
             case "has" -> "confirms that it saved it, too";
             case "committed" -> "commits it: a majority has it";
             case "applied" -> "applies it";
-            case "confirmed" -> "still leads: a majority says so";
+            case "confirmed" -> "still leads: a majority confirms";
             case "read" -> "reads the value";
-            case "answered" -> "answers";
+            case "answered" -> "responds";
             case "steps-down" -> "steps down";
             default -> kind; // A step kind added in a later release.
         };

@@ -24,11 +24,10 @@ import picocli.CommandLine.Command;
  */
 @Command(
         name = "top",
-        header = "Watch the cluster live on the terminal, with keys to break it.",
-        description =
-                "%nUp and Down choose a node. Then p pauses or resumes it, k kills it, s starts it, and c cuts it off from all "
-                        + "others. h heals all faults. For each key, the screen shows the command that does the same. q, Esc and "
-                        + "Ctrl-C quit.",
+        header = "Watch the cluster live in the terminal and inject faults.",
+        description = "%nUp and Down select a node. Then p pauses or resumes it, k kills it, s starts it, and c"
+                + " isolates it from all other nodes. h removes all faults. For each key, the screen shows"
+                + " the equivalent command. q, Esc and Ctrl-C quit.",
         footer = {"  Watch your cluster:", "    kvctl top", "  Watch the cluster called demo:", "    kvctl -c demo top"
         })
 public final class TopCommand implements Callable<Integer> {
@@ -73,7 +72,7 @@ public final class TopCommand implements Callable<Integer> {
         Format format = shell.settings().format();
         if (format != Format.AUTO && format != Format.TABLE) {
             throw UserException.usage(
-                    "'top' draws on the terminal and has no " + format.optionValue() + " output.",
+                    "'top' is a full-screen command and has no " + format.optionValue() + " output.",
                     alternativeCommandsHint());
         }
         if (!console.inIsTty() || !console.outIsTty()) {
@@ -107,7 +106,8 @@ public final class TopCommand implements Callable<Integer> {
     }
 
     private static UserException terminalRequiredError() {
-        return UserException.usage("'top' needs a terminal that can be drawn on.", alternativeCommandsHint());
+        return UserException.usage(
+                "'top' needs a terminal that supports full-screen output.", alternativeCommandsHint());
     }
 
     private static String alternativeCommandsHint() {

@@ -274,7 +274,7 @@ public final class TopRenderer {
             case CANDIDATE -> "candidate" + term;
             case PRE_CANDIDATE -> "pre-vote" + term;
             case FOLLOWER -> lag > 0 ? formatLag(lag) : (replica.leaderId() == 0 ? "no leader" : "follower") + term;
-            case FORGETFUL -> "copies" + term;
+            case FORGETFUL -> "recovering" + term;
             case UNTOLD -> "";
             default -> replica.role();
         };

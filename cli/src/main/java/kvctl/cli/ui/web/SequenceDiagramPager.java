@@ -65,7 +65,7 @@ final class SequenceDiagramPager {
         try {
             ClusterDir clusterDir = dir.get();
             if (!ProgramHostDir.existsIn(clusterDir)) {
-                return errorJson("Only a cluster of programs on this machine has a message log.");
+                return errorJson("Only a cluster of external programs on this machine has a message log.");
             }
             return buildResponse(new ProgramClusterHistory(clusterDir), parseQuery(query));
         } catch (UserException | IllegalArgumentException | UncheckedIOException e) {

@@ -24,18 +24,18 @@ import picocli.CommandLine.Option;
  */
 @Command(
         name = "ui",
-        header = "Watch the cluster live in your browser, and break it by clicks.",
-        description =
-                "%nPrints an address: open it in a browser on this machine. Clicks on the page run commands with your rights, so "
-                        + "keep the address secret. The page works until you press Ctrl-C or, at the prompt, until you leave it.",
+        header = "Watch the cluster live in your browser, and click to break it.",
+        description = "%nPrints the address of the web UI: open it in a browser on this machine. Clicks there"
+                + " run commands with your rights, so keep the address secret. The web UI runs until you"
+                + " press Ctrl-C or, in the interactive shell, until you exit the shell.",
         footer = {
-            "  Print the address of the page:",
+            "  Print the address of the web UI:",
             "    kvctl ui",
             "  Use the same port each time:",
             "    kvctl ui --port 8080",
-            "  Let a class watch on their own computers, if this one is 192.168.1.20 in the room:",
+            "  Let a class watch on their own computers, if your local address is 192.168.1.20:",
             "    kvctl ui --share 192.168.1.20",
-            "  Reach your own page from another computer, if this one is called server:",
+            "  Reach your web UI from another computer, if this one is called server:",
             "    ssh -L 8080:127.0.0.1:8080 server"
         })
 public final class UiCommand implements Callable<Integer> {
@@ -52,20 +52,19 @@ public final class UiCommand implements Callable<Integer> {
             names = "--port",
             paramLabel = "PORT",
             defaultValue = "0",
-            description = "Port of the page (default: any free one).")
+            description = "Port of the web UI (default: any free port).")
     private int port;
 
     @Option(
             names = "--share",
             paramLabel = "HOST[:PORT]",
-            description =
-                    "Also serve a page that others can watch but not click, at this address of your machine. It shows "
-                            + "no keys or values but those of lessons.")
+            description = "Also serve a read-only web UI for others at this address of your machine. It shows"
+                    + " no keys or values except those written by lessons.")
     private String share;
 
     @Option(
             names = "--simulated",
-            description = "Serve the page with five simulated nodes that run in the browser; it needs no cluster.")
+            description = "Serve the web UI with five simulated nodes that run in the browser; it needs no cluster.")
     private boolean simulated;
 
     /**
@@ -104,7 +103,7 @@ public final class UiCommand implements Callable<Integer> {
             if (!shell.isRepl()) {
                 if (shell.console().outIsTty()) {
                     shell.printInfo("Open " + (shareAddress == null ? "this" : "the first")
-                            + " address in a browser. Ctrl-C ends the page.");
+                            + " address in a browser. Ctrl-C stops the server.");
                 }
                 shell.sleep(Long.MAX_VALUE);
             }
@@ -125,13 +124,13 @@ public final class UiCommand implements Callable<Integer> {
         try (WebUiServer server = WebUiServer.startForSimulation(address)) {
             printUrls(server.url(), null);
             if (shell.console().outIsTty()) {
-                shell.printInfo("Open this address in a browser. Ctrl-C ends the server.");
+                shell.printInfo("Open this address in a browser. Ctrl-C stops the server.");
             }
             shell.sleep(Long.MAX_VALUE);
             return 0;
         } catch (IOException e) {
             throw new UserException(
-                    ExitCode.CONFIG, "Can't serve at " + address + ": " + e.getMessage() + ".", null, e);
+                    ExitCode.CONFIG, "Can't listen on " + address + ": " + e.getMessage() + ".", null, e);
         }
     }
 

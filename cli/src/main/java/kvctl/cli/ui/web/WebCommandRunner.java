@@ -96,7 +96,8 @@ final class WebCommandRunner {
         CommandTable.CommandInfo command = CommandTable.lookup(args);
         if (command == null || !command.isAllowedInWebUi()) {
             throw UserException.usage(
-                    "Here you can run put, get, kill, pause, cut, heal and the like; the rest in a terminal.",
+                    "The web UI runs commands such as put, get, kill, pause, cut and heal; run others in"
+                            + " a terminal.",
                     "in a terminal: kvctl " + text.strip());
         }
         return args;

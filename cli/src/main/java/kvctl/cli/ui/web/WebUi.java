@@ -62,7 +62,7 @@ final class WebUi implements AutoCloseable {
             close();
             String hint = "without --port, kvctl finds a free one";
             throw new UserException(
-                    ExitCode.CONFIG, "Can't serve on port " + port + ": " + e.getMessage() + ".", hint, e);
+                    ExitCode.CONFIG, "Can't listen on port " + port + ": " + e.getMessage() + ".", hint, e);
         }
     }
 
@@ -101,8 +101,8 @@ final class WebUi implements AutoCloseable {
             String hostAndPort = address.getHostString() + (address.getPort() == 0 ? "" : ":" + address.getPort());
             throw new UserException(
                     ExitCode.CONFIG,
-                    "Can't share the page at " + hostAndPort + ": " + e.getMessage() + ".",
-                    "name an address that this machine has in the room's network; hostname -I lists them",
+                    "Can't share the web UI at " + hostAndPort + ": " + e.getMessage() + ".",
+                    "use an address of this machine on the local network; hostname -I lists them",
                     e);
         }
     }

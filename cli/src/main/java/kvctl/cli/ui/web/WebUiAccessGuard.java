@@ -69,11 +69,11 @@ final class WebUiAccessGuard {
                 || origin.equalsIgnoreCase("http://" + host)
                 || isProxied && origin.equalsIgnoreCase("https://" + host);
         if (!isOriginAllowed || !isSameOriginFetch && !isNavigation) {
-            return "Pages of other sites can't use this one.";
+            return "Requests from other websites are not allowed.";
         }
         return hasValidSecret(exchange.getRequestURI().getPath())
                 ? null
-                : "The address lacks its secret part: use the address that 'kvctl ui' printed.";
+                : "The address is missing its secret token: use the address that 'kvctl ui' printed.";
     }
 
     /** Returns whether the path starts with the secret. Compares in constant time to prevent timing attacks. */

@@ -171,7 +171,7 @@ final class WebUiServer implements AutoCloseable {
         } else if (file != null) {
             sendResponse(exchange, 200, file.contentType(), file.bytes());
         } else {
-            sendResponse(exchange, 404, "text/plain", "There is no such page.".getBytes(UTF_8));
+            sendResponse(exchange, 404, "text/plain", "Not found.".getBytes(UTF_8));
         }
     }
 
@@ -203,7 +203,8 @@ final class WebUiServer implements AutoCloseable {
     private static void handlePost(HttpExchange exchange, UnaryOperator<String> handler) throws IOException {
         byte[] line = exchange.getRequestBody().readNBytes(MAX_REQUEST_BODY_BYTES + 1);
         if (line.length > MAX_REQUEST_BODY_BYTES) {
-            sendResponse(exchange, 413, "text/plain", "A command line has at most 64 KiB here.".getBytes(UTF_8));
+            sendResponse(
+                    exchange, 413, "text/plain", "A command line in the web UI is limited to 64 KiB.".getBytes(UTF_8));
             return;
         }
         sendResponse(
@@ -219,7 +220,7 @@ final class WebUiServer implements AutoCloseable {
      */
     private void streamEvents(HttpExchange exchange) throws IOException {
         if (!streamPermits.tryAcquire()) {
-            sendResponse(exchange, 503, "text/plain", "Too many pages are open.".getBytes(UTF_8));
+            sendResponse(exchange, 503, "text/plain", "The web UI is open in too many browser tabs.".getBytes(UTF_8));
             return;
         }
         WebUiBroadcaster.Viewer viewer = viewers.subscribe(isReadOnly() ? SPECTATOR_VISIBLE_ENTRIES : ALL_ENTRIES);

@@ -30,12 +30,12 @@ import picocli.CommandLine.Mixin;
         name = "bench",
         header = "Measure throughput, latency and the longest pause under load.",
         description = {
-            "%nEach of N clients sends its next request as soon as the last one is answered, or at a fixed pace with "
-                    + "--rate. Reads are linearizable and writes acknowledged by a majority, unless --read and "
-                    + "--ack relax that. Writes are puts, and the keys stay in the cluster. Latencies are in "
-                    + "microseconds, as the client sees them. LONGEST GAP is the longest time without any "
-                    + "successful request. Ctrl-C ends the run early and shows the results so far. The exit code is 0 "
-                    + "also if requests failed: see ERRORS and UNKNOWN."
+            "%nEach of N clients sends its next request as soon as the previous one completes, or at a"
+                    + " fixed rate with --rate. Reads are linearizable and writes acknowledged by a majority,"
+                    + " unless --read and --ack relax that. Writes are puts, and the keys stay in the cluster."
+                    + " Latencies are in microseconds, as the client sees them. LONGEST GAP is the longest time"
+                    + " without any successful request. Ctrl-C stops the run early and shows the results so far."
+                    + " The exit code is 0 even if some requests failed: see ERRORS and UNKNOWN."
         },
         footer = {
             "  Run for 10 seconds:",
@@ -44,7 +44,7 @@ import picocli.CommandLine.Mixin;
             "    kvctl bench --clients 64 --mix 95/5 --duration 30s",
             "  Send 1000 requests to random keys:",
             "    kvctl bench --ops 1000 --keys random",
-            "  Draw throughput and latency in a page; break something meanwhile to see the effect:",
+            "  Plot throughput and latency in an HTML report; inject a fault to see its effect:",
             "    kvctl bench --rate 500 --report bench.html",
             "  Run workload B of YCSB:",
             "    kvctl bench --ycsb B --keys 100000",

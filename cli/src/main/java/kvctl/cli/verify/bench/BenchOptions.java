@@ -25,22 +25,21 @@ final class BenchOptions {
     @Option(
             names = "--clients",
             paramLabel = "N",
-            description = "The number of requests under way at the same time (default 16; with --rate at most 1000).")
+            description = "The number of concurrent requests (default 16; with --rate at most 1000).")
     private Integer clients;
 
     @Option(
             names = "--connections",
             paramLabel = "N",
-            description =
-                    "The number of connections to each node, shared by the clients (default 1 per 1024 clients, as a "
-                            + "program has).")
+            description = "The number of connections to each node, shared by the clients (default 1 per 1024"
+                    + " clients, as in a typical application).")
     private Integer connections;
 
     @Option(
             names = "--rate",
             paramLabel = "N",
-            description = "Send N requests per second, even if earlier ones are still waiting. Latency counts from the "
-                    + "planned moment, so a pause shows in every request that it delayed.")
+            description = "Send N requests per second, even if earlier ones are still waiting. Latency is measured from"
+                    + " the scheduled time, so a pause shows in every request that it delayed.")
     private Long rate;
 
     @Option(names = "--mix", paramLabel = "R/W", description = "Percentages of reads and writes (default 50/50).")
@@ -106,7 +105,7 @@ final class BenchOptions {
             names = "--seed",
             paramLabel = "N",
             defaultValue = "1",
-            description = "Determines the values and the order of requests (default 1).")
+            description = "The random seed for the values and the order of requests (default 1).")
     private long seed;
 
     @Option(
@@ -122,9 +121,8 @@ final class BenchOptions {
     @Option(
             names = "--report",
             paramLabel = "FILE",
-            description =
-                    "Write a page for the browser: throughput and latency over time, with faults, elections and shard "
-                            + "moves, and how long each delayed writes.")
+            description = "Write an HTML report: throughput and latency over time, with faults, elections and"
+                    + " shard moves, and how long each delayed writes.")
     Path report;
 
     /**
@@ -180,7 +178,7 @@ final class BenchOptions {
         if (fill || ycsb != null || distribution != null) {
             String other = fill ? "--fill" : ycsb != null ? "--ycsb" : "--dist";
             throw UserException.usage(
-                    "--keys random makes its own keys, but " + other + " needs a number of them.",
+                    "--keys random generates its own keys, but " + other + " needs a key count.",
                     other + " with --keys 100000, for example");
         }
         return BenchPlan.Dataset.RANDOM_KEYS;
@@ -191,7 +189,7 @@ final class BenchOptions {
             return Long.parseLong(keys);
         } catch (NumberFormatException e) {
             String hint = switch (keys.toLowerCase(java.util.Locale.ROOT)) {
-                case "zipf", "zipfian", "latest", "uniform" -> "--dist " + keys + " says which keys are requested most";
+                case "zipf", "zipfian", "latest", "uniform" -> "--dist " + keys + " sets which keys are requested most";
                 case "sequential", "seq", "all" -> "--fill stores every key once, in order";
                 default -> "kvctl help bench";
             };

@@ -56,13 +56,13 @@ final class BenchPage {
     private String renderSummary() {
         StringBuilder out = new StringBuilder();
         BenchResult.LatencySummary all = result.all();
-        appendMetric(out, "throughput", formatNumber(result.ratePerSecond(all.count())), "answers per second");
+        appendMetric(out, "throughput", formatNumber(result.ratePerSecond(all.count())), "responses per second");
         appendMetric(out, "p50", formatDuration(all.p50Us()), "half of the requests were faster");
         appendMetric(out, "p99", formatDuration(all.p99Us()), "99 of 100 requests were faster");
         appendMetric(out, "longest", formatDuration(all.maxUs()), "");
-        appendMetric(out, "longest gap", formatDuration(result.longestGapMs() * 1_000), "without any answer");
+        appendMetric(out, "longest gap", formatDuration(result.longestGapMs() * 1_000), "without any response");
         appendMetric(out, "failed", formatNumber(result.errors()), "had no effect");
-        appendMetric(out, "unknown", formatNumber(result.unknown()), "no answer");
+        appendMetric(out, "unknown", formatNumber(result.unknown()), "no response");
         if (result.unsent() > 0) {
             appendMetric(out, "never sent", formatNumber(result.unsent()), "the cluster was too slow");
         }
@@ -90,7 +90,7 @@ final class BenchPage {
 
     private String renderIncidents() {
         if (incidents.isEmpty()) {
-            return "<p>There was no fault, no election and no move of a shard.</p>\n";
+            return "<p>There were no faults, elections or shard moves.</p>\n";
         }
         StringBuilder out = new StringBuilder("<div class=\"scroll\"><table>\n<thead><tr><th><th>at<th>what happened");
         out.append("<th>delayed writes for</tr></thead>\n<tbody>\n");
@@ -108,7 +108,7 @@ final class BenchPage {
         Long medianUs = result.ops().get(Workload.OperationType.WRITE).p50Us();
         return out.append("</tbody></table></div>\n<p class=\"note\">Delayed: the longest write that was waiting at "
                         + "that time; for ")
-                .append("an election or a move, only writes to the shards concerned.")
+                .append("an election or a move, only writes to the affected shards.")
                 .append(medianUs == null ? "" : " Half of all writes take less than " + formatDuration(medianUs) + ".")
                 .append("</p>\n")
                 .toString();

@@ -86,7 +86,7 @@ final class BenchResultWriter {
         }
         descriptions.add(
                 plan.isOpenLoop()
-                        ? HtmlText.formatCount(plan.rate(), "request") + " per second, measured from the planned moment"
+                        ? HtmlText.formatCount(plan.rate(), "request") + " per second, measured from the scheduled time"
                         : HtmlText.formatCount(plan.clients(), "client"));
         descriptions.add(keyCountCell(plan) + " keys that begin with " + dataset.prefix() + ", values of "
                 + HtmlText.formatCount(dataset.valueBytes(), "byte"));

@@ -99,7 +99,7 @@ public final class LoadGenerator {
     boolean await(long timeoutMs) throws InterruptedException {
         boolean isDone = time.await(done, timeoutMs);
         if (fatalError.get() != null) {
-            throw new IllegalStateException("a client broke", fatalError.get());
+            throw new IllegalStateException("a benchmark client failed unexpectedly", fatalError.get());
         }
         return isDone;
     }

@@ -60,7 +60,7 @@ record SavedResult(String file, Map<String, Object> fields) {
         } else if ("kvctl/error/1".equals(schema)) {
             throw UserException.usage(file + " contains no result, but an error: " + fields.get("message"), SAVE_HINT);
         } else if (schema instanceof String other && !other.equals(SCHEMA)) {
-            throw UserException.usage(file + " is not a result of 'bench': it says '" + other + "'.", SAVE_HINT);
+            throw UserException.usage(file + " is not a result of 'bench': its schema is '" + other + "'.", SAVE_HINT);
         } else if (schema == null || !isComplete) {
             throw UserException.usage(file + " is not a JSON result of 'bench'.", SAVE_HINT);
         } else if (!atEndOfFile) {

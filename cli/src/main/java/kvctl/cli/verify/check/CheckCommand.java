@@ -42,22 +42,21 @@ import picocli.CommandLine.Parameters;
  */
 @Command(
         name = "check",
-        header = "Check that the cluster is linearizable: run a load, record what clients see, and judge it.",
-        description =
-                "%nWith FILE it judges a recorded history instead. These formats are accepted: one event per line, as "
-                        + "in the example above; Jepsen's events in EDN or JSON, and its log; Porcupine's "
-                        + "operations; and what --history writes. With --read stale, reads are judged by the weaker "
-                        + "promise: each value existed, no client sees an older value after a newer one, and no "
-                        + "value is older than the limit. Exit codes: 0 linearizable, 11 violated, 12 not decided "
-                        + "(the search was given up, or there was too little load). If a violation happened during "
-                        + "faults, a script that repeats the load with only the faults around it is written beside "
-                        + "the report, or as check-SEED.kv.",
+        header = "Check that the cluster is linearizable: run a workload, record its history, and check it.",
+        description = "%nWith FILE it checks a recorded history instead. These formats are accepted: one event"
+                + " per line, as in the example above; Jepsen's events in EDN or JSON, and its log;"
+                + " Porcupine's operations; and what --history writes. With --read stale, reads are checked"
+                + " against a weaker guarantee: each value existed, no client sees an older value after a"
+                + " newer one, and no value is older than the limit. Exit codes: 0 linearizable, 11"
+                + " violated, 12 not decided (the search hit its limit, or there were too few operations)."
+                + " If a violation happened during faults, a script that repeats the workload with only the"
+                + " nearby faults is written next to the report, or as check-SEED.kv.",
         footer = {
-            "  Run a load for a minute and judge it:",
+            "  Run a workload for a minute and check it:",
             "    kvctl check run --for 60s",
-            "  Break the cluster meanwhile, and write a page about it:",
+            "  Inject faults during the run, and write an HTML report:",
             "    kvctl check run --nemesis kill,pause,partition --report check.html",
-            "  Check what stale reads promise:",
+            "  Check the guarantees of stale reads:",
             "    kvctl check run --read stale:500ms --nemesis partition",
             "  Read from all replicas:",
             "    kvctl check run --read linearizable --from each",
@@ -66,13 +65,13 @@ import picocli.CommandLine.Parameters;
             "    0 ok write 1",
             "    1 invoke read",
             "    1 ok read 1",
-            "  Judge it, if it is in history.txt:",
+            "  Check it, if it is in history.txt:",
             "    kvctl check history.txt --report check.html",
-            "  The same, if the value was 0 at the beginning:",
+            "  The same, if the initial value was 0:",
             "    kvctl check history.txt --initial 0",
-            "  Judge the files of several clients as one history, sorted by time:",
+            "  Check the files of several clients as one history, sorted by time:",
             "    kvctl check client-1.jsonl client-2.jsonl",
-            "  Run a load beside other commands, at the prompt or in a script:",
+            "  Run a workload in the background, in the REPL or in a script:",
             "    check start --nemesis kill",
             "    check stop"
         })
@@ -92,18 +91,17 @@ public final class CheckCommand implements Callable<Integer> {
     @Parameters(
             arity = "0..*",
             paramLabel = "FILE",
-            description =
-                    "The recorded history; - is standard input. Several files, such as one per client, are judged as "
-                            + "one history.")
+            description = "The recorded history; - is standard input. Several files, such as one per client,"
+                    + " are checked as one history.")
     private List<Path> files;
 
-    @Option(names = "--report", paramLabel = "FILE", description = "Write a page for the browser with the result.")
+    @Option(names = "--report", paramLabel = "FILE", description = "Write an HTML report.")
     private Path report;
 
     @Option(
             names = "--read",
             paramLabel = "LEVEL",
-            description = "What the reads in FILE promise: linearizable (default), stale, or stale:500ms.")
+            description = "The consistency level of the reads in FILE: linearizable (default), stale, or stale:500ms.")
     private String level;
 
     @Option(
@@ -135,7 +133,7 @@ public final class CheckCommand implements Callable<Integer> {
         if (history.operations().isEmpty()) {
             throw new UserException(
                     ExitCode.UNDECIDED,
-                    HistoryFiles.displayName(files.get(0)) + " contains no operations, so there is nothing to judge.",
+                    HistoryFiles.displayName(files.get(0)) + " contains no operations, so there is nothing to check.",
                     null);
         }
         if (historyFiles.txns() != null && (initial != null || reads != null)) {
@@ -167,7 +165,8 @@ public final class CheckCommand implements Callable<Integer> {
         if (cluster.map().isOfPrograms() && settings.findings() == null) {
             cluster.close();
             throw UserException.usage(
-                    "The check of a program reads files of its cluster, so -c needs the cluster's name, not an address.",
+                    "Checking a program needs the cluster's local files, so -c needs the cluster's name,"
+                            + " not an address.",
                     "kvctl -c " + cluster.map().clusterId() + " check run");
         }
         NemesisSchedule schedule =
@@ -251,7 +250,7 @@ public final class CheckCommand implements Callable<Integer> {
             shell.printInfo("The last request that failed: " + recording.lastFailure());
         }
         if (settings.findings() == null) {
-            shell.printInfo("The keys of the load stay in the cluster: kvctl keys check:");
+            shell.printInfo("The workload's keys stay in the cluster: kvctl keys check:");
         } else {
             settings.findings().printDiagnostics(verdict, raftViolation, recording);
         }
@@ -389,16 +388,16 @@ public final class CheckCommand implements Callable<Integer> {
     /** Implements {@code check run}, which runs the workload until the time is up or the user presses Ctrl-C. */
     @Command(
             name = "run",
-            header = "Run a load for a while and judge it.",
-            description =
-                    "%nThe keys of the load begin with check: and stay in the cluster. Your own program gets numbers as keys "
-                            + "and values, is held against the rules of Raft if it tells its state, and the load ends at a violation.",
+            header = "Run a workload for a while and check its history.",
+            description = "%nThe workload's keys begin with check: and stay in the cluster. If the cluster runs"
+                    + " your own program, keys and values are numbers, any state that it reports is checked"
+                    + " against the rules of Raft, and the run stops at the first violation.",
             footer = {
-                "  Run a load for a minute:",
+                "  Run a workload for a minute:",
                 "    kvctl check run --for 60s",
-                "  Kill nodes meanwhile:",
+                "  Kill nodes during the run:",
                 "    kvctl check run --for 60s --nemesis kill",
-                "  Check transactions and keys that end:",
+                "  Check transactions and keys with a TTL:",
                 "    kvctl check run --txn --nemesis kill,move"
             })
     final class Run implements Callable<Integer> {
@@ -413,10 +412,9 @@ public final class CheckCommand implements Callable<Integer> {
                 names = "--nemesis",
                 paramLabel = "FAULTS",
                 completionCandidates = NemesisSchedule.FaultTypeCandidates.class,
-                description =
-                        "What to break, separated by commas: kill, pause, partition, isolate, one-way, delay, drop, "
-                                + "duplicate, reorder, clog, disk, clock, move; cut means partition, isolate and "
-                                + "one-way; or all.")
+                description = "The faults to inject, separated by commas: kill, pause, partition, isolate,"
+                        + " one-way, delay, drop, duplicate, reorder, clog, disk, clock, move; cut means"
+                        + " partition, isolate and one-way; or all.")
         private String kinds;
 
         @Mixin
@@ -452,14 +450,14 @@ public final class CheckCommand implements Callable<Integer> {
      */
     @Command(
             name = "start",
-            header = "Run a load beside the commands that follow.",
-            footer = {"  Start it (at the prompt or in a script):", "    check start --clients 8"})
+            header = "Start a workload in the background.",
+            footer = {"  Start it (in the REPL or in a script):", "    check start --clients 8"})
     final class Start implements Callable<Integer> {
         @Option(
                 names = "--nemesis",
                 paramLabel = "FAULTS",
                 completionCandidates = NemesisSchedule.FaultTypeCandidates.class,
-                description = "What to break, as for 'check run'.")
+                description = "The faults to inject, as for 'check run'.")
         private String kinds;
 
         @Mixin
@@ -471,7 +469,7 @@ public final class CheckCommand implements Callable<Integer> {
         @Override
         public Integer call() {
             if (backgroundRun != null) {
-                throw new UserException(ExitCode.CONFLICT, "A check is already running.", "check stop ends it");
+                throw new UserException(ExitCode.CONFLICT, "A check is already running.", "check stop stops it");
             }
             RunSettings next = resolveSettings(options);
             backgroundRun = startCheck(options, next, nemesis, kinds, BACKGROUND_SCHEDULE_MS);
@@ -483,7 +481,7 @@ public final class CheckCommand implements Callable<Integer> {
     /** Implements {@code check status}, which shows the progress of the background workload. */
     @Command(
             name = "status",
-            header = "Show the progress of the load that 'check start' started.",
+            header = "Show the progress of the background workload.",
             footer = {"  Show the progress:", "    check status"})
     final class Status implements Callable<Integer> {
         @Override
@@ -496,8 +494,8 @@ public final class CheckCommand implements Callable<Integer> {
     /** Implements {@code check stop}, which stops the background workload and checks its history. */
     @Command(
             name = "stop",
-            header = "End the load that 'check start' started, and judge it.",
-            footer = {"  End the load and judge it:", "    check stop"})
+            header = "Stop the background workload and check its history.",
+            footer = {"  Stop the workload and check it:", "    check stop"})
     final class Stop implements Callable<Integer> {
         @Override
         public Integer call() throws Exception {
@@ -524,7 +522,7 @@ public final class CheckCommand implements Callable<Integer> {
         if (backgroundRun == null) {
             throw new UserException(
                     ExitCode.CONFLICT,
-                    "No check was started at this prompt or in this script.",
+                    "No check was started in this REPL session or script.",
                     shell.isRepl() ? "check start" : "kvctl check run");
         }
         return backgroundRun;

@@ -21,7 +21,7 @@ final class CheckOptions {
             names = "--clients",
             paramLabel = "N",
             defaultValue = "16",
-            description = "The number of requests under way at the same time (default 16).")
+            description = "The number of concurrent requests (default 16).")
     private int clients;
 
     @Option(names = "--keys", paramLabel = "N", description = "The number of keys (default 200; 10 for a program).")
@@ -30,16 +30,19 @@ final class CheckOptions {
     @Option(
             names = "--ops-per-s",
             paramLabel = "N",
-            description = "The highest number of requests per second (default 2000; 200 for a program; 0: no limit).")
+            description = "The maximum number of requests per second (default 2000; 200 for a program; 0: no limit).")
     private Integer rate;
 
-    @Option(names = "--seed", paramLabel = "N", description = "Determines the load and the faults (default: random).")
+    @Option(
+            names = "--seed",
+            paramLabel = "N",
+            description = "The random seed for the workload and the faults (default: random).")
     private Long seed;
 
     @Option(
             names = "--report",
             paramLabel = "FILE",
-            description = "Write a page for the browser: operations, faults, leaders and moves on one time axis.")
+            description = "Write an HTML report with operations, faults, leaders and shard moves on one timeline.")
     Path report;
 
     @Option(
@@ -52,16 +55,14 @@ final class CheckOptions {
     @Option(
             names = "--min-ops",
             paramLabel = "N",
-            description =
-                    "The number of operations needed for a verdict (default 1000; 100 for a program). A quarter of them must be "
-                            + "answered reads, and a quarter writes that took effect.")
+            description = "The number of operations needed for a verdict (default 1000; 100 for a program). A"
+                    + " quarter of them must be successful reads, and a quarter writes that took effect.")
     Integer minOps;
 
     @Option(
             names = "--txn",
-            description =
-                    "Check transactions, counters, locks and keys that end. Every five keys share a {tag} and are judged "
-                            + "together.")
+            description = "Check transactions, counters, locks and keys with a TTL. Every five keys share a"
+                    + " {tag} and are checked together.")
     boolean txn;
 
     @Mixin

@@ -70,7 +70,8 @@ final class HistoryFiles {
             }
             if (TxnHistory.isNext(opened.get(0))) {
                 if (files.size() > 1) {
-                    throw UserException.usage("A history of transactions is one file; judge each alone.", null);
+                    throw UserException.usage(
+                            "A history of transactions must be a single file; check each file separately.", null);
                 }
                 txns = TxnHistory.read(opened.get(0));
                 return txns.outline();
@@ -95,10 +96,11 @@ final class HistoryFiles {
     private InputStream open(Path file) {
         if (isStdin(file) && shell.isStdinReserved()) {
             throw UserException.usage(
-                    "Standard input already holds the commands, so it can't hold a history, too.", "check FILE");
+                    "The commands are read from standard input, so the history can't be read from it too.",
+                    "check FILE");
         }
         if (Files.isDirectory(file)) { // Opening a directory succeeds; only reading from it would fail.
-            throw UserException.usage("Cannot read " + file + ": it is a folder.", null);
+            throw UserException.usage("Cannot read " + file + ": it is a directory.", null);
         }
         try {
             return isStdin(file) ? shell.console().in() : Files.newInputStream(file);

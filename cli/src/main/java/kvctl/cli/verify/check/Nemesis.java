@@ -118,12 +118,12 @@ final class Nemesis implements AutoCloseable {
         } catch (InterruptedException e) {
             throw new UserException(
                     ExitCode.INTERRUPTED,
-                    "Interrupted while everything was being healed: some faults may still be in force.",
+                    "Interrupted while removing the faults: some faults may still be in force.",
                     "kvctl resume all; kvctl heal; kvctl start all",
                     e);
         }
         if (failure != null) {
-            throw new IllegalStateException("the nemesis broke: " + failure);
+            throw new IllegalStateException("the nemesis failed: " + failure);
         }
     }
 }

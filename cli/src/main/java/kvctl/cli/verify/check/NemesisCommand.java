@@ -19,13 +19,13 @@ import picocli.CommandLine.Option;
  */
 @Command(
         name = "nemesis",
-        header = "Break the cluster again and again, by a random schedule.",
+        header = "Inject faults into the cluster on a random schedule.",
         footer = {
-            "  Break it every 5 seconds, for a minute:",
+            "  Inject a fault every 5 seconds, for a minute:",
             "    kvctl nemesis run --faults kill,pause,one-way --every 5s --for 1m --seed 42",
             "  Only write the schedule, as a script:",
             "    kvctl nemesis run --faults all --for 1m --seed 42 --plan > schedule.kv",
-            "  Break it beside other commands, at the prompt or in a script:",
+            "  Inject faults in the background, in the REPL or in a script:",
             "    nemesis start --faults kill",
             "    nemesis stop"
         })
@@ -52,10 +52,10 @@ public final class NemesisCommand {
                 paramLabel = "FAULTS",
                 completionCandidates = NemesisSchedule.FaultTypeCandidates.class,
                 defaultValue = "kill,pause,partition,one-way,delay,drop",
-                description =
-                        "What to break, separated by commas: kill, pause, partition, isolate, one-way, delay, drop, "
-                                + "duplicate, reorder, clog, disk, clock, move; cut means partition, isolate and "
-                                + "one-way; or all (default: kill,pause,partition,one-way,delay,drop).")
+                description = "The faults to inject, separated by commas: kill, pause, partition, isolate,"
+                        + " one-way, delay, drop, duplicate, reorder, clog, disk, clock, move; cut means"
+                        + " partition, isolate and one-way; or all (default:"
+                        + " kill,pause,partition,one-way,delay,drop).")
         private String kinds;
 
         @Option(
@@ -65,7 +65,7 @@ public final class NemesisCommand {
                 description = "How long to run (default " + "1m).")
         private String time;
 
-        @Option(names = "--seed", paramLabel = "N", description = "Determines the schedule (default: random).")
+        @Option(names = "--seed", paramLabel = "N", description = "The random seed for the schedule (default: random).")
         private Long seed;
 
         @Mixin
@@ -94,14 +94,14 @@ public final class NemesisCommand {
         } finally {
             cluster.close();
         }
-        shell.printInfo(nemesis.injectedFaultCount() + " faults made, all healed");
+        shell.printInfo(nemesis.injectedFaultCount() + " faults injected, all healed");
     }
 
     /** Implements {@code nemesis run}, which injects faults for a fixed time or only prints the schedule. */
     @Command(
             name = "run",
-            header = "Break the cluster for a while; at the end, or on Ctrl-C, everything is healed.",
-            footer = {"  Break it for 30 seconds:", "    kvctl nemesis run --for 30s"})
+            header = "Inject faults for a while; all are removed at the end or on Ctrl-C.",
+            footer = {"  Inject faults for 30 seconds:", "    kvctl nemesis run --for 30s"})
     final class Run implements Callable<Integer> {
         @Mixin
         private final Options options = new Options();
@@ -135,8 +135,8 @@ public final class NemesisCommand {
      */
     @Command(
             name = "start",
-            header = "Break the cluster beside the commands that follow.",
-            footer = {"  Start it (at the prompt or in a script):", "    nemesis start --faults kill"})
+            header = "Start injecting faults in the background.",
+            footer = {"  Start it (in the REPL or in a script):", "    nemesis start --faults kill"})
     final class Start implements Callable<Integer> {
         @Mixin
         private final Options options = new Options();
@@ -144,7 +144,7 @@ public final class NemesisCommand {
         @Override
         public Integer call() {
             if (backgroundNemesis != null) {
-                throw new UserException(ExitCode.CONFLICT, "A nemesis is already running.", "nemesis stop ends it");
+                throw new UserException(ExitCode.CONFLICT, "A nemesis is already running.", "nemesis stop stops it");
             }
             backgroundNemesis = startNemesis(options);
             return 0;
@@ -154,15 +154,15 @@ public final class NemesisCommand {
     /** Implements {@code nemesis stop}, which stops the background nemesis and removes all faults. */
     @Command(
             name = "stop",
-            header = "End the nemesis and heal everything.",
-            footer = {"  End it:", "    nemesis stop"})
+            header = "Stop the nemesis and remove all faults.",
+            footer = {"  Stop it:", "    nemesis stop"})
     final class Stop implements Callable<Integer> {
         @Override
         public Integer call() {
             if (backgroundNemesis == null) {
                 throw new UserException(
                         ExitCode.CONFLICT,
-                        "No nemesis was started at this prompt or in this script.",
+                        "No nemesis was started in this REPL session or script.",
                         shell.isRepl() ? "nemesis start" : "kvctl nemesis run");
             }
             Nemesis stopping = backgroundNemesis;

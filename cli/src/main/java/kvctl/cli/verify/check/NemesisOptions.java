@@ -24,7 +24,7 @@ final class NemesisOptions {
             negatable = true,
             defaultValue = "true",
             fallbackValue = "true",
-            description = "Whether each group keeps a majority of nodes that reach each other (default: yes).")
+            description = "Whether each group keeps a majority of nodes that can reach each other (default: yes).")
     private boolean keepQuorum;
 
     /**

@@ -126,7 +126,7 @@ record NemesisSchedule(List<ScheduledFault> faults) {
                         : "kvctl's own nodes, and this cluster runs a program.";
                 throw UserException.usage(
                         "The fault '" + kind.optionName() + "' needs " + needs,
-                        "--nemesis all makes every fault that is possible here");
+                        "--nemesis all injects every fault that is possible here");
             }
         }
         return parseFaultTypes(names).stream()

@@ -110,14 +110,15 @@ final class ProgramFindings {
                     : " and " + CliText.formatCount(timeline.elections().size(), "new leader");
             shell.printInfo(
                     "This run, with " + CliText.formatCount(timeline.faults().size(), "fault") + elections
-                            + ", shows no mistake. A rare one takes minutes to show: try --for 5m --nemesis isolate --every 3s.");
+                            + ", found no bug. A rare one takes minutes to appear: try --for 5m --nemesis"
+                            + " isolate --every 3s.");
         } else if (verdict.kind() == Verdict.Kind.UNKNOWN && recording.lastFailure() != null) {
             shell.printInfo("The last request that failed: " + recording.lastFailure());
         } else if (verdict.kind() == Verdict.Kind.VIOLATED) {
             if (!persistsData
                     && timeline.faults().stream().anyMatch(fault -> fault.text().startsWith("kill"))) {
-                shell.printInfo(
-                        "Nodes were killed, and the program's command has no {data}: what it keeps in memory is lost then.");
+                shell.printInfo("Nodes were killed, and the program's command has no {data}, so they lost the"
+                        + " state that they had in memory.");
             }
             printMessagesBeforeViolation(verdict, raftViolation);
         }
@@ -139,7 +140,7 @@ final class ProgramFindings {
                 }
             }
         } catch (UncheckedIOException e) {
-            shell.printInfo("The messages around it can't be read: " + e.getMessage());
+            shell.printInfo("The messages before the violation can't be read: " + e.getMessage());
         }
     }
 

@@ -158,7 +158,11 @@ final class ReportData {
             bytes += encoded.length() + 1;
             if (bytes > maxBytes) {
                 omissions.add(String.format(
-                        Locale.ROOT, "Of %,d %s only the first %,d are here.", rows.size(), name, written.size()));
+                        Locale.ROOT,
+                        "Out of %,d %s, only the first %,d are included.",
+                        rows.size(),
+                        name,
+                        written.size()));
                 break;
             }
             written.add(encoded);
@@ -185,10 +189,10 @@ final class ReportData {
             includedCount++;
         }
         if (includedCount < operations.size()) {
-            String where = window.isEmpty() ? "first in time" : "nearest to the failing window";
+            String where = window.isEmpty() ? "that came first" : "nearest to the failing window";
             omissions.add(String.format(
                     Locale.ROOT,
-                    "Of %,d operations on the key itself the %,d %s are here.",
+                    "Of %,d operations on the key itself, the %,d %s are included.",
                     operations.size(),
                     includedCount,
                     where));
@@ -222,7 +226,8 @@ final class ReportData {
         if (completeKeys < order.size()) {
             omissions.add(String.format(
                     Locale.ROOT,
-                    "Of %,d %skeys %,d are here with all their operations, those with failed or unknown ones first.",
+                    "Out of %,d %skeys, %,d are included in full, starting with those that have failed or"
+                            + " unknown operations.",
                     order.size(),
                     verdict.key() == null ? "" : "other ",
                     completeKeys));
@@ -242,7 +247,7 @@ final class ReportData {
             sample.add(operations.get(i));
         }
         omissions.add("Of " + HtmlText.formatCount(operations.size(), "operation") + " on '"
-                + HtmlText.formatValue(operations.get(0).key(), 100) + "' one in " + sampleInterval + " is here.");
+                + HtmlText.formatValue(operations.get(0).key(), 100) + "', one in " + sampleInterval + " is included.");
         return encodeKey(operations, sortByStartTime(sample), sampleInterval);
     }
 

@@ -40,14 +40,14 @@ final class ReportSummary {
     String renderVerdict() {
         String cssClass = verdict.kind().name().toLowerCase(Locale.ROOT);
         String badge = switch (verdict.kind()) {
-            case OK -> verdict.stale() ? "✓ as fresh as promised" : "✓ linearizable";
-            case VIOLATED -> verdict.stale() ? "✗ older than promised" : "✗ not linearizable";
+            case OK -> verdict.stale() ? "✓ within the staleness guarantee" : "✓ linearizable";
+            case VIOLATED -> verdict.stale() ? "✗ staleness guarantee violated" : "✗ not linearizable";
             case UNKNOWN -> "? not decided";
         };
         String defaultReason = verdict.stale()
                 ? "Every value that was read existed, no client went back to an older one, and none was older than "
                         + "the limit, if there is one."
-                : "For each key there is an order of its operations that explains all answers.";
+                : "For each key there is an order of its operations that explains all results.";
         String reason = verdict.reason() == null
                 ? defaultReason
                 : HtmlText.formatValue(span.formatTimestampsIn(verdict.reason()), 1_500);
@@ -66,12 +66,12 @@ final class ReportSummary {
         StringBuilder out = new StringBuilder("<dl class=\"counts\">\n");
         appendStatistic(out, "operations", formatNumber(history.operations().size()), "");
         appendStatistic(out, "failed", formatNumber(failed), "without effect");
-        appendStatistic(out, "unknown", formatNumber(unknown), "no answer");
+        appendStatistic(out, "unknown", formatNumber(unknown), "no response");
         String violated = counts.violated() + " violated, " + counts.undecided() + " not decided";
         appendStatistic(out, "keys", formatNumber(counts.keys()), violated);
         String keysByMethod = formatNumber(counts.byWitness()) + " / " + formatNumber(counts.byVersions()) + " / "
                 + formatNumber(counts.bySearch());
-        appendStatistic(out, "keys judged by", keysByMethod, "log / versions / search");
+        appendStatistic(out, "keys checked by", keysByMethod, "log / versions / search");
         appendStatistic(
                 out, "time", history.operations().isEmpty() ? "–" : HtmlText.formatDuration(span.lengthNs()), "");
         if (timeline != null) {
@@ -104,14 +104,14 @@ final class ReportSummary {
         String explanation = verdict.stale()
                 ? "The last one should have seen a newer value."
                 : verdict.anyStart()
-                        ? "Whatever the key held before, no order of them explains the answers."
-                        : "They are the first operations on the key, and no order of them explains the answers.";
+                        ? "Whatever the key held before, no order of them explains the results."
+                        : "They are the first operations on the key, and no order of them explains the" + " results.";
         StringBuilder out = new StringBuilder("<section id=\"failing\">\n<h2>The smallest failing window</h2>\n<p>");
         out.append(HtmlText.formatCount(window.totalOperations(), "operation")).append(" on <code>");
         out.append(HtmlText.escapeHtml(HtmlText.formatValue(verdict.key(), 200)))
-                .append("</code> from ");
-        out.append(span.formatTime(window.fromNs())).append(" on, ");
-        out.append(HtmlText.formatDuration(window.toNs() - window.fromNs())).append(" long. ");
+                .append("</code>, starting at ");
+        out.append(span.formatTime(window.fromNs())).append(" and lasting ");
+        out.append(HtmlText.formatDuration(window.toNs() - window.fromNs())).append(". ");
         out.append(explanation).append("</p>\n");
         out.append("<div id=\"windowDrawing\"></div>\n");
         appendOperationTable(out);
@@ -121,14 +121,14 @@ final class ReportSummary {
 
     private void appendOperationTable(StringBuilder out) {
         out.append("<div class=\"scroll\"><table>\n<thead><tr><th>order<th>process<th>called<th>took<th>operation");
-        out.append("<th>answer<th>then the key holds<th>");
+        out.append("<th>result<th>then the key holds<th>");
         out.append(window.rows().stream().anyMatch(ReportSummary::hasLogPosition) ? "log" : "")
                 .append("</tr></thead>\n<tbody>\n");
         for (FailingWindow.Row row : window.rows()) {
             Operation op = row.operation();
             out.append(row.stuck() ? "<tr class=\"stuck\">" : row.step() > 0 ? "<tr>" : "<tr class=\"loose\">");
             appendCell(out, row.stuck() ? "✗" : row.step() > 0 ? String.valueOf(row.step()) : "–");
-            appendCell(out, op.process() < 0 ? "at first" : "p" + op.process());
+            appendCell(out, op.process() < 0 ? "initial" : "p" + op.process());
             appendCell(out, span.formatTime(op.startNs()));
             appendCell(
                     out,
@@ -151,14 +151,15 @@ final class ReportSummary {
         }
         out.append("</tbody></table></div>\n<p class=\"note\">");
         if (window.rows().size() < window.totalOperations()) {
-            out.append("Shown are the ").append(window.rows().size());
+            out.append("The table shows the ").append(window.rows().size());
             out.append(" operations nearest to the impossible one. ");
         }
-        out.append("The numbers show the longest possible order. ✗ is impossible after it");
+        out.append("The numbers show the longest valid order. ✗ cannot come next");
         boolean hasUnorderedRows = window.rows().stream().anyMatch(row -> row.step() == 0);
-        out.append(hasUnorderedRows ? "; – fits nowhere in it." : ".");
+        out.append(hasUnorderedRows ? "; – is not part of that order." : ".");
         if (window.rows().stream().anyMatch(FailingWindow.Row::resultIgnored)) {
-            out.append(" Not used: the violation remains, whatever operations at the edges of the window returned.");
+            out.append(" Not used: the violation does not depend on the results of operations at the edges of the"
+                    + " window.");
         }
         out.append("</p>\n");
     }
@@ -195,9 +196,10 @@ final class ReportSummary {
                 .forEach(change -> events.add(new Event(change.atNs(), change.text())));
         addOverlappingLeaderEvents(events);
         events.sort(Comparator.comparingLong(Event::atNs));
-        out.append("<h3>Around it</h3>\n");
+        out.append("<h3>Nearby events</h3>\n");
         if (events.isEmpty()) {
-            out.append("<p>No fault, no new leader and no move of a shard, during it or in the second before.</p>\n");
+            out.append("<p>There was no fault, new leader or shard move during the window or in the second before"
+                    + " it.</p>\n");
             return;
         }
         List<String> lines = new ArrayList<>();

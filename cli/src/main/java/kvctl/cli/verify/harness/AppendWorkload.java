@@ -74,7 +74,7 @@ public final class AppendWorkload implements CaseWorkload {
         boolean idle = context.awaitCondition(
                 () -> workloadClients.stream().noneMatch(writer -> writer.running),
                 context.lenientTimeoutMs(DRAIN_TIMEOUT_MS));
-        context.expect(idle, "all requests of the load to end", "some are still waiting");
+        context.expect(idle, "all requests of the workload to complete", "some are still pending");
     }
 
     /** Returns the number of acknowledged appends of all clients so far. */

@@ -61,7 +61,7 @@ public final class GroupFixture {
                 .findFirst()
                 .orElse(-1);
         if (shardId < 0) {
-            throw new CaseSkippedException("there are too few shards for so many groups");
+            throw new CaseSkippedException("there are too few shards for this number of groups");
         }
         context.controller().awaitMigrations();
     }
@@ -148,7 +148,7 @@ public final class GroupFixture {
                 .map(node -> replicaStatus(survey, node).term())
                 .distinct()
                 .count();
-        context.assertSafety(terms == leading.size(), "one leader per term", joinNames(leading) + " lead");
+        context.assertSafety(terms == leading.size(), "one leader per term", joinNames(leading) + " are leaders");
         return leading;
     }
 
@@ -258,7 +258,7 @@ public final class GroupFixture {
                     return false;
                 },
                 context.lenientTimeoutMs(LEADER_TRANSFER_TIMEOUT_MS));
-        context.expect(leads, node + " to lead " + group.name() + " when asked to", describeRoles());
+        context.expect(leads, node + " to lead " + group.name() + " after a leadership transfer", describeRoles());
     }
 
     // --- writes ---
@@ -376,7 +376,7 @@ public final class GroupFixture {
         context.assertSafety(
                 after.equals(before), "commit index " + before + " without a majority", "commit index " + after);
         context.logStep(
-                "%d %s at %s, without a majority: no answer in %s, as expected",
+                "%d %s at %s, without a majority: no response in %s, as expected",
                 submitted.size(),
                 submitted.size() == 1 ? "put" : "puts",
                 joinNames(members),
@@ -442,7 +442,7 @@ public final class GroupFixture {
     public FaultHandle reorderMessages() {
         return context.injectNetworkFaults(
                 "long reordering",
-                ": a third of the messages arrives up to 2.2 s late",
+                ": a third of the messages are delayed by up to 2.2 s",
                 nodes,
                 runningNodes -> List.of(createLinkFault(
                         context,
@@ -455,7 +455,7 @@ public final class GroupFixture {
     static FaultHandle injectDelayAndLoss(TestContext context, List<String> nodes) {
         return context.injectNetworkFaults(
                 "unreliable network",
-                " between " + joinNames(nodes) + ": 0 to 26 ms late, 10 % lost",
+                " between " + joinNames(nodes) + ": 0 to 26 ms delay, 10 % loss",
                 nodes,
                 runningNodes -> List.of(
                         createLinkFault(

@@ -63,8 +63,8 @@ public final class RandomKeyWorkload implements CaseWorkload {
         currentLoad.stop();
         context.expect(
                 context.awaitCondition(this::isIdle, context.lenientTimeoutMs(DRAIN_TIMEOUT_MS)),
-                "all requests of the load to end",
-                "some are still waiting");
+                "all requests of the workload to complete",
+                "some are still pending");
         previousResponses += currentLoad.successCount();
         currentLoad = null;
     }
@@ -96,7 +96,8 @@ public final class RandomKeyWorkload implements CaseWorkload {
         History history = recorder.history();
         Verdict verdict = HistoryChecker.check(history, new MinimumLoad(1, 1, 0, List.of(), 0));
         context.recordMetric("operations", history.operations().size());
-        context.expect(verdict.kind() != Verdict.Kind.UNKNOWN, "a history that can be judged", verdict.reason());
+        context.expect(
+                verdict.kind() != Verdict.Kind.UNKNOWN, "a history that the checker can decide", verdict.reason());
         context.assertSafety(verdict.kind() == Verdict.Kind.OK, "a linearizable history", verdict.toString());
         context.logStep("%d operations, linearizable", history.operations().size());
     }

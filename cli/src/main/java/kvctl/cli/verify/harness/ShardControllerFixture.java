@@ -47,7 +47,7 @@ public final class ShardControllerFixture {
             } catch (KvException e) {
                 context.expect(
                         e.code().retryable() && context.nowNs() < deadlineNs,
-                        "an answer from the controller",
+                        "a response from the controller",
                         e.getMessage());
                 context.sleep(RETRY_BACKOFF_MS);
             }
@@ -135,7 +135,7 @@ public final class ShardControllerFixture {
                 context.awaitCondition(() -> pendingMigrationCount() == 0, context.lenientTimeoutMs(CHANGE_TIMEOUT_MS));
         context.expect(
                 finished,
-                "all shards to arrive",
+                "all shard migrations to finish",
                 "some are still moving after " + Durations.format(context.msSince(startNs)));
     }
 }

@@ -160,7 +160,7 @@ public final class ShardKvFixture {
                 .boxed()
                 .toList();
         if (shards.isEmpty()) {
-            throw new CaseSkippedException("there are too few shards for so many groups");
+            throw new CaseSkippedException("there are too few shards for this number of groups");
         }
         return shards;
     }

@@ -117,7 +117,7 @@ public final class Teardown {
                 .toList();
         return remainingFaults.isEmpty()
                 ? view.unhealthyReason()
-                : "faults in force: " + GroupFixture.joinNames(remainingFaults);
+                : "active faults: " + GroupFixture.joinNames(remainingFaults);
     }
 
     // --- groups and shards ---
@@ -153,7 +153,8 @@ public final class Teardown {
             }
         }
         if (displacedShards.size() > MAX_SHARDS_TO_RESTORE) {
-            return displacedShards.size() + " shards are in other groups than before; all groups have equally many";
+            return displacedShards.size()
+                    + " shards are in different groups than before; the groups are still balanced";
         }
         for (int shard : displacedShards) {
             String originalGroup =

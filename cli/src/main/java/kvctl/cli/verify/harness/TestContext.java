@@ -229,7 +229,7 @@ public final class TestContext {
         try {
             return awaitResponse(future, description);
         } catch (KvException e) {
-            throw expectationFailure("an answer to " + description, e.getMessage());
+            throw expectationFailure("a response to " + description, e.getMessage());
         }
     }
 
@@ -243,7 +243,7 @@ public final class TestContext {
         long deadlineNs = nowNs() + 2 * lenientTimeoutMs(REQUEST_TIMEOUT_MS) * 1_000_000;
         while (!await(future, POLL_INTERVAL_MS)) {
             throwIfStopRequested();
-            expect(nowNs() < deadlineNs, "an answer to " + description, "none");
+            expect(nowNs() < deadlineNs, "a response to " + description, "none");
         }
         try {
             return future.join();
@@ -337,8 +337,8 @@ public final class TestContext {
                 lenientTimeoutMs(NODE_RESPONSE_TIMEOUT_MS));
         expect(
                 answered,
-                "an answer from " + GroupFixture.joinNames(names),
-                "answers only from "
+                "a response from " + GroupFixture.joinNames(names),
+                "responses only from "
                         + GroupFixture.joinNames(survey[0].answers().keySet()));
         return survey[0];
     }
@@ -352,7 +352,7 @@ public final class TestContext {
         ShardMap[] map = {null};
         boolean known = awaitCondition(
                 () -> (map[0] = pollAllNodes().map()) != null, lenientTimeoutMs(NODE_RESPONSE_TIMEOUT_MS));
-        expect(known, "an answer from a node", "none");
+        expect(known, "a response from a node", "none");
         return map[0];
     }
 

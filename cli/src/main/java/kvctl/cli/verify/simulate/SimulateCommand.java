@@ -23,19 +23,18 @@ import picocli.CommandLine.Option;
 @Command(
         name = "simulate",
         header = "Simulate whole clusters with random faults, and check them after every event.",
-        description =
-                "%nNothing real is touched: no process, no network, no disk, and time is virtual. Each seed has its "
-                        + "own nodes, groups, load and faults, while groups join and leave and shards move. The "
-                        + "same seed with the same options repeats the same run. If a rule was broken, the exit "
-                        + "code is 11, and the output names the command that shows how.",
+        description = "%nThe simulation uses no real processes, network or disks, and time is virtual. Each"
+                + " seed has its own nodes, groups, load and faults, while groups join and leave and shards"
+                + " move. The same seed with the same options repeats the same run. If an invariant is"
+                + " violated, the exit code is 11, and the output shows the command that reproduces the" + " failure.",
         footer = {
             "  Simulate 1000 clusters:",
             "    kvctl simulate --seeds 1..1000",
             "  Give each of them five nodes and three groups:",
             "    kvctl simulate --seeds 1..1000 --nodes 5 --groups 3",
-            "  Test transactions, keys that end and watches:",
+            "  Test transactions, expiring keys and watches:",
             "    kvctl simulate --seeds 1..1000 --txn",
-            "  Show which operations met which faults:",
+            "  Show which operations ran during which faults:",
             "    kvctl simulate --seeds 1..1000 --coverage",
             "  Find the fewest faults that make a seed fail:",
             "    kvctl simulate --seed 7341 --shrink",
@@ -66,13 +65,13 @@ public final class SimulateCommand implements Callable<Integer> {
     @Option(
             names = "--groups",
             paramLabel = "N",
-            description = "The number of groups at the beginning, 1 to 8 (default: each seed has 1 to 3).")
+            description = "The initial number of groups, 1 to 8 (default: each seed has 1 to 3).")
     private Integer groups;
 
     @Option(
             names = "--txn",
-            description =
-                    "Let the clients use transactions, counters, locks, keys that end and watches, while clocks also jump.")
+            description = "Let the clients use transactions, counters, locks, expiring keys and watches, while"
+                    + " clocks also jump.")
     private boolean txn;
 
     @Option(names = "--coverage", description = "Show how many seeds had each operation under each fault.")
@@ -80,16 +79,15 @@ public final class SimulateCommand implements Callable<Integer> {
 
     @Option(
             names = "--shrink",
-            description = "Repeat the first seed that fails with fewer and fewer faults, and show the shortest list of "
-                    + "faults that still breaks the same rule.")
+            description = "Repeat the first seed that fails with fewer and fewer faults, and show the shortest list of"
+                    + " faults that still violates the same invariant.")
     private boolean shrink;
 
     @Option(
             names = "--only",
             paramLabel = "N,N",
-            description =
-                    "With --seed: use only these of its faults, by the numbers that --shrink and --trace show; or "
-                            + "none.")
+            description = "With --seed: inject only these faults, by the numbers that --shrink and --trace"
+                    + " show, or 'none'.")
     private String only;
 
     @Option(names = "--trace", description = "Print everything that happened in this seed, with a column per node.")
@@ -124,7 +122,7 @@ public final class SimulateCommand implements Callable<Integer> {
         long first = seed != null ? seed : parseSeedBound(1);
         long last = seed != null ? seed : parseSeedBound(2);
         if (last < first) {
-            throw UserException.usage("--seeds must go up, for example 1..1000.", null);
+            throw UserException.usage("--seeds must be an ascending range, for example 1..1000.", null);
         }
         return runSeeds(first, last);
     }
@@ -224,7 +222,7 @@ public final class SimulateCommand implements Callable<Integer> {
                 progress.update(result.formatProgress(last - first + 1));
             }
             if (shrink && result.failedCount() == 0) {
-                shell.printInfo("No seed failed, so there is nothing to shorten.");
+                shell.printInfo("No seed failed, so there is nothing to shrink.");
             }
             result.write(shell, (System.nanoTime() - startNs - shrinkingNs) / 1_000_000, coverage);
             return result.failedCount() > 0 ? ExitCode.VIOLATED.code() : stop.exitCode();

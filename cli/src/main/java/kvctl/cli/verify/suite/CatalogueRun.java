@@ -98,7 +98,7 @@ final class CatalogueRun {
         } catch (CaseSkippedException e) {
             reason = e.getMessage();
         } catch (KvException e) {
-            failure = new CaseFailedException("an answer", e.getMessage(), "kvctl status", false);
+            failure = new CaseFailedException("a response", e.getMessage(), "kvctl status", false);
         }
         CaseOutcome.Verdict kind = failure != null
                 ? CaseOutcome.Verdict.FAIL

@@ -61,17 +61,19 @@ public final class Demos {
                         "stale",
                         "a replica that is cut off answers a stale read with an old value",
                         Demos::showStaleRead,
-                        "A stale read asks only one replica. It needs no majority, but may return an old\nvalue."),
+                        "A stale read uses only one replica. It needs no majority, but may return an" + " old\nvalue."),
                 createDemo(
                         "lost-write",
                         "a write that only the leader has is acknowledged, then lost",
                         Demos::showLostWrite,
-                        "With '--ack leader', the answer comes before the followers have the write. The\ndefault waits for a majority."),
+                        "With '--ack leader', the leader responds before the followers have the"
+                                + " write.\nThe default waits for a majority."),
                 createDemo(
                         "lease",
                         "a leader with a slow clock trusts its lease for too long",
                         Demos::showExpiredLeaseRead,
-                        "A lease read asks no other node. It is only safe if clocks differ by at most\n10 %. Here they did not."));
+                        "A lease read contacts no other node. It is only safe if clock rates differ by"
+                                + " at\nmost 10 %. Here they differed by more."));
     }
 
     private static Demo createDemo(String name, String description, Consumer<Demos> body, String conclusion) {
@@ -151,13 +153,13 @@ public final class Demos {
                     client,
                     context.nodeId(leader),
                     () -> client.with(Ack.LEADER).putAsync(TestContext.toBytes(key), TestContext.toBytes(NEW_VALUE)));
-            cut = fixture.isolate(List.of(leader), ": for a moment it still thinks that it leads");
+            cut = fixture.isolate(List.of(leader), ": for a moment it still acts as the leader");
             Result response = context.await(put.exceptionally(error -> null), "put");
             // Retry if a new leader responded.
             accepted = response != null && response.node().equals(leader) ? response : null;
         }
         context.expect(
-                accepted != null, "an answer from a leader that is cut off", "none in " + MAX_ATTEMPTS + " tries");
+                accepted != null, "a response from a leader that is cut off", "none in " + MAX_ATTEMPTS + " tries");
         logResult("put " + key + " " + NEW_VALUE + " --ack leader", accepted, "only on " + accepted.node());
         fixture.awaitLeader(cut.injectedAtNs());
         readAndAssert(Reads.LINEARIZABLE, "get " + key, OLD_VALUE, "others never had " + NEW_VALUE);
@@ -191,7 +193,7 @@ public final class Demos {
                     && response.relaxed().level() == Freshness.Level.LEASE;
             staleResult = leased ? response : null;
         }
-        context.expect(staleResult != null, "an answer under the lease of a former leader", "none");
+        context.expect(staleResult != null, "a response under the lease of a former leader", "none");
         logResult("get " + key + " --read lease --from " + leader, staleResult, "wrong: it is old");
         Result currentResult = get(context.client(), Reads.LINEARIZABLE);
         logResult("get " + key, currentResult, "asked a majority");

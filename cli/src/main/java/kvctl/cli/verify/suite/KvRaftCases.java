@@ -193,7 +193,7 @@ public final class KvRaftCases {
             context.logStep("%d requests answered", responses);
             context.expect(
                     responses >= (long) MIN_RESPONSES_PER_CLIENT * clients,
-                    MIN_RESPONSES_PER_CLIENT + " answers for each client",
+                    MIN_RESPONSES_PER_CLIENT + " responses per client",
                     responses + " in total");
             if (conditions.contains(Condition.RESTART)) {
                 RaftCases.killAndRestart(context, group.nodes());
@@ -278,8 +278,9 @@ public final class KvRaftCases {
         CompletableFuture<Result> put = minorityClient.putAsync(key, TestContext.toBytes("15"));
         CompletableFuture<Result> get = minorityClient.getAsync(key);
         context.sleep(1_000);
-        context.assertSafety(!put.isDone() && !get.isDone(), "no answer to put and get in the minority", "an answer");
-        context.logStep("put and get on the side of the minority: no answer in 1 s, as expected");
+        context.assertSafety(
+                !put.isDone() && !get.isDone(), "no response to put and get in the minority", "a response");
+        context.logStep("put and get on the side of the minority: no response in 1 s, as expected");
         context.await(majorityClient.putAsync(key, TestContext.toBytes("16")), "a put on the side of the majority");
         partition.heal();
         long startNs = context.nowNs();

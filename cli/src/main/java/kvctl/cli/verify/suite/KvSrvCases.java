@@ -34,7 +34,7 @@ public final class KvSrvCases {
                 createCase(
                         "ReliablePut",
                         Requirements.of(3),
-                        "a put must name the version that the key has",
+                        "a put must specify the current version of the key",
                         KvSrvCases::testReliablePut),
                 createCase(
                         "PutConcurrentReliable",
@@ -73,7 +73,7 @@ public final class KvSrvCases {
         Result outdated = versionedPut(context, key, first.version(), "no");
         context.assertSafety(
                 !outdated.done() && outdated.version() == second.version(),
-                "a refusal that names the newest version",
+                "a rejection that reports the latest version",
                 "version " + outdated.version());
         context.assertSafety("two".equals(context.get(key)), "two", context.get(key));
         context.logStep("versions %d and %d; three puts at other versions refused", first.version(), second.version());
@@ -116,7 +116,7 @@ public final class KvSrvCases {
         networkFaults.heal();
         context.recordMetric("puts", completed);
         context.recordMetric("repeated", retries[0]);
-        context.expect(retries[0] > 0, "a put whose answer gets lost", "none of " + completed);
+        context.expect(retries[0] > 0, "a put whose response is lost", "none of " + completed);
         String last = "v" + (completed - 1);
         String value = context.get(key);
         context.assertSafety(last.equals(value), last, value);
@@ -138,7 +138,7 @@ public final class KvSrvCases {
                 retries[0]++;
             }
         }
-        context.expect(false, "an answer to a put within " + MAX_ATTEMPTS + " attempts", "none");
+        context.expect(false, "a response to a put within " + MAX_ATTEMPTS + " attempts", "none");
         return null;
     }
 }

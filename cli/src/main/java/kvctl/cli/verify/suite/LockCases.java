@@ -89,7 +89,7 @@ public final class LockCases {
         boolean finished = context.awaitCondition(
                 () -> lockClients.stream().noneMatch(holder -> holder.running),
                 context.lenientTimeoutMs(COMPLETION_TIMEOUT_MS));
-        context.expect(finished, "all clients to end", "some have not");
+        context.expect(finished, "all clients to finish", "some have not");
         context.recordMetric("taken", acquisitions.get());
         context.assertSafety(
                 maxConcurrentHolders.get() <= 1, "one holder at a time", maxConcurrentHolders.get() + " at once");

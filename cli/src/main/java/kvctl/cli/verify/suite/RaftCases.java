@@ -110,7 +110,7 @@ public final class RaftCases {
                 createCase(
                         "Rejoin",
                         Requirements.of(3, FAULTS),
-                        "an old leader returns with writes that nobody else has",
+                        "an old leader rejoins with uncommitted writes",
                         RaftCases::testRejoin),
                 createCase(
                         "Backup",

@@ -55,7 +55,7 @@ public final class RsmCases {
                 createCase(
                         "Shutdown",
                         Requirements.of(3, KILLS),
-                        "100 commands end when all nodes are killed",
+                        "100 commands return when all nodes are killed",
                         RsmCases::testShutdown),
                 createCase(
                         "RestartSubmit",
@@ -81,7 +81,7 @@ public final class RsmCases {
             Result result = context.await(
                     context.client().casAsync(key, version, TestContext.toBytes(Integer.toString(i))), "cas");
             context.assertSafety(
-                    result.done(), "increment " + i + " to find the one before", "version " + result.version());
+                    result.done(), "increment " + i + " to follow the previous one", "version " + result.version());
             version = result.version();
         }
         context.assertSafety("10".equals(context.get(key)), "10", context.get(key));
@@ -105,7 +105,7 @@ public final class RsmCases {
                 .map(Result::version)
                 .toList();
         context.assertSafety(
-                new HashSet<>(versions).size() == count, count + " different answers", versions.toString());
+                new HashSet<>(versions).size() == count, count + " different versions", versions.toString());
         context.logStep("%d increments at once", count);
     }
 
@@ -140,7 +140,7 @@ public final class RsmCases {
         long completed = commands.stream().filter(CompletableFuture::isDone).count();
         context.expect(
                 completed == 0,
-                "no answer within " + PARTITION_DURATION_MS + " ms",
+                "no response within " + PARTITION_DURATION_MS + " ms",
                 completed + " of " + COMMAND_COUNT + " answered");
         cut.heal();
         long startNs = context.nowNs();
@@ -150,11 +150,11 @@ public final class RsmCases {
         long pending = commands.stream().filter(each -> !each.isDone()).count();
         context.expect(
                 pending == 0,
-                "all commands to end soon after the cut is healed",
+                "all commands to return soon after the cut is healed",
                 pending + " of " + COMMAND_COUNT + " have not");
         long ms = context.msSince(startNs);
         context.logStep(
-                "all %d ended %d ms later, %d of them succeeded",
+                "all %d returned %d ms later, %d of them succeeded",
                 COMMAND_COUNT, ms, TestContext.countSucceeded(commands));
         // The original suite measures this at the server. Here the time also includes the client's search for the new
         // leader.
@@ -185,10 +185,10 @@ public final class RsmCases {
                 () -> commands.stream().allMatch(CompletableFuture::isDone), context.scaledLimitMs(SHUTDOWN_LIMIT_MS));
         long pending = commands.stream().filter(each -> !each.isDone()).count();
         context.expect(
-                pending == 0, "all commands to end after the kill", pending + " of " + COMMAND_COUNT + " have not");
+                pending == 0, "all commands to return after the kill", pending + " of " + COMMAND_COUNT + " have not");
         context.assertWithinLimit("end", context.msSince(startNs), context.scaledLimitMs(SHUTDOWN_LIMIT_MS));
         long succeeded = TestContext.countSucceeded(commands);
-        context.logStep("all %d ended, %d of them succeeded", COMMAND_COUNT, succeeded);
+        context.logStep("all %d returned, %d of them succeeded", COMMAND_COUNT, succeeded);
         context.startNodes(group.nodes());
         group.awaitLeader();
         String value = context.get(key);

@@ -169,9 +169,9 @@ public final class ShardControllerCases {
         for (Configuration.Move move : before.movesTo(after)) {
             boolean bothGroupsRemain =
                     after.group(move.fromGroupId()) != null && before.group(move.toGroupId()) != null;
-            context.expect(!bothGroupsRemain, "no move between groups that stay", move.toString());
+            context.expect(!bothGroupsRemain, "no shard moves between the remaining groups", move.toString());
         }
-        context.logStep("no shard moved between groups that stay");
+        context.logStep("no shard moved between the remaining groups");
     }
 
     private void assertHistoryUnchanged() {
@@ -220,7 +220,7 @@ public final class ShardControllerCases {
                     moves.size() == 1 && moves.get(0).shardId() == shard,
                     "one move, of shard " + shard,
                     moves.toString());
-            context.expect(after.number() == before.number() + 1, "the next number", "" + after.number());
+            context.expect(after.number() == before.number() + 1, "the next configuration number", "" + after.number());
             context.controller().awaitAndTimeMigrations();
         }
         history.add(context.controller().configuration(0));
@@ -245,13 +245,13 @@ public final class ShardControllerCases {
         }
         boolean finished = context.awaitCondition(
                 () -> completions.stream().allMatch(CompletableFuture::isDone), CONCURRENT_CHANGES_TIMEOUT_MS);
-        context.expect(finished, adminCount + " administrators at once to end", "some have not");
+        context.expect(finished, adminCount + " concurrent administrators to finish", "some have not");
         Configuration after = context.controller().configuration(0);
         context.expect(
                 after.number() == before + 3L * adminCount,
                 3 * adminCount + " more configurations",
                 "" + (after.number() - before));
-        context.logStep("%d administrators at once: %d configurations", adminCount, 3 * adminCount);
+        context.logStep("%d concurrent administrators: %d configurations", adminCount, 3 * adminCount);
         context.controller().awaitAndTimeMigrations();
         assertValidConfiguration(after);
         history.add(after);

@@ -112,7 +112,7 @@ public final class ShardKvCases {
                 createDisjointGroupsCase(
                         "Unreliable3",
                         withFaults,
-                        "all operations while groups come and go: linearizable",
+                        "all operations while groups join and leave: linearizable",
                         cases -> cases.testUnreliable3()));
     }
 
@@ -123,7 +123,7 @@ public final class ShardKvCases {
                 createDisjointGroupsCase(
                         "Challenge1Delete",
                         requirements,
-                        "a group deletes the shards that it gave away",
+                        "a group deletes the shards that it handed over",
                         cases -> cases.testChallenge1Delete()),
                 createDisjointGroupsCase(
                         "Challenge2Unaffected",
@@ -176,7 +176,7 @@ public final class ShardKvCases {
         context.logStep(
                 "%d of %d gets are answered, the others wait for the group that was killed", succeeded, KEY_COUNT);
         fixture.startGroups(1);
-        context.awaitAll(gets, "gets of a group that is back");
+        context.awaitAll(gets, "gets after the group has restarted");
         fixture.checkValues();
     }
 
@@ -339,8 +339,8 @@ public final class ShardKvCases {
                 context.scaledLimitMs(10_000));
         context.recordBytes("rows", bytes[0]);
         context.expect(bytes[0] >= minBytes, "at least " + minBytes + " bytes of rows", bytes[0] + " bytes");
-        context.expect(deleted, "no rows left in the groups that gave the shards away", bytes[1] + " bytes");
-        context.logStep("%d bytes of rows in total, none left in groups that gave the shard away", bytes[0]);
+        context.expect(deleted, "no rows left in the groups that handed the shards over", bytes[1] + " bytes");
+        context.logStep("%d bytes of rows in total, none left in groups that handed the shard over", bytes[0]);
         fixture.checkValues();
     }
 

@@ -30,11 +30,11 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "verify",
         header = "Run the cases of the MIT 6.5840 test suites against the running cluster.",
-        description =
-                "%nA case breaks the cluster on purpose: it cuts links, kills nodes, adds groups. Afterwards it repairs the "
-                        + "cluster, also after Ctrl-C or a failure. Its keys begin with 'verify:', its groups with 'verify-'. "
-                        + "Without names, all cases that are possible on this cluster run. Exit codes: 0 no case failed, 10 a case "
-                        + "failed, 11 data was lost, doubled or stale, 12 no case could run.",
+        description = "%nA case breaks the cluster on purpose: it cuts links, kills nodes, adds groups."
+                + " Afterwards it repairs the cluster, also after Ctrl-C or a failure. Its keys begin with"
+                + " 'verify:', its groups with 'verify-'. Without names, all cases that are possible on"
+                + " this cluster run. Exit codes: 0 no case failed, 10 a case failed, 11 data was lost,"
+                + " duplicated or stale, 12 no case could run.",
         footer = {
             "  List all cases:",
             "    kvctl verify --list",
@@ -178,7 +178,7 @@ public final class VerifyCommand implements Callable<Integer> {
             String ids = String.join(", ", view.faultIds());
             throw new UserException(
                     ExitCode.CONFLICT,
-                    commandName + " needs a cluster without faults. In force: " + ids + ".",
+                    commandName + " needs a cluster without faults. Active faults: " + ids + ".",
                     "kvctl heal");
         }
     }

@@ -167,7 +167,7 @@ public final class VerifyReport implements RunListener, AutoCloseable {
                 .map(outcome -> outcome.scenario().fullName())
                 .collect(Collectors.joining(" "));
         if (!failed.isEmpty()) {
-            printMessage("repeat what failed: kvctl verify " + failed + " --seed " + seed);
+            printMessage("rerun the failed cases: kvctl verify " + failed + " --seed " + seed);
         }
         if (rows != null) {
             rows.writeTrailingField("passed", countOutcomes(CaseOutcome.Verdict.PASS));

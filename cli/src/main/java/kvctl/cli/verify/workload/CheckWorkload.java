@@ -158,7 +158,7 @@ public final class CheckWorkload {
     public boolean await(long timeoutMs) throws InterruptedException {
         boolean isDone = done.await(timeoutMs, TimeUnit.MILLISECONDS);
         if (fatalError.get() != null) {
-            throw new IllegalStateException("a client broke", fatalError.get());
+            throw new IllegalStateException("a workload client failed unexpectedly", fatalError.get());
         }
         return isDone;
     }

@@ -52,8 +52,7 @@ public final class HistoryChecker {
                 .map(initialValue -> {
                     String value = initialValue.isEmpty() ? "\"\"" : CliText.quote(initialValue);
                     String reason = "'" + verdict.key() + "' held " + value
-                            + " before any write of it. If that was the value at the"
-                            + " beginning, add --initial " + value
+                            + " before it was written. If that was its initial value, add --initial " + value
                             + "; if the key did not exist, add --initial nil, and the verdict is"
                             + " 'violated'";
                     return new Verdict(

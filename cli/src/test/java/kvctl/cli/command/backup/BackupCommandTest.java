@@ -71,12 +71,12 @@ final class BackupCommandTest {
                 .containsOnlyKeys(2, 3)
                 .containsValue(2);
         assertThat(BackupCommand.selectSourceNodes(view, List.of(2, 3)))
-                .as("the one that has more")
+                .as("the node that has applied more entries is chosen")
                 .containsEntry(3, 3)
                 .containsEntry(2, 2)
                 .hasSize(2);
         assertThat(BackupCommand.selectSourceNodes(view, List.of(1)))
-                .as("has nothing that is lost")
+                .as("n1 has no data that a leader is missing")
                 .isEmpty();
     }
 

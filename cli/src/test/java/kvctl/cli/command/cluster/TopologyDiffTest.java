@@ -25,7 +25,9 @@ class TopologyDiffTest {
 
     @Test
     void unchangedFileOnlyStartsStoppedNodes() {
-        assertThat(commandsFor(ORIGINAL_TOPOLOGY)).as("but a node that is down").containsExactly("start b");
+        assertThat(commandsFor(ORIGINAL_TOPOLOGY))
+                .as("only the stopped node needs a command")
+                .containsExactly("start b");
     }
 
     @Test

@@ -86,7 +86,7 @@ class LinkSelectorTest {
                 .as("against the rest")
                 .hasSize(6);
         assertThat(formatEachLink(links.partitionCuts(List.of(List.of("n1"), List.of("n2")), false)))
-                .as("the rest is a side, too")
+                .as("the unlisted nodes form a side too")
                 .hasSize(10)
                 .doesNotContain("n3>n4");
         assertThat(formatEachLink(links.partitionCuts(List.of(List.of("n1"), List.of("n2")), true)))
@@ -152,17 +152,17 @@ class LinkSelectorTest {
 
             @Override
             public ShardMap map() {
-                throw new AssertionError("names alone ask nobody");
+                throw new AssertionError("plain node names must not query the cluster");
             }
 
             @Override
             public String leader(ShardMap.Group group) {
-                throw new AssertionError("names alone ask nobody");
+                throw new AssertionError("plain node names must not query the cluster");
             }
 
             @Override
             public boolean isResponsive(String node) {
-                throw new AssertionError("names alone ask nobody");
+                throw new AssertionError("plain node names must not query the cluster");
             }
         };
         return new LinkSelector(all, new NodeSelector(nodes, new SplittableRandom(1)));

@@ -95,7 +95,9 @@ final class ImportTest extends FakeNodeTestBase {
                 writeFile("saved.txt", "key\tversion\tvalue\r\ncity\t1\t\"Z\u00fcrich, CH\"\r\n")
                         .toString());
         kv.run("get", "city");
-        assertThat(kv.out()).as("perhaps asked back, but never with the quotes").doesNotContain("\"");
+        assertThat(kv.out())
+                .as("the import may be rejected as ambiguous, but must never store the quotes")
+                .doesNotContain("\"");
     }
 
     @Test
@@ -322,7 +324,9 @@ final class ImportTest extends FakeNodeTestBase {
         String text = "{\"key\":\"a\",\"flags\":0,\"value\":\"Delhi\"}\n{\"key\":\"b\",\"flags\":0,\"value\":\"Agra\"}";
         assertThat(kv.run("import", writeFile("texts.json", text).toString())).isZero();
         kv.run("get", "a", "b");
-        assertThat(kv.out()).as("texts that are none of Consul's").isEqualTo("Delhi\nAgra\n");
+        assertThat(kv.out())
+                .as("values that do not come from Consul are not decoded")
+                .isEqualTo("Delhi\nAgra\n");
         for (String json : List.of(
                 "{\"key\":\"a\",\"flags\":1,\"value\":\"Pune\"}",
                 "[{\"key\":\"a\",\"flags\":1,\"country\":\"in\",\"value\":\"Pune\"}]")) {
@@ -393,8 +397,9 @@ final class ImportTest extends FakeNodeTestBase {
     void leaderlessClusterFailsImportWithShardError() throws IOException {
         node.setMode(FakeNode.Mode.LEADERLESS);
         String commandLine = "import '" + writeFile("x", "a 1\nb 2\n") + "' --timeout 300ms";
-        Awaitility.await() // Repeat the command, because one of the client's retries may be in flight when the timeout
-                // expires, which gives another exit code.
+        Awaitility
+                .await() // Repeat the command, because one of the client's retries may be in flight when the timeout
+                         // expires, which gives another exit code.
                 .untilAsserted(() -> assertThat(kv.connectAndRun(commandLine)).isEqualTo(5));
         assertThat(kv.err()).contains(": Shard ").doesNotContain("written");
     }

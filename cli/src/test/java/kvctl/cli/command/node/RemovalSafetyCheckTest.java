@@ -123,7 +123,9 @@ final class RemovalSafetyCheckTest {
         RemovalSafetyCheck oneIsDown = singlePollCheck(clusterView(
                 List.of(3, 4, 5), UNRESPONSIVE, LEADER_REPLICA, FOLLOWER_REPLICA, LEARNER_REPLICA, LEARNER_REPLICA));
         assertThat(oneIsDown.findDependentGroup(3)).isNotNull();
-        assertThat(oneIsDown.findDependentGroup(2)).as("no part of the plan").isNotNull();
+        assertThat(oneIsDown.findDependentGroup(2))
+                .as("a voter that is not a planned member")
+                .isNotNull();
     }
 
     /**
@@ -145,7 +147,7 @@ final class RemovalSafetyCheckTest {
         assertThat(new RemovalSafetyCheck(asVoter, asVoter).findDependentGroup(3))
                 .isNull();
         assertThat(new RemovalSafetyCheck(asVoter, uncommitted).findDependentGroup(3))
-                .as("something is written all the time")
+                .as("continuous writes do not block the check")
                 .isNull();
     }
 
@@ -159,7 +161,7 @@ final class RemovalSafetyCheckTest {
                         .findRestartBlocker(1, Set.of(), false))
                 .isEqualTo(new RemovalSafetyCheck.BlockingNode(3, "it does not follow n2 in g1"));
         assertThat(threeNodeCheck(LEARNER_REPLICA, FOLLOWER_REPLICA).findRestartBlocker(1, Set.of(), false))
-                .as("itself")
+                .as("a node does not block its own restart")
                 .isNull();
     }
 
@@ -177,7 +179,7 @@ final class RemovalSafetyCheckTest {
                 .isEqualTo(new RemovalSafetyCheck.BlockingNode(
                         3, "without n1 as well, no majority has what g1 keeps in memory"));
         assertThat(threeNodeCheck(UNRESPONSIVE, UNRESPONSIVE).findRestartBlocker(2, Set.of(1, 3), true))
-                .as("it is lost, with that node or without")
+                .as("the group has no majority with or without this node")
                 .isNull();
     }
 }

@@ -309,7 +309,9 @@ final class ReplIT {
             terminal.paste(
                     String.join(lineEnding, "delete tmp1", "get pasted:1", "put text 'one", "two'", "get text", ""));
             terminal.awaitText("...> get text");
-            assertThat(terminal.captureScreen()).as("Enter is still to come").doesNotContain("\nDelhi\n");
+            assertThat(terminal.captureScreen())
+                    .as("pasted commands do not run before Enter")
+                    .doesNotContain("\nDelhi\n");
             terminal.pressKey("Enter");
             terminal.awaitText("> get pasted:1\nDelhi\n");
             terminal.awaitText("> get text\none\ntwo\n");

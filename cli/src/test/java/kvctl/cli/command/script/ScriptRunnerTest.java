@@ -31,7 +31,7 @@ final class ScriptRunnerTest extends FakeNodeTestBase {
         assertThat(kv.run("-f", file.toString())).isZero();
         assertThat(kv.out()).isEqualTo("12");
         assertThat(kv.run("-e", "put c 1", "-e", "scan", "-e", "delete c"))
-                .as("a word alone")
+                .as("a command without arguments")
                 .isZero();
         assertThat(kv.out()).containsPattern("c\\t\\d+\\t1\n");
         kv.setInput("put c 1\r\nappend c 2\r\nget c");

@@ -119,7 +119,7 @@ final class SimulatedScriptsTest {
                 }
             }
             assertThat(kvctl.run("faults --no-header").succeeds().out())
-                    .as("a script heals what it made")
+                    .as("a script removes all faults that it injected")
                     .isEmpty();
             kvctl.cluster().awaitQuiescence();
             return kvctl.cluster().traceHash();

@@ -60,7 +60,9 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         assertError(9, "Group 'g3' would have no majority: n2 does not respond.", "join", "g3", "solo", "n2");
         assertThat(kv.err()).contains("hint: kvctl start n2; --yes joins anyway");
         assertError(9, "Group 'g4' would have no majority: n2 does not respond.", "join", "g3", "solo", "g4", "n2");
-        assertThat(lastReconfigureRequest()).as("what the controller was asked").isNull();
+        assertThat(lastReconfigureRequest())
+                .as("the request sent to the controller")
+                .isNull();
     }
 
     @Test
@@ -168,7 +170,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     void pipedChangeWaitsForMigrationsOnlyWithWaitOption() {
         cluster.remainingMigrations.add(0, 1);
         assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2");
-        assertThat(cluster.remainingMigrations).as("nobody looked").hasSize(2);
+        assertThat(cluster.remainingMigrations).as("progress was not polled").hasSize(2);
         assertThat(kv.run("move", "1", "g2", "--wait")).isZero();
         assertThat(kv.out()).isEqualTo("configuration 4: 1 shard moves\n");
         assertThat(kv.err()).matches("0 of 1 shard moved\n1 shard moved in [0-9.]+ m?s\n");
@@ -223,7 +225,9 @@ final class ShardCommandsTest extends FakeNodeTestBase {
             return cluster.reconfiguredResponse(new int[] {1, 2, 2, 2}, "");
         };
         assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2");
-        assertThat(hadLeader).as("when it was planned, and when it was done").containsExactly(false, true);
+        assertThat(hadLeader)
+                .as("whether the group had a leader when the change was planned and when it was submitted")
+                .containsExactly(false, true);
     }
 
     @Test

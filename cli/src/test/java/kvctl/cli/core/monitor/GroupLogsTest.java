@@ -34,7 +34,9 @@ class GroupLogsTest {
         assertThat(logs.firstOverwrittenIndex(old)).isEqualTo(5);
         assertThat(logs.lastCommittedIndex(next)).isEqualTo(6);
         assertThat(logs.firstOverwrittenIndex(next)).isZero();
-        assertThat(logs.lastCommittedIndex(follower)).as("more than it knows").isEqualTo(6);
+        assertThat(logs.lastCommittedIndex(follower))
+                .as("committed beyond the follower's own commit index")
+                .isEqualTo(6);
         assertThat(logs.firstOverwrittenIndex(follower)).isZero();
     }
 
@@ -53,7 +55,7 @@ class GroupLogsTest {
         Replica old = replica("pre-candidate", 6, 2, 5, 5, 6, 6);
         Replica unresponsive = replica("leader", 7, 3, 5, 5, 7);
         GroupLogs logs = GroupLogs.of(List.of(old), List.of(unresponsive));
-        assertThat(logs.leader()).as("it does not answer").isNull();
+        assertThat(logs.leader()).as("the leader does not respond").isNull();
         assertThat(logs.firstOverwrittenIndex(old)).isEqualTo(3);
     }
 

@@ -174,7 +174,7 @@ final class OutputTest {
         streams.env.put("FORCE_COLOR", "1");
         assertThat(usesColor("auto")).isTrue();
         streams.env.put("NO_COLOR", "");
-        assertThat(usesColor("auto")).as("an empty NO_COLOR is none").isTrue();
+        assertThat(usesColor("auto")).as("an empty NO_COLOR counts as unset").isTrue();
         streams.env.put("NO_COLOR", "1");
         assertThat(usesColor("auto")).isFalse();
         assertThat(usesColor("always")).isTrue();

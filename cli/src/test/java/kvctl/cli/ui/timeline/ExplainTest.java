@@ -59,7 +59,7 @@ class ExplainTest {
         assertThat(sumSpansUntilResponse(TraceRenderer.toSpans(TRACE, 2, 4_000)))
                 .isEqualTo(4_000);
         assertThat(sumSpansUntilResponse(TraceRenderer.toSpans(TRACE, 2, 3_310)))
-                .as("the answer was there before the node looked at its clock")
+                .as("the response arrived before the node read its clock")
                 .isEqualTo(3_310);
         assertThat(sumSpansUntilResponse(TraceRenderer.toSpans(Way.UNKNOWN, 2, 4_000)))
                 .isEqualTo(4_000);

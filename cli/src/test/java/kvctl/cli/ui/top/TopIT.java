@@ -166,7 +166,7 @@ final class TopIT {
     @Order(9)
     void keyBindingsWorkWithNoexecDirectories() throws Exception {
         Process probe = new ProcessBuilder("unshare", "--mount", "true").start();
-        assumeThat(probe.waitFor()).as("may mount").isZero();
+        assumeThat(probe.waitFor()).as("permission to mount").isZero();
         Path temp = Files.createDirectory(home.resolve("tmp"));
         String command = "KVCTL_JAVA_OPTS=-Djava.io.tmpdir=" + temp + " unshare --mount sh -c "
                 + "'mount --bind %1$s %1$s && mount -o remount,bind,noexec %1$s && exec " + KVCTL + "'";

@@ -164,7 +164,7 @@ final class StatusViewsConsistencyTest {
         String leader = SystemUnderTest.leadersByGroup(view).get("g1").node();
         assertThat(leader).as("check").isEqualTo(snapshot.leaderId(1) == 0 ? null : "n" + snapshot.leaderId(1));
         assertThat(leader != null)
-                .as("it leads until it notices")
+                .as("the leader keeps its role until it detects the failure")
                 .isEqualTo(scenario.tolerableFailures >= 0 || afterMs < SETTLE_TIME_MS);
         assertThat(view.isHealthy())
                 .as("wait healthy: %s", view.unhealthyReason())

@@ -112,7 +112,7 @@ final class KeySpaceTest {
         int[] sorted = Arrays.stream(counts).sorted().toArray();
         assertThat(sorted[999] / 100_000.0).isCloseTo(0.038, within(0.005));
         assertThat(sorted[998] / 100_000.0).isCloseTo(0.019, within(0.005));
-        assertThat(sorted[0]).as("every key is asked for").isPositive();
+        assertThat(sorted[0]).as("every key is requested").isPositive();
         assertThat(Arrays.stream(counts, 0, 500).sum()).isBetween(30_000, 70_000);
     }
 

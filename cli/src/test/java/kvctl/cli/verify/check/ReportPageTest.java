@@ -60,7 +60,9 @@ final class ReportPageTest {
         String page = ReportPage.render(Linearizability.check(history), history, timeline, INJECTION_PAYLOAD);
 
         assertThat(page).contains("not linearizable", "\\u003c/script\\u003e");
-        assertThat(page.split("<script", -1)).as("the page's own two").hasSize(3);
+        assertThat(page.split("<script", -1))
+                .as("only the template's two script elements")
+                .hasSize(3);
         assertThat(page.split("</script", -1)).hasSize(3);
         assertThat(page).doesNotContain("<!--").doesNotContain("\u0000").doesNotContain("\u2028");
         assertThat(extractJsonData(page)).doesNotContain("<", ">", "&").matches("[ -~]*");

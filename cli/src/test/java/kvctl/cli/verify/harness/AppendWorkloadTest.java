@@ -29,7 +29,7 @@ final class AppendWorkloadTest {
         assertThat(findViolation("a;b;", append(1, 2, "a;"), append(3, 4, "b;")))
                 .isNull();
         assertThat(findViolation("b;a;", append(1, 3, "a;"), append(2, 4, "b;")))
-                .as("at once")
+                .as("concurrent appends")
                 .isNull();
         assertThat(findViolation("a;b;", append(1, 2, "a;"), read(1, 3, ""), read(3, 5, "a;"), append(4, 6, "b;")))
                 .isNull();

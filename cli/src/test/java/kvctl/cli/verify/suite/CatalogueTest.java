@@ -55,7 +55,7 @@ final class CatalogueTest {
         Catalogue.all()
                 .forEach(each -> assertThat(names.computeIfAbsent(each.suite(), suite -> new TreeSet<>())
                                 .add(each.name()))
-                        .as("%s is there once", each.fullName())
+                        .as("%s is listed only once", each.fullName())
                         .isTrue());
         COURSE_TEST_NAMES.forEach((suite, course) -> assertThat(names.get(suite))
                 .containsExactlyInAnyOrder(course.strip().split("\\s+")));
@@ -67,7 +67,9 @@ final class CatalogueTest {
         assertThat(findCaseNames("initialelection", "RAFT/ReElection"))
                 .containsExactly("raft/InitialElection", "raft/ReElection");
         assertThat(findCaseNames("LOCK")).hasSize(4).allMatch(name -> name.startsWith("lock/"));
-        assertThat(findCaseNames("basic")).as("two suites have one").containsExactly("rsm/Basic", "kvraft/Basic");
+        assertThat(findCaseNames("basic"))
+                .as("two suites have a case with this name")
+                .containsExactly("rsm/Basic", "kvraft/Basic");
         assertThat(findCaseNames("kvraft/Basic", "basic")).as("each once").containsExactly("kvraft/Basic", "rsm/Basic");
     }
 
@@ -80,7 +82,7 @@ final class CatalogueTest {
         assertThat(findCaseNames("testbasic4b")).containsExactly("kvraft/Basic");
         assertThat(findCaseNames("TestBasic5A", "TestBasic")).containsExactly("shardctrler/TestBasic");
         assertThat(findCaseNames("TestReElection2A"))
-                .as("the number of another year")
+                .as("the lab number of an earlier year")
                 .containsExactly("raft/ReElection");
         assertThat(findCaseNames("TestReliablePut", "TestJoinLeave"))
                 .containsExactly("kvsrv/ReliablePut", "shardkv/JoinLeave");
@@ -144,7 +146,7 @@ final class CatalogueTest {
         Requirements requirements = Requirements.of(5, Requirements.Capability.KILLS, Requirements.Capability.FAULTS);
         assertThat(requirements.format()).isEqualTo("5 nodes, faults, kills");
         assertThat(requirements.findUnmetRequirement(clusterWith(3, Requirements.Capability.values())))
-                .as("done to three of them")
+                .as("the case runs with a smaller group of three")
                 .isNull();
         assertThat(requirements.findUnmetRequirement(clusterWith(2, Requirements.Capability.values())))
                 .isEqualTo("needs 3 nodes");

@@ -83,8 +83,8 @@ public final class TcpProgramDriver implements ProgramDriver {
 
     private void addProxy(String from, String to, LinkShaper outbound, LinkShaper inbound) {
         InetSocketAddress address = ports.proxyAddress(from, to);
-        String text =
-                "%s can't reach %s, since kvctl can't listen on port %d: %s. 'cluster down' and 'cluster up' choose another.";
+        String text = "%s can't reach %s, because kvctl can't listen on port %d: %s. Run 'cluster down' and"
+                + " 'cluster up' to choose another port.";
         Consumer<Throwable> onBindFailure = cause -> host.reportDiagnostic(
                 from, ProgramDiagnostic.Kind.STAGE, text.formatted(from, to, address.getPort(), cause.getMessage()));
         proxies.get(to).add(new LinkProxy(host.eventLoop(), address, outbound, inbound, onBindFailure));
@@ -112,7 +112,8 @@ public final class TcpProgramDriver implements ProgramDriver {
                     || programNode.process().waitFor(READY_POLL_INTERVAL_MS, TimeUnit.MILLISECONDS)) {
                 return terminationReason;
             } else if (RealClock.nowMs() > deadlineMs) {
-                return "%s accepts no connection after %s. It must listen on %s, port %d, which its command gets as {port}."
+                return ("%s is not accepting connections after %s. It must listen on %s, port %d, which is passed"
+                                + " to its command as {port}.")
                         .formatted(
                                 programNode.name(), Durations.format(timeoutMs), ProgramPorts.HOST, address.getPort());
             }
@@ -148,7 +149,7 @@ public final class TcpProgramDriver implements ProgramDriver {
         return PortProbe.findExposedPort(
                         programNode.process(),
                         ports.programAddress(programNode.name()).getPort())
-                .map(port -> "%s was ended, because other machines could reach its port %d. It must bind to %s."
+                .map(port -> "%s was stopped, because other machines could reach its port %d. It must bind to %s."
                         .formatted(programNode.name(), port, ProgramPorts.HOST))
                 .orElse(null);
     }
@@ -212,8 +213,8 @@ public final class TcpProgramDriver implements ProgramDriver {
                     .filter(protocol::supports)
                     .map(Op::word)
                     .collect(Collectors.joining(", "));
-            String text =
-                    "A program that speaks " + protocol.name() + " has no " + unsupported + ": only " + supported + ".";
+            String text = "A program that uses " + protocol.name() + " does not support " + unsupported + ": only "
+                    + supported + ".";
             callback.accept(new Response.Refused(Code.BAD_REQUEST, text, 0));
         } else if (state.role == Role.FOLLOWER) {
             callback.accept(new Response.Refused(Code.NOT_LEADER, "it is a replica", 0));
@@ -242,7 +243,7 @@ public final class TcpProgramDriver implements ProgramDriver {
         Response response =
                 reply instanceof Failure failure ? failureToResponse(failure) : protocol.decodeReply(request, reply);
         if (response == null) {
-            String text = "%s's reply to a %s is not valid %s, is too large, or does not fit the request.";
+            String text = "%s's reply to a %s is not valid %s, is too large, or does not match the request.";
             host.reportDiagnostic(
                     node,
                     ProgramDiagnostic.Kind.REPLY,
@@ -257,10 +258,10 @@ public final class TcpProgramDriver implements ProgramDriver {
     /** Converts a connection failure to a response. Returns null if a reply was received but could not be decoded. */
     private static Response failureToResponse(Failure failure) {
         return switch (failure) {
-            case POOL_EXHAUSTED -> new Response.Refused(Code.BUSY, "too many requests wait for the program", 0);
-            case NOT_CONNECTED -> new Response.Refused(Code.NOT_LEADER, "the program accepts no connection", 0);
+            case POOL_EXHAUSTED -> new Response.Refused(Code.BUSY, "too many requests are waiting for the program", 0);
+            case NOT_CONNECTED -> new Response.Refused(Code.NOT_LEADER, "the program is not accepting connections", 0);
             case CONNECTION_CLOSED ->
-                new Response.Refused(Code.LOST_LEADERSHIP, "the connection ended before the reply", 0);
+                new Response.Refused(Code.LOST_LEADERSHIP, "the connection was closed before the reply", 0);
             case TIMEOUT -> ProgramResponses.NO_REPLY;
             case MALFORMED_REPLY -> null;
         };

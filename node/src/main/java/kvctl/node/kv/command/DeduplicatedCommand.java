@@ -58,7 +58,7 @@ public sealed interface DeduplicatedCommand permits WriteCommand, TxnCommand, Re
         long seq = in.varint();
         Request.Tag tag = new Request.Tag(sessionMs, sessionRandom, seq, seq - in.varint());
         if (!isValidRequestId(tag)) {
-            throw new ProtocolException("a tag makes no sense");
+            throw new ProtocolException("invalid request id");
         }
         return tag;
     }

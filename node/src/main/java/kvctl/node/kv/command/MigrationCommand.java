@@ -45,7 +45,7 @@ public record MigrationCommand(Op op, int shardId, long configNumber, int peerGr
             BytesReader in = new BytesReader(bytes);
             return OPS[in.u8() - FIRST_OPCODE].name().toLowerCase(Locale.ROOT) + " shard " + in.varint();
         } catch (ProtocolException e) {
-            throw new IllegalStateException("an entry holds no step of a move: " + e.getMessage(), e);
+            throw new IllegalStateException("cannot decode the migration command in a log entry: " + e.getMessage(), e);
         }
     }
 
@@ -80,11 +80,11 @@ public record MigrationCommand(Op op, int shardId, long configNumber, int peerGr
             in.end();
             if (configNumber < 1
                     || chunk != null && (chunk.shardId() != shardId || chunk.configNumber() != configNumber)) {
-                throw new ProtocolException("a field is out of its range");
+                throw new ProtocolException("a field is out of range");
             }
             return new MigrationCommand(op, shardId, configNumber, peerGroupId, chunk);
         } catch (ProtocolException e) {
-            throw new IllegalStateException("an entry holds no step of a move: " + e.getMessage(), e);
+            throw new IllegalStateException("cannot decode the migration command in a log entry: " + e.getMessage(), e);
         }
     }
 }

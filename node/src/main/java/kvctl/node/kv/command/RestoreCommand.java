@@ -47,7 +47,7 @@ public record RestoreCommand(
                         && restore.version() >= 0
                         && restore.version() <= Limits.MAX_RESTORED_VERSION
                 ? null
-                : "its tag or version makes no sense";
+                : "its request id or version is invalid";
         long bytes = 0;
         for (Response.Row row : restore.rows()) {
             problem = problem == null ? validateRow(restore, row, shardCount) : problem;
@@ -76,7 +76,7 @@ public record RestoreCommand(
 
     private static String validateRow(Request.Restore restore, Response.Row row, int shardCount) {
         if (Limits.validateWrite(row.key(), row.value()) != null || Limits.validateTtl(row.ttlMs()) != null) {
-            return "a key, value or time to live is over its limit";
+            return "a key, value or TTL exceeds its limit";
         }
         if (Shards.forKey(row.key(), shardCount) != restore.shardId()) {
             return "a key belongs to shard " + Shards.forKey(row.key(), shardCount);
@@ -104,7 +104,7 @@ public record RestoreCommand(
             }
             return new RestoreCommand(shardId, tag, version, timestampMs, rows, bytes[0] != OPCODE);
         } catch (ProtocolException e) {
-            throw new IllegalStateException("an entry holds no rows of a backup: " + e.getMessage(), e);
+            throw new IllegalStateException("cannot decode the restore command in a log entry: " + e.getMessage(), e);
         }
     }
 

@@ -92,7 +92,7 @@ public record ShardChunk(
         ShardChunk chunk = new ShardChunk(
                 shardId, configNumber, startCursor, endCursor, rows, isLast, changesLeft, copiedBytes, totalBytes);
         if (rows.length < CRC_BYTES || new BytesReader(rows).u32() != chunk.computeCrc()) {
-            throw new ProtocolException("a chunk of shard " + shardId + " is damaged");
+            throw new ProtocolException("a chunk of shard " + shardId + " is corrupt");
         }
         return chunk;
     }

@@ -42,7 +42,7 @@ public record TickCommand(int shardId, long timestampMs, int maxRows) {
             in.end();
             return tick;
         } catch (ProtocolException e) {
-            throw new IllegalStateException("an entry holds no time: " + e.getMessage(), e);
+            throw new IllegalStateException("cannot decode the tick command in a log entry: " + e.getMessage(), e);
         }
     }
 }

@@ -28,7 +28,7 @@ public record TxnCommand(int shardId, Request.Tag tag, long timestampMs, Txn txn
      */
     public byte[] encode() {
         if (!DeduplicatedCommand.isValidRequestId(tag)) {
-            throw new IllegalArgumentException("The transaction's tag makes no sense: " + tag + ".");
+            throw new IllegalArgumentException("The transaction's request id is invalid: " + tag + ".");
         }
         BytesWriter out = new BytesWriter(60 + (int) txn.bytes());
         out.u8(OPCODE);
@@ -53,7 +53,7 @@ public record TxnCommand(int shardId, Request.Tag tag, long timestampMs, Txn txn
             in.end();
             return command;
         } catch (ProtocolException e) {
-            throw new IllegalStateException("an entry holds no transaction: " + e.getMessage(), e);
+            throw new IllegalStateException("cannot decode the transaction in a log entry: " + e.getMessage(), e);
         }
     }
 

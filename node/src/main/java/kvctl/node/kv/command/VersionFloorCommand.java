@@ -36,7 +36,7 @@ public record VersionFloorCommand(long floor) {
             in.end();
             return command;
         } catch (ProtocolException e) {
-            throw new IllegalStateException("an entry holds no version floor: " + e.getMessage(), e);
+            throw new IllegalStateException("cannot decode the version floor in a log entry: " + e.getMessage(), e);
         }
     }
 }

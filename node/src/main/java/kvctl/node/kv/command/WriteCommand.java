@@ -25,7 +25,7 @@ public record WriteCommand(int shardId, Request.Write write) implements Deduplic
      */
     public static byte[] encode(Request.Write write, int shardId) {
         if (!DeduplicatedCommand.isValidRequestId(write.tag())) {
-            throw new IllegalArgumentException("The write's tag makes no sense: " + write.tag() + ".");
+            throw new IllegalArgumentException("The write's request id is invalid: " + write.tag() + ".");
         }
         Op op = write.op();
         byte[] key = write.key();
@@ -52,7 +52,7 @@ public record WriteCommand(int shardId, Request.Write write) implements Deduplic
         try {
             return read(new BytesReader(bytes));
         } catch (ProtocolException e) {
-            throw new IllegalStateException("an entry holds no command of this version: " + e.getMessage(), e);
+            throw new IllegalStateException("cannot decode the command in a log entry: " + e.getMessage(), e);
         }
     }
 

@@ -14,9 +14,9 @@ public interface Reply {
     Reply NIL = new NilReply();
 
     /** The error for a command whose reply does not fit in the memory budget. */
-    Reply RESPONSE_BUDGET_EXCEEDED = error("TRYAGAIN too many answers are waiting to be read");
+    Reply RESPONSE_BUDGET_EXCEEDED = error("TRYAGAIN too many replies are waiting to be read");
 
-    Reply REPLY_TOO_LARGE = error("ERR the values in one answer can have 8 MiB at most: ask for fewer keys at a time");
+    Reply REPLY_TOO_LARGE = error("ERR the values in one reply can total at most 8 MiB: request fewer keys at a time");
     String REQUEST_BUDGET_ERROR = "TRYAGAIN too many large requests are being processed";
 
     void writeTo(RespWriter out);

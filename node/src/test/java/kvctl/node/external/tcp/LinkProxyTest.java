@@ -181,7 +181,9 @@ final class LinkProxyTest {
                 client.write(unsent);
             }
             int sent = unsent.position();
-            assertThat(sent).as("what the proxy and the system hold").isLessThan(bytes.length / 2);
+            assertThat(sent)
+                    .as("bytes buffered by the proxy and the operating system")
+                    .isLessThan(bytes.length / 2);
             assertReceivesNothing(server);
             heal();
             assertThat(Arrays.equals(server.getInputStream().readNBytes(sent), Arrays.copyOf(bytes, sent)))
@@ -199,7 +201,7 @@ final class LinkProxyTest {
         write(other.client, "y".repeat(4_000));
         assertReads(other.server, "y".repeat(4_000));
         assertReads(bulk.server, "x".repeat(4_000));
-        assertThat(msSince(startNs)).as("8,000 bytes at 20,000 a second").isGreaterThanOrEqualTo(390);
+        assertThat(msSince(startNs)).as("8,000 bytes at 20,000 per second").isGreaterThanOrEqualTo(390);
         assertThat(bulk.server.getInputStream().available()).isLessThan(90_000);
         heal();
         assertReads(bulk.server, "x".repeat(96_000));
