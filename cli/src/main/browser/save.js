@@ -1,6 +1,6 @@
 import {link} from './server.js';
 
-/** A simulated run is saved as a link, which holds its seed, its commands and the moment that is shown. */
+/** Saves a simulated run as a link that contains its seed, its commands and the displayed time. */
 const button = document.getElementById('save');
 button.textContent = 'Copy link';
 button.title = 'A link that opens this run at this moment';
@@ -9,7 +9,7 @@ button.onclick = async () => {
   try {
     await navigator.clipboard.writeText(location.href);
     button.textContent = 'Copied';
-  } catch (refused) {
+  } catch (error) {
     button.textContent = 'See the address bar';
   }
   setTimeout(() => button.textContent = 'Copy link', 2000);

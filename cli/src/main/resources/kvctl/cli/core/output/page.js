@@ -2,15 +2,15 @@ window.addEventListener('error', e => { document.getElementById('broken').textCo
 const $ = id => document.getElementById(id);
 const data = JSON.parse($('data').textContent);
 const span = [data.from, data.to];
-const cut = (s, n) => s.length <= n ? s : s.slice(0, Math.ceil(n / 3)) + '…' + s.slice(s.length - Math.floor(n * 2 / 3) + 1);
-function lasting(ns) {
+const truncateMiddle = (s, n) => s.length <= n ? s : s.slice(0, Math.ceil(n / 3)) + '…' + s.slice(s.length - Math.floor(n * 2 / 3) + 1);
+function formatDuration(ns) {
   const a = Math.abs(ns), f = (x, u) => (+x.toPrecision(4)) + ' ' + u;
   return a >= 1e9 ? f(ns / 1e9, 's') : a >= 1e6 ? f(ns / 1e6, 'ms') : a >= 1e3 ? f(ns / 1e3, 'µs') : ns + ' ns';
 }
-/** A moment, as exact as steps of a size need it. */
-function moment(ns, step) {
-  const big = Math.max(Math.abs(span[0]), Math.abs(span[1]));
-  const [unit, name] = big >= 1e9 ? [1e9, 's'] : big >= 1e6 ? [1e6, 'ms'] : big >= 1e3 ? [1e3, 'µs'] : [1, 'ns'];
+/** Formats a time with enough precision to distinguish times that are `step` nanoseconds apart. */
+function formatTime(ns, step) {
+  const maxNs = Math.max(Math.abs(span[0]), Math.abs(span[1]));
+  const [unit, name] = maxNs >= 1e9 ? [1e9, 's'] : maxNs >= 1e6 ? [1e6, 'ms'] : maxNs >= 1e3 ? [1e3, 'µs'] : [1, 'ns'];
   return (ns / unit).toFixed(Math.max(0, Math.min(9, Math.ceil(-Math.log10(step / unit) - 1e-9)))) + ' ' + name;
 }
 function niceStep(length, count) {
@@ -25,8 +25,8 @@ function showTip(text, e) {
   tip.style.left = Math.max(4, Math.min(e.clientX + 14, innerWidth - tip.offsetWidth - 8)) + 'px';
   tip.style.top = (e.clientY + 18 + tip.offsetHeight > innerHeight ? e.clientY - tip.offsetHeight - 10 : e.clientY + 18) + 'px';
 }
-/** An empty drawing, and what puts a shape into it. */
-function drawing() {
+/** Returns an empty SVG element and a function that appends a shape to it. */
+function createSvg() {
   const NS = 'http://www.w3.org/2000/svg', svg = document.createElementNS(NS, 'svg');
   const add = (name, attributes, text, tip) => {
     const e = document.createElementNS(NS, name);
@@ -38,8 +38,8 @@ function drawing() {
   };
   return [svg, add];
 }
-/** Gives each span a row in which none before it still lasts; the last row takes what is left. */
-function pack(spans, rows) {
+/** Assigns each span to the first row in which it overlaps no earlier span. Spans that fit nowhere go into the last row. */
+function assignRows(spans, rows) {
   const ends = [];
   for (const s of spans) {
     let row = ends.findIndex(end => end <= s.from);

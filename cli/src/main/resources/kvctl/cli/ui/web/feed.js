@@ -1,18 +1,18 @@
-import {takeMap, takeMoment, takeNews, trouble} from './picture.js';
+import {addShardMap, addFrame, addEvents, showError} from './picture.js';
 import {showSlide} from './lesson.js';
 import {source} from './server.js';
 import './past.js';
 import './save.js';
 
-/** Shows what all nodes say. Guests get this script alone; ui.js adds what the owner can click. */
+/** Feeds the server's events into the visualization. Read-only viewers get only this script; ui.js adds the controls. */
 source.addEventListener('map', event => {
   const map = JSON.parse(event.data);
-  takeMap(map);
+  addShardMap(map);
   document.getElementById('cluster').textContent = map.cluster;
   document.title = `${map.cluster} – kvctl`;
 });
-source.addEventListener('news', event => takeNews(JSON.parse(event.data)));
-source.addEventListener('moment', event => takeMoment(event.data));
+source.addEventListener('news', event => addEvents(JSON.parse(event.data)));
+source.addEventListener('moment', event => addFrame(event.data));
 source.addEventListener('lesson', event => showSlide(JSON.parse(event.data)));
-source.addEventListener('broken', event => trouble(`The picture is frozen: ${JSON.parse(event.data)}`));
-source.onerror = () => trouble("'kvctl ui' does not respond: is it still running?");
+source.addEventListener('broken', event => showError(`The picture is frozen: ${JSON.parse(event.data)}`));
+source.onerror = () => showError("'kvctl ui' does not respond: is it still running?");

@@ -1,12 +1,12 @@
-import {goTo, stepToEvent, whenMoved} from './picture.js';
+import {seek, stepToEvent, onSeek} from './picture.js';
 
-/** The slider through the last minutes, which is shown while the picture is stopped. */
+/** The slider for seeking through the last few minutes. It is shown while the visualization is paused. */
 const $ = id => document.getElementById(id);
 
-whenMoved(({index, last}) => {
+onSeek(({index, last}) => {
   $('moment').max = last;
   $('moment').value = index < 0 ? last : index;
 });
-$('moment').oninput = () => goTo(Number($('moment').value));
+$('moment').oninput = () => seek(Number($('moment').value));
 $('earlier').onclick = () => stepToEvent(-1);
 $('later').onclick = () => stepToEvent(1);

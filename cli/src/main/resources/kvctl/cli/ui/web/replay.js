@@ -1,40 +1,40 @@
-import {goTo, show, takeMap, takeMoment, takeNews} from './picture.js';
+import {seek, showTab, addShardMap, addFrame, addEvents} from './picture.js';
 import './past.js';
 
-/** Plays a minute that was saved. */
+/** Replays a saved minute of history. */
 const $ = id => document.getElementById(id);
 const {maps, events, moments, shown} = JSON.parse($('minute').textContent);
-let playing = 0;
+let playTimer = 0;
 
-maps.forEach(takeMap);
-takeNews(events);
-takeMoment(moments[0]);
-goTo(0);
-moments.slice(1).forEach(takeMoment);
-show(shown);
+maps.forEach(addShardMap);
+addEvents(events);
+addFrame(moments[0]);
+seek(0);
+moments.slice(1).forEach(addFrame);
+showTab(shown);
 $('cluster').textContent = maps.at(-1).cluster;
 document.title = `${maps.at(-1).cluster}, a saved minute – kvctl`;
 $('save').hidden = true;
 
-function label() {
-  $('pause').setAttribute('aria-pressed', !playing);
-  $('pause').lastElementChild.textContent = playing ? 'Pause' : 'Play';
+function updatePlayButton() {
+  $('pause').setAttribute('aria-pressed', !playTimer);
+  $('pause').lastElementChild.textContent = playTimer ? 'Pause' : 'Play';
 }
 
 function pause() {
-  clearInterval(playing);
-  playing = 0;
-  label();
+  clearInterval(playTimer);
+  playTimer = 0;
+  updatePlayButton();
 }
 
 function play() {
-  playing = setInterval(() => {
-    goTo((Number($('moment').value) + 1) % moments.length);
-    label();
+  playTimer = setInterval(() => {
+    seek((Number($('moment').value) + 1) % moments.length);
+    updatePlayButton();
   }, 100);
 }
 
-$('pause').onclick = () => playing ? pause() : play();
+$('pause').onclick = () => playTimer ? pause() : play();
 for (const kind of ['click', 'input']) {
   $('past').addEventListener(kind, pause);
 }

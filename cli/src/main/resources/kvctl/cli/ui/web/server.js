@@ -1,7 +1,7 @@
-/** The way to 'kvctl ui'. The simulated page has a script of its own in this place. */
+/** The connection to the 'kvctl ui' server. The simulator page replaces this module with its own. */
 export const source = new EventSource('events');
 
-/** @return {code, out, err} */
+/** Sends a POST request and returns the JSON response, which is {code, out, err} for a command. */
 export async function post(path, body) {
   try {
     return await (await fetch(path, {method: 'POST', body})).json();

@@ -1,12 +1,12 @@
 import './feed.js';
-import {teach} from './lesson.js';
-import {current, goTo, isPast, whenChosen} from './picture.js';
+import {setLessonController} from './lesson.js';
+import {current, seek, isPaused, onSelect} from './picture.js';
 import {post, source} from './server.js';
 
-/** What the owner of the page can do: commands for what is clicked or typed, and lessons. */
+/** The interactive controls of the web UI, which read-only viewers do not get: context menus, the command line and lessons. */
 const $ = id => document.getElementById(id);
 let lessons = [];
-let value = 1;
+let nextValue = 1;
 
 document.body.classList.add('own');
 source.addEventListener('prefix', event => {
@@ -22,23 +22,23 @@ source.addEventListener('moment', () => {
   $('slow').textContent = `${moment.slow > 1 ? moment.slow : 10}× slower`;
   $('mend').hidden = !isBroken(moment);
   $('put').hidden = !sampleKey();
-  $('append').hidden = !sampleKey() || map.programs; // Maelstrom's protocol has none.
+  $('append').hidden = !sampleKey() || map.programs; // Maelstrom's protocol has no append.
 });
 
-/** A command acts on the cluster as it is now, so the picture goes there, too; a simulated cluster goes to the picture. */
-async function run(line) {
-  const shown = `${document.body.dataset.prefix} ${line.replace(/^kvctl (-c \S+ )?/, '')}`;
-  const said = $('said');
+/** Runs a command. It acts on the current cluster, so the view goes live; a simulated cluster rewinds to the displayed frame instead. */
+async function runCommand(line) {
+  const commandText = `${document.body.dataset.prefix} ${line.replace(/^kvctl (-c \S+ )?/, '')}`;
+  const output = $('said');
   closeMenu();
-  goTo(-1);
-  $('ran').textContent = shown;
-  said.className = '';
-  said.textContent = '…';
-  const answer = await post('run', line);
-  if ($('ran').textContent === shown) {
-    said.className = answer.code ? 'bad' : '';
-    said.textContent = answer.code ? answer.err.split('\n')[0] : answer.out ?? 'done';
-    said.title = answer.err;
+  seek(-1);
+  $('ran').textContent = commandText;
+  output.className = '';
+  output.textContent = '…';
+  const response = await post('run', line);
+  if ($('ran').textContent === commandText) {
+    output.className = response.code ? 'bad' : '';
+    output.textContent = response.code ? response.err.split('\n')[0] : response.out ?? 'done';
+    output.title = response.err;
   }
 }
 
@@ -46,61 +46,61 @@ $('shell').onsubmit = event => {
   event.preventDefault();
   const line = $('line').value.trim();
   if (line) {
-    run(line);
+    runCommand(line);
     $('line').value = '';
     $('line').blur();
   }
 };
 
-/** Somebody has broken something, or a node is down. */
+/** Returns whether a fault is active or a node is not up. */
 function isBroken({faults, nodes}) {
   return faults.length > 0 || nodes.some(node => !['up', 'older'].includes(node.state));
 }
-$('mend').onclick = () => run('mend');
-$('slow').onclick = () => run(current()?.moment.slow > 1 ? 'slow off' : 'slow');
+$('mend').onclick = () => runCommand('mend');
+$('slow').onclick = () => runCommand(current()?.moment.slow > 1 ? 'slow off' : 'slow');
 
-/** A key that the shown group has, or any group. */
+/** Returns a key that belongs to the displayed group, or to any group on the shards tab. */
 function sampleKey() {
   const {map, shown} = current() ?? {};
   return map?.groups.find(each => shown === 'shards' ? each.key : each.id === shown)?.key;
 }
 
-function write(verb) {
+function writeSample(verb) {
   const key = sampleKey();
   if (key) {
-    run(`${verb} ${key} ${value++}`);
+    runCommand(`${verb} ${key} ${nextValue++}`);
   }
 }
-$('put').onclick = () => write('put');
-$('append').onclick = () => write('append');
+$('put').onclick = () => writeSample('put');
+$('append').onclick = () => writeSample('append');
 
 // --- lessons ---
 
-const tell = line => post('lesson', line);
+const sendLessonLine = line => post('lesson', line);
 source.addEventListener('lessons', event => {
   lessons = JSON.parse(event.data);
-  teach({tell, after: name => lessons[lessons.findIndex(each => each.name === name) + 1]?.name});
+  setLessonController({send: sendLessonLine, nextLesson: name => lessons[lessons.findIndex(each => each.name === name) + 1]?.name});
 });
-$('leave').onclick = () => tell('end');
+$('leave').onclick = () => sendLessonLine('end');
 $('lessons').onclick = () => openMenu($('lessons'), lessons.map(({name, title}) => [title, name, () => {
   closeMenu();
   $('lessons').blur();
-  tell(`begin ${name}`);
+  sendLessonLine(`begin ${name}`);
 }]));
 
 // --- menus ---
 
-whenChosen((element, what) => {
-  const commands = what.node ? ofNode(what.node) : ofLink(what);
-  openMenu(element, isPast() && !document.body.classList.contains('simulated') ? [['Go to now', 'this is the past', () => (closeMenu(), goTo(-1))]] : commands.map(([label, line]) => [label, line, () => run(line)]));
+onSelect((element, target) => {
+  const commands = target.node ? nodeCommands(target.node) : linkCommands(target);
+  openMenu(element, isPaused() && !document.body.classList.contains('simulated') ? [['Go to now', 'this is the past', () => (closeMenu(), seek(-1))]] : commands.map(([label, line]) => [label, line, () => runCommand(line)]));
 });
 
-/** @param items each [label, remark, what a click does] */
+/** Opens a menu at the element. Each item is [label, hint, click handler]. */
 function openMenu(element, items) {
   const menu = $('menu');
-  menu.replaceChildren(...items.map(([label, remark, onclick]) => {
+  menu.replaceChildren(...items.map(([label, hint, onclick]) => {
     const item = Object.assign(document.createElement('button'), {role: 'menuitem', onclick});
-    item.append(label, Object.assign(document.createElement('code'), {textContent: remark}));
+    item.append(label, Object.assign(document.createElement('code'), {textContent: hint}));
     return item;
   }));
   menu.hidden = false;
@@ -111,10 +111,10 @@ function openMenu(element, items) {
   menu.opener = element;
 }
 
-function ofNode({id, name, state, replica}) {
+function nodeCommands({id, name, state, replica}) {
   const {map, moment, shown} = current();
-  const concerns = rule => rule.split(' ')[1].split('>').includes(String(id));
-  const faults = moment.faults.filter(fault => fault.rules.some(concerns)).map(fault => fault.id);
+  const affectsNode = rule => rule.split(' ')[1].split('>').includes(String(id));
+  const faults = moment.faults.filter(fault => fault.rules.some(affectsNode)).map(fault => fault.id);
   const heal = faults.length ? [['Heal', `heal ${faults.join(' ')}`]] : [];
   if (state === 'paused') {
     return [['Resume', `resume ${name}`], ['Kill', `kill ${name}`]];
@@ -123,11 +123,11 @@ function ofNode({id, name, state, replica}) {
     return [['Start', `start ${name}`]];
   }
   const group = map.groups.find(each => each.id === shown)?.name;
-  const lead = replica?.role === 'follower' && !map.programs ? [['Stand for election', `campaign ${group} ${name}`], ['Make it leader', `transfer ${group} ${name}`]] : [];
-  return [...heal, ...lead, ['Cut off', `isolate ${name}`], ['Pause', `pause ${name}`], ['Kill', `kill ${name}`]];
+  const leadershipCommands = replica?.role === 'follower' && !map.programs ? [['Stand for election', `campaign ${group} ${name}`], ['Make it leader', `transfer ${group} ${name}`]] : [];
+  return [...heal, ...leadershipCommands, ['Cut off', `isolate ${name}`], ['Pause', `pause ${name}`], ['Kill', `kill ${name}`]];
 }
 
-function ofLink({a, b, faults}) {
+function linkCommands({a, b, faults}) {
   const heal = faults.length ? [['Heal', `heal ${faults.join(' ')}`]] : [];
   return [...heal, ['Cut', `cut ${a.name}-${b.name}`], ['Slow down', `delay ${a.name}-${b.name} 300ms`]];
 }
@@ -136,7 +136,7 @@ function closeMenu() {
   const menu = $('menu');
   if (!menu.hidden) {
     menu.hidden = true;
-    if (document.body.classList.contains('teaching')) { // Enter is for the next step there.
+    if (document.body.classList.contains('teaching')) { // In a lesson, Enter must go to the next step.
       document.activeElement.blur();
     } else {
       menu.opener?.focus();
@@ -167,12 +167,12 @@ addEventListener('keydown', event => {
     event.preventDefault();
   } else if (document.body.classList.contains('teaching')) {
     return;
-  } else if (event.key === 'w' && !isPast()) {
-    write('put');
+  } else if (event.key === 'w' && !isPaused()) {
+    writeSample('put');
     event.preventDefault();
   } else if (/^[a-z]$/i.test(event.key)) {
     closeMenu();
-    goTo(-1);
+    seek(-1);
     $('line').focus();
   }
 });

@@ -1,7 +1,7 @@
-import {takeMap, takeMoment, takeNews, trouble, whenChosen} from './picture.js';
+import {addShardMap, addFrame, addEvents, showError, onSelect} from './picture.js';
 
-/** A node's own page: what this node sees of itself, and the little that it knows of others. */
-const self = Number(document.body.dataset.node);
+/** The script of a node's home page. It shows the node's own state and the little that the node knows about its peers. */
+const selfId = Number(document.body.dataset.node);
 let config;
 let faults = [];
 let entries = {};
@@ -9,12 +9,12 @@ let entries = {};
 const source = new EventSource('/v1/events');
 source.addEventListener('map', event => {
   config = JSON.parse(event.data);
-  takeMap({
+  addShardMap({
     rev: config.revision,
     number: config.number,
     nodes: config.nodes.map(node => ({id: node.nodeId, name: node.name})),
     groups: config.groups.map(group => ({id: group.groupId, name: group.name, nodes: group.nodeIds}))
-      .sort((one, other) => other.nodes.includes(self) - one.nodes.includes(self)),
+      .sort((one, other) => other.nodes.includes(selfId) - one.nodes.includes(selfId)),
     shards: config.shardGroups,
     moving: config.movingTo,
   });
@@ -26,19 +26,19 @@ source.addEventListener('entries', event => {
   entries = Object.fromEntries(JSON.parse(event.data).map(each => [`${each.groupId}/${each.index}/${each.term}`, each.text]));
 });
 source.addEventListener('sight', event => {
-  const sight = JSON.parse(event.data);
-  takeNews(sight.events.map(each => ({
-    node: self, at: each.atMs, kind: each.kind, group: each.groupId, term: each.term, peer: each.peerId, value: each.value,
+  const diagnostics = JSON.parse(event.data);
+  addEvents(diagnostics.events.map(each => ({
+    node: selfId, at: each.atMs, kind: each.kind, group: each.groupId, term: each.term, peer: each.peerId, value: each.value,
     text: each.text,
   })));
-  takeMoment(JSON.stringify({
-    at: sight.nowMs,
+  addFrame(JSON.stringify({
+    at: diagnostics.nowMs,
     rev: config.revision,
     nodes: config.nodes.map(({nodeId: id}) => ({
       id,
-      state: id === self ? 'up' : 'unseen',
-      seen: sight.nowMs,
-      replicas: sight.replicas.map(replica => id === self ? own(replica) : other(replica, id)).filter(Boolean),
+      state: id === selfId ? 'up' : 'unseen',
+      seen: diagnostics.nowMs,
+      replicas: diagnostics.replicas.map(replica => id === selfId ? toLocalReplica(replica) : inferPeerReplica(replica, id)).filter(Boolean),
     })),
     slow: faults.some(fault => fault.id === 'slow') ? 10 : 1,
     faults: faults.filter(fault => fault.id !== 'slow'),
@@ -46,16 +46,16 @@ source.addEventListener('sight', event => {
     moves: [],
   }));
 });
-source.onerror = () => trouble('The node does not respond.');
+source.onerror = () => showError('The node does not respond.');
 
-whenChosen((element, {node}) => { // How another node sees it is told by that one.
-  const place = config.nodes.find(each => each.nodeId === node?.id);
-  if (place && place.nodeId !== self) {
-    location.href = `//${place.host}:${place.port}/`;
+onSelect((element, {node}) => { // Each node serves its own view, so go to the clicked node's page.
+  const target = config.nodes.find(each => each.nodeId === node?.id);
+  if (target && target.nodeId !== selfId) {
+    location.href = `//${target.host}:${target.port}/`;
   }
 });
 
-function own(replica) {
+function toLocalReplica(replica) {
   return {
     group: replica.groupId, role: replica.role, term: replica.term, vote: replica.votedFor, leader: replica.leaderId,
     left: replica.electionLeftMs, wait: replica.electionMs, committed: replica.commitIndex, lost: 0,
@@ -65,12 +65,12 @@ function own(replica) {
   };
 }
 
-/** A leader knows how far the logs of its followers are equal to its own; a follower knows who leads. */
-function other(replica, id) {
-  const unknown = {...own(replica), vote: 0, left: 0, wait: 0, peers: []};
+/** Infers a peer's replica state from the local replica: a leader knows each follower's match index, and a follower knows the leader. */
+function inferPeerReplica(replica, id) {
+  const unknown = {...toLocalReplica(replica), vote: 0, left: 0, wait: 0, peers: []};
   const peer = replica.peers.find(each => each.nodeId === id);
   if (peer) {
     return peer.alive && {...unknown, role: 'follower', last: peer.matchIndex, committed: Math.min(peer.matchIndex, replica.commitIndex)};
   }
-  return replica.leaderId === id && {...unknown, role: 'leader', terms: [], peers: [{id: self, alive: true}]};
+  return replica.leaderId === id && {...unknown, role: 'leader', terms: [], peers: [{id: selfId, alive: true}]};
 }

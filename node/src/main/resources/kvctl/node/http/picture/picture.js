@@ -1,171 +1,174 @@
-import {Group, followers} from './group.js';
-import {divide, fitWindow} from './room.js';
-import {Shards} from './shards.js';
-import {Time} from './time.js';
-import {count, short, termClass} from './drawing.js';
+import {GroupView, activeFollowers} from './group.js';
+import {computeLayout, fitWindow} from './room.js';
+import {ShardsView} from './shards.js';
+import {TimelineView} from './time.js';
+import {formatCount, truncate, termClass} from './drawing.js';
 
-/** Takes what nodes say, keeps some minutes of it, and draws one moment. */
-const KEPT_LETTERS = 24_000_000;
-const SHOWN_AFTER_MS = 200; // Nodes are asked every 100 ms, and their answers are drawn the next time.
+/**
+ * The core of the visualization. It keeps the last few minutes of frames and draws one of them. A frame is the state of the cluster at
+ * one point in time; the server sends it as a 'moment' event.
+ */
+const MAX_HISTORY_CHARS = 24_000_000;
+const DISPLAY_LAG_MS = 200; // Nodes are polled every 100 ms, and a response is drawn one poll later.
 const $ = id => document.getElementById(id);
 
 const svg = $('drawing');
-let choose = () => {};
-const movers = [];
-let overEnd = () => {};
-const group = new Group(svg, (element, what) => choose(element, what));
-const shards = new Shards(svg);
-const time = new Time(svg);
+let selectHandler = () => {};
+const seekListeners = [];
+let pastEndHandler = () => {};
+const groupView = new GroupView(svg, (element, target) => selectHandler(element, target));
+const shardsView = new ShardsView(svg);
+const timeline = new TimelineView(svg);
 
 const maps = new Map();
-const kept = [];        // {at, text} of each moment
-let keptLetters = 0;
+const frameHistory = [];        // {at, text} of each frame, oldest first
+let historyChars = 0;
 const faultTexts = new Map();
-let shown = null;       // id of a group, or 'shards'
-let extraTab = null;    // {id, name} of a view that another script draws
-let isExtra = false;    // that view is in the place of the drawing
-let now = null;         // the newest moment
-let before = null;      // the one before it
-let begun = 0;
-let stopped = -1;       // index of the moment where the picture was stopped; -1: it goes on
+let activeTab = null;       // a group id, or 'shards'
+let extraTab = null;    // {id, name} of a tab that another script draws
+let isExtraTabActive = false;    // true while the extra tab replaces the drawing
+let latest = null;         // the newest frame
+let previous = null;      // the frame before the newest
+let startedAt = 0;
+let pausedIndex = -1;       // index in history of the paused frame, or -1 when live
 
-// --- what comes ---
+// --- incoming data ---
 
-export function takeMap(map) {
+export function addShardMap(map) {
   maps.set(map.rev, map);
   if (maps.size > 200) {
     maps.delete(maps.keys().next().value);
   }
 }
 
-export function takeNews(events) {
-  const fresh = events.filter(each => !time.events.some(known => known.at === each.at && known.node === each.node && known.kind === each.kind &&
+export function addEvents(events) {
+  const newEvents = events.filter(each => !timeline.events.some(known => known.at === each.at && known.node === each.node && known.kind === each.kind &&
     known.text === each.text && known.group === each.group));
-  time.add(fresh);
-  if (stopped < 0 && now && typeof shown === 'number') {
-    fresh.filter(each => each.group === shown && each.at > now.at - 1000).forEach(event => sendVotes(event, now));
+  timeline.addEvents(newEvents);
+  if (pausedIndex < 0 && latest && typeof activeTab === 'number') {
+    newEvents.filter(each => each.group === activeTab && each.at > latest.at - 1000).forEach(event => animateVotes(event, latest));
   }
 }
 
-/** @param text of one moment, as JSON */
-export function takeMoment(text) {
-  trouble('');
-  before = now;
-  now = JSON.parse(text);
-  kept.push({at: now.at, text});
-  keptLetters += text.length;
-  while (keptLetters > KEPT_LETTERS) {
-    keptLetters -= kept.shift().text.length;
-    stopped = stopped < 0 ? -1 : Math.max(0, stopped - 1);
+/** Appends a frame, given as JSON text, to the history and draws it unless the view is paused. */
+export function addFrame(text) {
+  showError('');
+  previous = latest;
+  latest = JSON.parse(text);
+  frameHistory.push({at: latest.at, text});
+  historyChars += text.length;
+  while (historyChars > MAX_HISTORY_CHARS) {
+    historyChars -= frameHistory.shift().text.length;
+    pausedIndex = pausedIndex < 0 ? -1 : Math.max(0, pausedIndex - 1);
   }
-  begun ||= now.at;
-  now.faults.forEach(fault => faultTexts.set(fault.id, fault.text || fault.id));
-  measure();
-  if (stopped < 0) {
+  startedAt ||= latest.at;
+  latest.faults.forEach(fault => faultTexts.set(fault.id, fault.text || fault.id));
+  sampleRates();
+  if (pausedIndex < 0) {
     followLesson();
-    draw(now);
-    sendEntries(before, now);
+    draw(latest);
+    animateReplication(previous, latest);
   } else {
-    tellPlace();
+    notifyPosition();
   }
 }
 
-/** A lesson in a terminal writes its key first, so the page knows which group it is about. */
+/** Switches to the group that a lesson is about. A lesson that runs in a terminal writes its key first, which identifies the group. */
 function followLesson() {
-  const place = Object.keys(now.entries).find(each => /^lesson\+?=/.test(now.entries[each]) && !before?.entries[each]);
-  if (place && shown !== 'shards') {
-    show(parseInt(place));
+  const entryKey = Object.keys(latest.entries).find(each => /^lesson\+?=/.test(latest.entries[each]) && !previous?.entries[each]);
+  if (entryKey && activeTab !== 'shards') {
+    showTab(parseInt(entryKey));
   }
 }
 
-/** The newest moment, its map and what is shown of it; null: there is none yet. */
+/** Returns the newest frame, its shard map and the active tab, or null before the first frame. */
 export function current() {
-  return now && {moment: now, map: maps.get(now.rev), shown};
+  return latest && {moment: latest, map: maps.get(latest.rev), shown: activeTab};
 }
 
-/** The picture shows what was, not what is. */
-export function isPast() {
-  return stopped >= 0;
+/** Returns whether the view is paused on a recorded frame rather than live. */
+export function isPaused() {
+  return pausedIndex >= 0;
 }
 
-/** @param run gets the place in time whenever it changes: {index, last}, where the index is -1 for now */
-export function whenMoved(run) {
-  movers.push(run);
+/** Adds a listener for the playback position. It receives {index, last}, where index is -1 when the view is live. */
+export function onSeek(callback) {
+  seekListeners.push(callback);
 }
 
-/** @param run may bring the next moment, when a step goes beyond the newest one */
-export function whenOverEnd(run) {
-  overEnd = run;
+/** Sets the callback for a step past the newest frame. The callback may add the next frame. */
+export function onStepPastEnd(callback) {
+  pastEndHandler = callback;
 }
 
-/** The moment at which the picture is stopped: {at}. */
-export function place() {
-  return kept[stopped];
+/** Returns the history entry {at, text} on which the view is paused, or undefined when live. */
+export function pausedFrame() {
+  return frameHistory[pausedIndex];
 }
 
-/** The moments and events after that time will not happen. */
-export function forgetAfter(at) {
-  while (kept.length > 1 && kept.at(-1).at > at) {
-    keptLetters -= kept.pop().text.length;
+/** Discards the frames and events after the given time, when a simulation is rewound. */
+export function discardAfter(at) {
+  while (frameHistory.length > 1 && frameHistory.at(-1).at > at) {
+    historyChars -= frameHistory.pop().text.length;
   }
-  now = JSON.parse(kept.at(-1).text);
-  before = null;
-  time.forgetAfter(at);
+  latest = JSON.parse(frameHistory.at(-1).text);
+  previous = null;
+  timeline.discardAfter(at);
   redraw();
 }
 
-/** The last minute, for a page that shows it later. */
+/** Returns the last minute of history, for saving as a replay page. */
 export function lastMinute() {
-  const moments = kept.filter(each => each.at > now.at - 60_000).map(each => each.text);
-  return {maps: [...maps.values()], events: time.events, moments, shown};
+  const moments = frameHistory.filter(each => each.at > latest.at - 60_000).map(each => each.text);
+  return {maps: [...maps.values()], events: timeline.events, moments, shown: activeTab};
 }
 
-/** @param run gets the element that was clicked and which node or link it is */
-export function whenChosen(run) {
-  choose = run;
+/** Sets the click handler for nodes and links. It receives the clicked element and the node or link that it represents. */
+export function onSelect(callback) {
+  selectHandler = callback;
 }
 
-/** Adds a tab. While it is chosen, the body has its name as a class. */
+/** Adds a tab. While the tab is active, the body element has the tab's name as a CSS class. */
 export function addTab(name) {
   extraTab = {id: name, name};
   redraw();
 }
 
-/** Says why the picture stands still; empty: it does not. */
-export function trouble(text) {
+/** Shows a banner that explains why the view is not updating. An empty text hides the banner. */
+export function showError(text) {
   $('trouble').hidden = !text;
   $('trouble').textContent = text;
 }
 
-/** Writes a second, of each group by its leader's count. */
-function measure() {
-  const map = maps.get(now.rev);
-  if (!before || !map) {
+/** Records each group's writes per second, computed from its leader's write counter. */
+function sampleRates() {
+  const map = maps.get(latest.rev);
+  if (!previous || !map) {
     return;
   }
   let sum = 0;
   for (const {id} of map.groups) {
-    const leader = leaderOf(now, id);
-    const old = leader && before.nodes.find(node => node.id === leader.id);
+    const leader = leaderOf(latest, id);
+    const old = leader && previous.nodes.find(node => node.id === leader.id);
     const [one, other] = [old?.replicas.find(each => each.group === id), leader?.replicas.find(each => each.group === id)];
     const seconds = one ? (leader.seen - old.seen) / 1000 : 0;
-    const last = time.samples.get(id)?.at(-1);
-    // A node that has not answered in between has told nothing new.
-    const isOld = one && seconds === 0 && now.at - leader.seen < 300;
-    const rate = isOld ? last?.rate ?? 0 : seconds > 0 ? Math.max(0, other.writes - one.writes) / seconds : 0;
-    time.sample(id, now.at, rate);
+    const last = timeline.samples.get(id)?.at(-1);
+    // If the leader has not responded since the previous frame, keep the last rate.
+    const isStale = one && seconds === 0 && latest.at - leader.seen < 300;
+    const rate = isStale ? last?.rate ?? 0 : seconds > 0 ? Math.max(0, other.writes - one.writes) / seconds : 0;
+    timeline.addSample(id, latest.at, rate);
     sum += rate;
   }
-  time.sample('all', now.at, sum);
-  if (now.traffic) {
-    time.sample('messages', now.at, now.traffic.rates.reduce((all, [, rate]) => all + rate, 0));
+  timeline.addSample('all', latest.at, sum);
+  if (latest.traffic) {
+    timeline.addSample('messages', latest.at, latest.traffic.rates.reduce((all, [, rate]) => all + rate, 0));
   }
 }
 
-function leaderOf(moment, id) {
+function leaderOf(frame, id) {
   let found = null;
   let term = -1;
-  for (const node of moment.nodes) {
+  for (const node of frame.nodes) {
     const replica = node.replicas.find(each => each.group === id);
     if (['up', 'older', 'unseen'].includes(node.state) && replica?.role === 'leader' && replica.term > term) {
       found = node;
@@ -175,112 +178,112 @@ function leaderOf(moment, id) {
   return found;
 }
 
-// --- one moment ---
+// --- drawing a frame ---
 
-function sceneOf(moment) {
-  const map = maps.get(moment.rev);
+function buildScene(frame) {
+  const map = maps.get(frame.rev);
   const name = id => map.nodes.find(node => node.id === id)?.name ?? `node ${id}`;
-  const chosen = map.groups.find(each => each.id === shown) ?? null;
-  const members = (chosen?.nodes ?? []).map(id => moment.nodes.find(node => node.id === id)).filter(Boolean)
-    .map(node => ({...node, name: name(node.id), replica: node.replicas.find(each => each.group === shown)}));
-  const leader = chosen && members.find(node => node.id === leaderOf(moment, shown)?.id);
-  const rules = moment.faults.flatMap(fault => fault.rules.map(text => rule(fault.id, text)).filter(Boolean));
+  const activeGroup = map.groups.find(each => each.id === activeTab) ?? null;
+  const members = (activeGroup?.nodes ?? []).map(id => frame.nodes.find(node => node.id === id)).filter(Boolean)
+    .map(node => ({...node, name: name(node.id), replica: node.replicas.find(each => each.group === activeTab)}));
+  const leader = activeGroup && members.find(node => node.id === leaderOf(frame, activeTab)?.id);
+  const rules = frame.faults.flatMap(fault => fault.rules.map(text => parseRule(fault.id, text)).filter(Boolean));
   const term = Math.max(0, ...members.map(node => node.replica?.term ?? 0));
-  const busy = time.rate(shown, moment.at) > 60;
-  const textOf = (index, of) => moment.entries[`${shown}/${index}/${of}`];
-  const room = divide(svg, members.length);
-  const untold = members.some(node => node.replica) && members.every(node => !node.replica || node.replica.role === 'untold');
-  return {slow: moment.slow > 1, map, group: chosen, members, leader, rules, term, busy, room, name, textOf, untold, traffic: moment.traffic,
+  const isBusy = timeline.rate(activeTab, frame.at) > 60;
+  const textOf = (index, entryTerm) => frame.entries[`${activeTab}/${index}/${entryTerm}`];
+  const layout = computeLayout(svg, members.length);
+  const hasNoRoles = members.some(node => node.replica) && members.every(node => !node.replica || node.replica.role === 'untold');
+  return {slow: frame.slow > 1, map, group: activeGroup, members, leader, rules, term, isBusy, layout, name, textOf, hasNoRoles, traffic: frame.traffic,
     faultText: id => faultTexts.get(id) ?? id};
 }
 
-/** A rule of a link, such as `delay 1>2 80ms jitter 20ms`. */
-function rule(id, text) {
+/** Parses a link fault rule such as `delay 1>2 80ms jitter 20ms`. Returns null if the rule is not about a link. */
+function parseRule(id, text) {
   const [verb, link, ...rest] = text.split(' ');
   const [from, to] = link.split('>').map(Number);
-  const words = {delay: rest[0], drop: `${rest[0]} lost`, clog: 'held back', duplicate: 'duplicates', reorder: 'out of order'};
-  const parts = verb === 'cut' || verb === 'clog' || verb === 'drop' && rest[0] === '100%';
-  return to ? {id, verb, from, to, parts, label: words[verb] ?? verb} : null;
+  const labels = {delay: rest[0], drop: `${rest[0]} lost`, clog: 'held back', duplicate: 'duplicates', reorder: 'out of order'};
+  const blocksLink = verb === 'cut' || verb === 'clog' || verb === 'drop' && rest[0] === '100%';
+  return to ? {id, verb, from, to, blocksLink, label: labels[verb] ?? verb} : null;
 }
 
-function draw(moment) {
-  const map = maps.get(moment.rev);
+function draw(frame) {
+  const map = maps.get(frame.rev);
   if (!map) {
     return;
   }
-  if (shown === null || shown !== 'shards' && !map.groups.some(each => each.id === shown)) {
-    shown = map.groups.find(each => each.id !== 0)?.id ?? 'shards';
+  if (activeTab === null || activeTab !== 'shards' && !map.groups.some(each => each.id === activeTab)) {
+    activeTab = map.groups.find(each => each.id !== 0)?.id ?? 'shards';
   }
-  const scene = sceneOf(moment);
-  tabs(map);
+  const scene = buildScene(frame);
+  drawTabs(map);
   if (scene.group) {
-    shards.hide();
-    group.draw(scene);
+    shardsView.hide();
+    groupView.draw(scene);
   } else {
-    group.hide();
-    shards.draw(map, moment, scene.room);
+    groupView.hide();
+    shardsView.draw(map, frame, scene.layout);
   }
-  time.draw(scene, begun, moment.at);
-  state(scene, moment);
-  tellPlace();
+  timeline.draw(scene, startedAt, frame.at);
+  drawStatus(scene, frame);
+  notifyPosition();
 }
 
-function tabs(map) {
-  const own = map.groups.filter(each => each.id !== 0);
-  const wanted = [...own, ...map.groups.filter(each => each.id === 0), ...map.shards.length > 1 ? [{id: 'shards', name: 'shards'}] : [],
+function drawTabs(map) {
+  const dataGroups = map.groups.filter(each => each.id !== 0);
+  const tabs = [...dataGroups, ...map.groups.filter(each => each.id === 0), ...map.shards.length > 1 ? [{id: 'shards', name: 'shards'}] : [],
     ...extraTab ? [extraTab] : []];
   const nav = $('tabs');
-  if (nav.dataset.groups !== wanted.map(each => each.name).join()) {
-    nav.dataset.groups = wanted.map(each => each.name).join();
-    nav.replaceChildren(...wanted.map(each => {
+  if (nav.dataset.groups !== tabs.map(each => each.name).join()) {
+    nav.dataset.groups = tabs.map(each => each.name).join();
+    nav.replaceChildren(...tabs.map(each => {
       const tab = document.createElement('button');
       tab.textContent = each.name;
       tab.dataset.id = each.id;
-      tab.onclick = () => show(each.id);
+      tab.onclick = () => showTab(each.id);
       return tab;
     }));
   }
   for (const tab of nav.children) {
-    tab.setAttribute('aria-current', tab.dataset.id === String(isExtra ? extraTab.id : shown));
+    tab.setAttribute('aria-current', tab.dataset.id === String(isExtraTabActive ? extraTab.id : activeTab));
   }
 }
 
-/** @param id of a group, 'shards', or the name of a tab that was added */
-export function show(id) {
-  if (id === (isExtra ? extraTab.id : shown)) {
+/** Switches to a tab, identified by a group id, 'shards', or the name passed to `addTab`. */
+export function showTab(id) {
+  if (id === (isExtraTabActive ? extraTab.id : activeTab)) {
     return;
   }
-  isExtra = id === extraTab?.id;
+  isExtraTabActive = id === extraTab?.id;
   if (extraTab) {
-    document.body.classList.toggle(extraTab.id, isExtra);
+    document.body.classList.toggle(extraTab.id, isExtraTabActive);
   }
-  shown = isExtra ? shown : id;
-  group.first = 1;
-  group.hide();
+  activeTab = isExtraTabActive ? activeTab : id;
+  groupView.first = 1;
+  groupView.hide();
   redraw();
   $('tabs').querySelector('[aria-current=true]')?.scrollIntoView({inline: 'nearest', block: 'nearest'});
 }
 
-function state(scene, moment) {
-  const [text, bad] = scene.group ? groupState(scene, moment) : shardsState(scene, moment);
+function drawStatus(scene, frame) {
+  const [text, bad] = scene.group ? groupStatus(scene, frame) : shardsStatus(scene, frame);
   $('state').textContent = text;
-  $('state').className = stopped >= 0 ? 'past' : bad ? 'bad' : scene.untold ? 'untold' : '';
+  $('state').className = pausedIndex >= 0 ? 'past' : bad ? 'bad' : scene.hasNoRoles ? 'untold' : '';
 }
 
-/** What to say of a group, and whether it is bad. */
-function groupState(scene, moment) {
+/** Returns a group's status text and whether the status is a problem. */
+function groupStatus(scene, frame) {
   const running = scene.members.filter(node => node.state === 'up').length;
   if (scene.traffic?.remarks.some(remark => remark.kind === 'raft')) {
     return ['a rule of Raft was broken', true];
   }
-  if (scene.untold || scene.map.programs && !running) {
-    return [`${running} of ${count(scene.members.length, 'node')} up`, !running];
+  if (scene.hasNoRoles || scene.map.programs && !running) {
+    return [`${running} of ${formatCount(scene.members.length, 'node')} up`, !running];
   }
-  const {group: {id, name: whole}, leader, members} = scene;
-  const name = short(whole, 90, 17, 700);
-  const judged = moment.groups?.find(each => each.id === id); // Missing on a node's own page: it sees too little.
-  if (judged?.spare < 0) {
-    return [`${leader ? short(leader.name, 90, 17, 700) + ' reaches' : name + ' has'} no majority: writes wait`, true];
+  const {group: {id, name: fullName}, leader, members} = scene;
+  const name = truncate(fullName, 90, 17, 700);
+  const quorum = frame.groups?.find(each => each.id === id); // Missing on a node's home page, which has only a partial view.
+  if (quorum?.spare < 0) {
+    return [`${leader ? truncate(leader.name, 90, 17, 700) + ' reaches' : name + ' has'} no majority: writes wait`, true];
   }
   if (!leader) {
     const unseen = members.some(node => node.state === 'unseen');
@@ -289,107 +292,107 @@ function groupState(scene, moment) {
   if (leader.state === 'unseen') {
     return [`${leader.name} leads ${name}`, false];
   }
-  const together = 1 + followers(scene, leader).filter(node => node.replica.role === 'follower').length;
-  const spare = judged ? judged.spare : together - Math.floor(members.length / 2) - 1;
-  return spare < 0 ? [`${name} has no majority: writes wait`, true] : [`${name} is available · ${spare ? `survives ${count(spare, 'more failure')}` : "can't lose another node"}`, false];
+  const connected = 1 + activeFollowers(scene, leader).filter(node => node.replica.role === 'follower').length;
+  const spare = quorum ? quorum.spare : connected - Math.floor(members.length / 2) - 1;
+  return spare < 0 ? [`${name} has no majority: writes wait`, true] : [`${name} is available · ${spare ? `survives ${formatCount(spare, 'more failure')}` : "can't lose another node"}`, false];
 }
 
-function shardsState({map: {shards}}, moment) {
-  const served = shards.filter(owner => owner && leaderOf(moment, owner)).length;
+function shardsStatus({map: {shards}}, frame) {
+  const served = shards.filter(owner => owner && leaderOf(frame, owner)).length;
   const bad = served < shards.length;
-  return [bad ? `${served} of ${shards.length} shards are available` : `all ${count(served, 'shard')} are available`, bad];
+  return [bad ? `${served} of ${shards.length} shards are available` : `all ${formatCount(served, 'shard')} are available`, bad];
 }
 
-// --- what travels ---
+// --- message animations ---
 
-function sendEntries(earlier, moment) {
-  if (maps.get(moment.rev)?.programs) { // Nothing is made up for them: their messages are known.
-    group.pass(sceneOf(moment), moment.traffic?.sent ?? []);
+function animateReplication(earlier, frame) {
+  if (maps.get(frame.rev)?.programs) { // Messages of external programs are recorded, not inferred.
+    groupView.showProgramMessages(buildScene(frame), frame.traffic?.sent ?? []);
     return;
   }
-  const replicaOf = (of, id) => of.nodes.find(node => node.id === id)?.replicas.find(each => each.group === shown);
-  const leader = earlier && typeof shown === 'number' ? leaderOf(moment, shown) : null;
+  const replicaOf = (source, id) => source.nodes.find(node => node.id === id)?.replicas.find(each => each.group === activeTab);
+  const leader = earlier && typeof activeTab === 'number' ? leaderOf(frame, activeTab) : null;
   const old = leader && replicaOf(earlier, leader.id);
   if (!old) {
     return;
   }
-  const led = replicaOf(moment, leader.id);
-  const scene = sceneOf(moment);
-  if (led.last > old.last) {
-    const label = short((!scene.busy && scene.textOf(led.last, led.term)) || `entry ${led.last}`, 170, 17, 700);
-    led.peers.forEach((peer, i) => group.send(scene, leader.id, peer.id, i && led.peers.length > 2 ? '' : label, termClass(led.term, scene.term)));
-  } else if (scene.slow) { // Else there are ten heartbeats a second.
+  const leaderReplica = replicaOf(frame, leader.id);
+  const scene = buildScene(frame);
+  if (leaderReplica.last > old.last) {
+    const label = truncate((!scene.isBusy && scene.textOf(leaderReplica.last, leaderReplica.term)) || `entry ${leaderReplica.last}`, 170, 17, 700);
+    leaderReplica.peers.forEach((peer, i) => groupView.showMessage(scene, leader.id, peer.id, i && leaderReplica.peers.length > 2 ? '' : label, termClass(leaderReplica.term, scene.term)));
+  } else if (scene.slow) { // At normal speed, ten heartbeats per second are too many to show.
     scene.members.filter(node => node.replica?.left > (replicaOf(earlier, node.id)?.left ?? 0))
-      .forEach(node => group.send(scene, leader.id, node.id, '', 'beat'));
+      .forEach(node => groupView.showMessage(scene, leader.id, node.id, '', 'beat'));
   }
 }
 
-function sendVotes(event, moment) {
-  const scene = sceneOf(moment);
+function animateVotes(event, frame) {
+  const scene = buildScene(frame);
   if (scene.map.programs) {
     return;
   }
   if (event.kind === 'votes') {
-    group.send(scene, event.node, event.peer, 'vote', termClass(event.term, scene.term));
+    groupView.showMessage(scene, event.node, event.peer, 'vote', termClass(event.term, scene.term));
   } else if (event.kind === 'stands') {
     scene.members.filter(node => node.id !== event.node)
-      .forEach(node => group.send(scene, event.node, node.id, 'vote?', termClass(event.term, scene.term)));
+      .forEach(node => groupView.showMessage(scene, event.node, node.id, 'vote?', termClass(event.term, scene.term)));
   }
 }
 
-// --- time ---
+// --- playback ---
 
-function momentAt(index) {
-  return index < 0 ? now : JSON.parse(kept[index].text);
+function frameAt(index) {
+  return index < 0 ? latest : JSON.parse(frameHistory[index].text);
 }
 
 function redraw() {
-  if (now) {
-    draw(momentAt(stopped));
+  if (latest) {
+    draw(frameAt(pausedIndex));
   }
 }
 
-function tellPlace() {
-  const ago = stopped < 0 ? '' : `${((now.at - kept[stopped].at) / 1000).toFixed(1)} s ago`;
+function notifyPosition() {
+  const ago = pausedIndex < 0 ? '' : `${((latest.at - frameHistory[pausedIndex].at) / 1000).toFixed(1)} s ago`;
   $('ago').textContent = ago;
-  movers.forEach(run => run({index: stopped, last: kept.length - 1}));
+  seekListeners.forEach(callback => callback({index: pausedIndex, last: frameHistory.length - 1}));
 }
 
-/** Stops the picture at one of the moments that are kept; -1: it goes on. A step forward shows the messages of that step. */
-export function goTo(index) {
-  const from = stopped;
-  stopped = Math.min(index, kept.length - 1);
-  $('pause').setAttribute('aria-pressed', stopped >= 0);
-  $('pause').lastElementChild.textContent = stopped >= 0 ? 'Resume' : 'Pause';
-  document.body.classList.toggle('past', stopped >= 0);
+/** Pauses on the frame with the given history index, or goes live if the index is -1. A single step forward animates its messages. */
+export function seek(index) {
+  const from = pausedIndex;
+  pausedIndex = Math.min(index, frameHistory.length - 1);
+  $('pause').setAttribute('aria-pressed', pausedIndex >= 0);
+  $('pause').lastElementChild.textContent = pausedIndex >= 0 ? 'Resume' : 'Pause';
+  document.body.classList.toggle('past', pausedIndex >= 0);
   redraw();
-  if (from >= 0 && stopped === from + 1) {
-    const [earlier, moment] = [momentAt(from), momentAt(stopped)];
-    sendEntries(earlier, moment);
-    time.events.filter(each => each.group === shown && each.at > earlier.at && each.at <= moment.at).forEach(event => sendVotes(event, moment));
+  if (from >= 0 && pausedIndex === from + 1) {
+    const [earlier, frame] = [frameAt(from), frameAt(pausedIndex)];
+    animateReplication(earlier, frame);
+    timeline.events.filter(each => each.group === activeTab && each.at > earlier.at && each.at <= frame.at).forEach(event => animateVotes(event, frame));
   }
 }
 
-export function freeze() {
-  goTo(kept.length - 1);
+export function pauseAtLatest() {
+  seek(frameHistory.length - 1);
 }
 
-function step(by) {
-  if (stopped >= 0 && stopped + by >= kept.length) {
-    overEnd();
+function step(delta) {
+  if (pausedIndex >= 0 && pausedIndex + delta >= frameHistory.length) {
+    pastEndHandler();
   }
-  goTo(Math.max(0, (stopped < 0 ? kept.length - 1 : stopped) + by));
+  seek(Math.max(0, (pausedIndex < 0 ? frameHistory.length - 1 : pausedIndex) + delta));
 }
 
-/** Goes to the next (1) or the previous (-1) moment at which something has happened to the group or its nodes. */
+/** Seeks to the next (1) or previous (-1) frame with an event of the displayed group, a node state change or a fault. */
 export function stepToEvent(direction) {
-  const here = stopped < 0 ? kept.length - 1 : stopped;
-  const places = time.events.filter(each => each.group === shown || ['state', 'fault', 'healed'].includes(each.kind))
-    .map(event => kept.findIndex(each => each.at >= event.at + SHOWN_AFTER_MS)).filter(index => index > 0);
-  goTo(direction > 0 ? places.find(index => index > here) ?? kept.length - 1 : places.findLast(index => index < here) ?? 0);
+  const currentIndex = pausedIndex < 0 ? frameHistory.length - 1 : pausedIndex;
+  const indexes = timeline.events.filter(each => each.group === activeTab || ['state', 'fault', 'healed'].includes(each.kind))
+    .map(event => frameHistory.findIndex(each => each.at >= event.at + DISPLAY_LAG_MS)).filter(index => index > 0);
+  seek(direction > 0 ? indexes.find(index => index > currentIndex) ?? frameHistory.length - 1 : indexes.findLast(index => index < currentIndex) ?? 0);
 }
 
-$('pause').onclick = () => stopped < 0 ? freeze() : goTo(-1);
+$('pause').onclick = () => pausedIndex < 0 ? pauseAtLatest() : seek(-1);
 
 fitWindow();
 addEventListener('resize', fitWindow);
@@ -415,5 +418,5 @@ addEventListener('keydown', event => {
   event.preventDefault();
 });
 
-// A button that was clicked keeps the focus, and some browsers press it again when the space bar comes up.
+// A clicked button keeps the focus, and some browsers activate it again when the space bar is released.
 addEventListener('keyup', event => event.key === ' ' && !isTyping(event) && event.preventDefault());

@@ -1,46 +1,46 @@
-import {addTab, current, show} from '../picture.js';
+import {addTab, current, showTab} from '../picture.js';
 import {source} from '../server.js';
-import {element, showAround} from './sequence.js';
+import {createElement, showAround} from './sequence.js';
 
-/** What the owner's page has for a cluster of programs only: the tab of messages, and what a program did wrong. */
+/** Web UI features for clusters of external programs: the messages tab and a banner that warns about a program's mistakes. */
 const dismissed = new Set();
-let shown = null;
+let shownWarning = null;
 
-const title = element('b');
-const text = element('span');
-const banner = element('aside', {id: 'remark', role: 'alert', hidden: true},
-  element('p', {}, title, ' ', text),
-  element('button', {id: 'around', type: 'button', onclick: lead}, 'Show messages'),
-  element('button', {type: 'button', ariaLabel: 'close', onclick: dismiss}, '×'));
+const title = createElement('b');
+const text = createElement('span');
+const banner = createElement('aside', {id: 'remark', role: 'alert', hidden: true},
+  createElement('p', {}, title, ' ', text),
+  createElement('button', {id: 'around', type: 'button', onclick: showRelatedMessages}, 'Show messages'),
+  createElement('button', {type: 'button', ariaLabel: 'close', onclick: dismiss}, '×'));
 
-document.head.append(element('link', {rel: 'stylesheet', href: 'programs/programs.css'}));
+document.head.append(createElement('link', {rel: 'stylesheet', href: 'programs/programs.css'}));
 document.querySelector('main').prepend(banner);
 addTab('messages');
-source.addEventListener('moment', tell);
+source.addEventListener('moment', updateBanner);
 
-/** A mistake that comes with every message is closed once and for all. */
-function nameOf({kind, at}) {
+/** Returns the key under which a warning is dismissed. Kinds that can recur with every message are dismissed as a whole. */
+function dismissalKey({kind, at}) {
   return kind === 'raft' || kind === 'end' ? `${kind} ${at}` : kind;
 }
 
-/** A break of Raft's rules goes before all else, since the rest may follow from it. */
-function tell() {
-  const open = (current().moment.traffic?.remarks ?? []).filter(remark => !dismissed.has(nameOf(remark)));
-  const next = open.find(remark => remark.kind === 'raft') ?? open.at(-1);
+/** Shows the most important warning. A Raft safety violation comes first, because it may have caused the others. */
+function updateBanner() {
+  const pending = (current().moment.traffic?.remarks ?? []).filter(warning => !dismissed.has(dismissalKey(warning)));
+  const next = pending.find(warning => warning.kind === 'raft') ?? pending.at(-1);
   banner.hidden = !next;
-  if (next && (next.at !== shown?.at || next.text !== shown.text)) {
+  if (next && (next.at !== shownWarning?.at || next.text !== shownWarning.text)) {
     title.textContent = next.time;
     text.textContent = text.title = next.text;
   }
-  shown = next;
+  shownWarning = next;
 }
 
-function lead() {
-  show('messages');
-  showAround(shown.at * 1000 + 999);
+function showRelatedMessages() {
+  showTab('messages');
+  showAround(shownWarning.at * 1000 + 999);
 }
 
 function dismiss() {
-  dismissed.add(nameOf(shown));
-  tell();
+  dismissed.add(dismissalKey(shownWarning));
+  updateBanner();
 }
