@@ -77,14 +77,14 @@ function startClock() {
 
 function adaptPage() {
   document.body.classList.add('simulated');
-  const faster = Object.assign(document.createElement('button'), {id: 'faster', type: 'button', textContent: 'Faster', title: 'Lets time pass more quickly'});
+  const faster = Object.assign(document.createElement('button'), {id: 'faster', type: 'button', textContent: 'Faster', title: 'Speeds up simulated time'});
   faster.onclick = () => {
     speed = SPEEDS[(SPEEDS.indexOf(speed) + 1) % SPEEDS.length];
     faster.textContent = speed > 1 ? `${speed}× faster` : 'Faster';
     faster.setAttribute('aria-pressed', speed > 1);
   };
   $('slow').after(faster);
-  $('pause').title = 'Stops time (space bar); the arrow keys go on step by step';
+  $('pause').title = 'Stops time (space bar); the arrow keys move one step at a time';
   $('said').className = 'hint';
   $('said').textContent = 'Click the leader, and kill it.';
   $('help').querySelector('h2').textContent = "kvctl's own Raft, on five simulated nodes in this page";

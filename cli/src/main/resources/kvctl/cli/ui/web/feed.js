@@ -14,5 +14,5 @@ source.addEventListener('map', event => {
 source.addEventListener('news', event => addEvents(JSON.parse(event.data)));
 source.addEventListener('moment', event => addFrame(event.data));
 source.addEventListener('lesson', event => showSlide(JSON.parse(event.data)));
-source.addEventListener('broken', event => showError(`The picture is frozen: ${JSON.parse(event.data)}`));
+source.addEventListener('broken', event => showError(`The view is not updating: ${JSON.parse(event.data)}`));
 source.onerror = () => showError("'kvctl ui' does not respond: is it still running?");

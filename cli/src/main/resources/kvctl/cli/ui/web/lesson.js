@@ -76,7 +76,7 @@ function navigationButtons() {
   const restartButton = kind => createButton('Start over', `${kind} own`, `begin ${slide.name}`);
   const continueButton = kind => nextLesson ? createButton('Next lesson', `${kind} own`, `begin ${nextLesson}`) : createButton('End', `${kind} own`, 'end');
   return {
-    agree: [createButton('Set it right', 'go own', `${slide.turn} yes`)],
+    agree: [createButton('Repair the cluster', 'go own', `${slide.turn} yes`)],
     next: [createButton('Next', 'go own', `${slide.turn} next`)],
     done: [continueButton('go'), restartButton('')],
     failed: [restartButton('go'), continueButton('')],

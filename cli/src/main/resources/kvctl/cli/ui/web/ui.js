@@ -123,7 +123,7 @@ function nodeCommands({id, name, state, replica}) {
     return [['Start', `start ${name}`]];
   }
   const group = map.groups.find(each => each.id === shown)?.name;
-  const leadershipCommands = replica?.role === 'follower' && !map.programs ? [['Stand for election', `campaign ${group} ${name}`], ['Make it leader', `transfer ${group} ${name}`]] : [];
+  const leadershipCommands = replica?.role === 'follower' && !map.programs ? [['Start an election', `campaign ${group} ${name}`], ['Make it leader', `transfer ${group} ${name}`]] : [];
   return [...heal, ...leadershipCommands, ['Cut off', `isolate ${name}`], ['Pause', `pause ${name}`], ['Kill', `kill ${name}`]];
 }
 

@@ -190,7 +190,7 @@ export class GroupView {
     const putStatus = (text, x, kind) => layer.put(`say${node.id}`, 'text', {class: kind, x, y: y + height / 2 + 6}, text);
     const left = columns[0].x;
     if (scene.map.programs && replica && !replica.terms.length) {
-      putStatus('no entries told', left + 4, 'soft');
+      putStatus('no entries reported', left + 4, 'soft');
       return false;
     }
     if (!replica?.terms.length && !(replica?.last > 0 && replica.first > replica.last)) { // Otherwise the whole log is in a snapshot.
@@ -333,7 +333,7 @@ function linkRules(scene, from, to) {
 function describeRole(scene, node, isInactive, isCurrentLeader) {
   const {replica} = node;
   if (isInactive) {
-    const reasons = {paused: 'its process is frozen', silent: 'does not respond', new: 'never started', starting: 'reads its disk'};
+    const reasons = {paused: 'its process is frozen', silent: 'does not respond', new: 'never started', starting: 'loading from disk'};
     return [node.state, reasons[node.state] ?? 'not running'];
   }
   if (!replica) {
@@ -358,7 +358,7 @@ function describeRole(scene, node, isInactive, isCurrentLeader) {
     const isElection = voted && scene.members.some(other => other.id === replica.vote && other.replica?.role === 'candidate');
     return [replica.role, isElection ? voted : 'knows no leader'];
   }
-  return [replica.role, replica.role === 'forgetful' ? 'copies its lost data' : replica.vote === replica.leader ? voted : `follows ${scene.name(replica.leader)}`];
+  return [replica.role, replica.role === 'forgetful' ? 'recovering its data' : replica.vote === replica.leader ? voted : `follows ${scene.name(replica.leader)}`];
 }
 
 /** Returns the nodes that currently follow the leader. The leader itself detects a lost follower only after an election timeout. */

@@ -274,7 +274,7 @@ function drawStatus(scene, frame) {
 function groupStatus(scene, frame) {
   const running = scene.members.filter(node => node.state === 'up').length;
   if (scene.traffic?.remarks.some(remark => remark.kind === 'raft')) {
-    return ['a rule of Raft was broken', true];
+    return ['a Raft rule was violated', true];
   }
   if (scene.hasNoRoles || scene.map.programs && !running) {
     return [`${running} of ${formatCount(scene.members.length, 'node')} up`, !running];

@@ -84,7 +84,7 @@ export class ShardsView {
     });
     const [from, to] = [name(map.shards[moving[0]]), name(map.moving[moving[0]])];
     if (from) {
-      putLine(Math.min(2, moving.length), `Writes to ${moving[0]}`, `go to ${from}; once the shard has moved, ${from} sends clients to ${to}`);
+      putLine(Math.min(2, moving.length), `Writes to ${moving[0]}`, `go to ${from}; once the shard has moved, ${from} redirects clients to ${to}`);
     }
   }
 }

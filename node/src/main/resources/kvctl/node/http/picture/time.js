@@ -170,11 +170,11 @@ function describeGroupEvent(scene, event, nodeName, isSlow) {
   const peer = scene.name(event.peer);
   switch (event.kind) {
     case 'silence': return `${nodeName} got no heartbeat for ${event.value.toLocaleString('en')} ms${isSlow ? ' (by its slow clock)' : ''}`;
-    case 'stands': return `${nodeName} stands for election in term ${event.term}`;
+    case 'stands': return `${nodeName} starts an election in term ${event.term}`;
     case 'votes': return `${nodeName} votes for ${peer}`;
     case 'refuses': return `${nodeName} refuses to vote for ${peer}`;
     case 'leads': return `${nodeName} leads`;
-    case 'hands-over': return `${nodeName} hands leadership to ${peer}`;
+    case 'hands-over': return `${nodeName} transfers leadership to ${peer}`;
     case 'shards': return `${scene.group.name} took over ${event.value === 1 ? 'shard' : 'shards'} ${event.text}`;
     case 'remark': return event.text || `${nodeName} did something wrong`;
     case 'steps-down': return `${nodeName} steps down: ${{'newer-term': 'there is a newer term', 'no-majority': "it can't reach a majority",
@@ -220,7 +220,7 @@ function toMarker(scene, event, lastReportedAt) {
     return {at: event.at, text: `${nodeName} leads`, kind: termClass(event.term, scene.term)};
   }
   if (event.kind === 'remark') {
-    return {at: event.at, text: `${nodeName} goes wrong`, kind: 'bad'};
+    return {at: event.at, text: `${nodeName} misbehaves`, kind: 'bad'};
   }
   if (event.kind === 'shards' && !scene.group) {
     return {at: event.at, text: `${formatCount(event.value, 'shard')} moved`, kind: 'plain'};

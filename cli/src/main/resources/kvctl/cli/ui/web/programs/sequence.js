@@ -202,7 +202,7 @@ function drawFilters() {
 
 function drawDetail() {
   const row = rows[hovered] ?? selected;
-  const content = !row ? ['Point at a message to see its body, and click to keep it. Click a name or a type to filter; scroll to go back.']
+  const content = !row ? ['Point at a message to see its body, and click to pin it. Click a name or a type to filter; scroll to go back.']
     : row.text ? [createElement('b', {}, row.time), ` ${row.text}`]
     : [createElement('b', {}, `${row.time} ${row.way} ${row.fate}`), ' ', createElement('code', {}, row.body)];
   if (detail.textContent !== content.map(part => part.textContent ?? part).join('')) { // Replacing the content would clear the text selection.
