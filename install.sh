@@ -1,8 +1,8 @@
 #!/bin/sh
-# Installs kvctl, or with --test runs every check. Running it again is quick and harmless.
+# Installs kvctl or, with --test, runs all checks and tests. The script is idempotent, and a repeated install is fast.
 set -eu
 
-least=17
+min_java=17
 prefix=${HOME:-/root}/.local
 mode=install
 rounds=
@@ -11,18 +11,18 @@ usage() {
   cat <<'END'
 usage: ./install.sh [--prefix DIR] [--test [--long]] [--help]
 
-  Gets a JDK (17 or newer) and Maven if they are missing, builds kvctl if the
-  sources are newer than the last build, and installs the one file
-  DIR/bin/kvctl (DIR is ~/.local unless given).
+  Installs a JDK (17 or newer) and Maven if they are missing, builds kvctl if the
+  sources are newer than the last build, and installs it as the single file
+  DIR/bin/kvctl (DIR defaults to ~/.local).
 
-  --test  gets the tools (also tmux, zsh, Chromium, Python and Redis, for the
-          tests that drive a terminal, another shell, a browser and the example
-          programs) and runs the checks and tests; installs nothing.
-  --long  with --test: also the long tests, as CI and a release do.
+  --test  installs missing tools (also tmux, zsh, Chromium, Python and Redis, for
+          the tests that drive a terminal, another shell, a browser and the example
+          programs) and runs the checks and tests; does not install kvctl.
+  --long  with --test: also runs the long tests, as CI and release builds do.
 END
 }
 
-say() { printf '%s\n' "install: $*"; }
+info() { printf '%s\n' "install: $*"; }
 fail() {
   printf '%s\n' "install: $*" >&2
   exit 1
@@ -34,7 +34,7 @@ while [ $# -gt 0 ]; do
     --test) mode='test' ;;
     --long) rounds=-Dkvctl.rounds=long ;;
     --prefix)
-      [ $# -gt 1 ] || fail "--prefix needs a folder"
+      [ $# -gt 1 ] || fail "--prefix needs a directory"
       shift
       prefix=$1
       ;;
@@ -43,19 +43,19 @@ while [ $# -gt 0 ]; do
       usage
       exit 0
       ;;
-    *) fail "unknown option '$1'; ./install.sh --help lists them" ;;
+    *) fail "unknown option '$1'; ./install.sh --help lists the options" ;;
   esac
   shift
 done
-[ -n "$prefix" ] || fail "--prefix needs a folder"
-[ -z "$rounds" ] || [ $mode = test ] || fail "--long goes with --test"
+[ -n "$prefix" ] || fail "--prefix needs a directory"
+[ -z "$rounds" ] || [ $mode = test ] || fail "--long requires --test"
 case $prefix in
   /*) ;;
-  *) prefix=$PWD/$prefix ;; # as seen from where the caller stands, before the next line moves
+  *) prefix=$PWD/$prefix ;; # Resolve against the caller's directory before the cd below.
 esac
 cd "$(dirname "$0")"
 
-# The major version of the JDK in the folder given; nothing if there is no compiler in it.
+# Prints the major version of the JDK in directory $1, or nothing if it has no working compiler.
 jdk_version() {
   [ -x "$1/bin/javac" ] || return 0
   version=$("$1/bin/javac" -version 2>&1) || return 0
@@ -64,38 +64,39 @@ jdk_version() {
   printf '%s' "${version%%[!0-9]*}"
 }
 
-# Sets JAVA_HOME to a JDK that is new enough; Maven follows it. One that kvctl is tested with goes before others.
+# Sets JAVA_HOME, which Maven uses, to a JDK that is new enough. Prefers the versions that kvctl is tested with.
 find_jdk() {
   on_path=$(command -v javac || true)
   if [ -n "$on_path" ]; then on_path=$(readlink -f "$on_path" 2>/dev/null || printf '%s' "$on_path"); fi
-  other=
+  selected=
   for home in "${JAVA_HOME:-}" "${on_path%/bin/javac}" \
     /usr/lib/jvm/* /opt/java/* "${HOME:-/root}"/.sdkman/candidates/java/current \
     /Library/Java/JavaVirtualMachines/*/Contents/Home \
     "${HOME:-/root}"/Library/Java/JavaVirtualMachines/*/Contents/Home \
     /opt/homebrew/opt/openjdk* /usr/local/opt/openjdk*; do
     [ -n "$home" ] || continue
-    # What a Mac has there starts the compiler of JAVA_HOME: with this one it would start itself, and never end.
+    # On macOS, /usr/bin/javac is a stub that runs the compiler in JAVA_HOME. With JAVA_HOME=/usr it would run itself
+    # forever.
     if [ "${home%/}" = /usr ] && [ "$(uname -s)" = Darwin ]; then continue; fi
     found=$(jdk_version "$home")
     case $found in
       '') ;;
       17 | 21 | 25)
-        other=$home
+        selected=$home
         break
         ;;
-      *) if [ -z "$other" ] && [ "$found" -ge "$least" ]; then other=$home; fi ;;
+      *) if [ -z "$selected" ] && [ "$found" -ge "$min_java" ]; then selected=$home; fi ;;
     esac
   done
-  [ -n "$other" ] || return 1
-  JAVA_HOME=$other
+  [ -n "$selected" ] || return 1
+  JAVA_HOME=$selected
   export JAVA_HOME
 }
 
-# Runs a command as root and shows its last lines only if it fails.
-quietly() {
+# Runs a command as root, and prints the last lines of its output only if it fails.
+run_as_root() {
   log=$(mktemp)
-  # shellcheck disable=SC2086 # become_root is words
+  # shellcheck disable=SC2086 # $become_root must be split into arguments.
   if $become_root "$@" >"$log" 2>&1 </dev/null; then
     rm -f "$log"
   else
@@ -107,7 +108,7 @@ quietly() {
 
 apt_install() {
   jdk=default-jdk-headless
-  quietly apt-get update || say "apt-get update failed; trying with the lists that are there"
+  run_as_root apt-get update || info "apt-get update failed; continuing with the existing package lists"
   if apt-cache show openjdk-17-jdk-headless >/dev/null 2>&1; then jdk=openjdk-17-jdk-headless; fi
   packages=
   for tool in $missing; do
@@ -117,11 +118,11 @@ apt_install() {
       *) packages="$packages $tool" ;;
     esac
   done
-  # shellcheck disable=SC2086 # packages are words
-  quietly env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $packages
+  # shellcheck disable=SC2086 # $packages must be split into arguments.
+  run_as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $packages
 }
 
-other_install() { # NAME-OF-JDK COMMAND...
+install_packages() { # JDK_PACKAGE COMMAND...
   jdk=$1
   shift
   packages=
@@ -131,8 +132,8 @@ other_install() { # NAME-OF-JDK COMMAND...
       *) packages="$packages $tool" ;;
     esac
   done
-  # shellcheck disable=SC2086 # packages are words
-  quietly "$@" $packages
+  # shellcheck disable=SC2086 # $packages must be split into arguments.
+  run_as_root "$@" $packages
 }
 
 missing=
@@ -149,7 +150,7 @@ missing=${missing# }
 
 if [ -n "$missing" ]; then
   if [ "$(uname -s)" = Darwin ]; then
-    fail "missing: $missing; get them with: brew install openjdk@17 maven tmux python3 redis coreutils; brew install --cask chromium"
+    fail "missing: $missing; install them with: brew install openjdk@17 maven tmux python3 redis coreutils; brew install --cask chromium"
   fi
   if [ "$(id -u)" -eq 0 ]; then
     become_root=
@@ -158,19 +159,19 @@ if [ -n "$missing" ]; then
   elif [ -t 0 ]; then
     become_root=sudo
   else
-    become_root='sudo -n' # nobody is there to type a password
+    become_root='sudo -n' # There is no terminal for a password prompt.
   fi
-  say "getting: $missing"
+  info "installing: $missing"
   if have apt-get; then
     apt_install
   elif have dnf; then
-    other_install java-17-openjdk-devel dnf install -y
+    install_packages java-17-openjdk-devel dnf install -y
   elif have pacman; then
-    other_install jdk17-openjdk pacman -S --noconfirm --needed
+    install_packages jdk17-openjdk pacman -S --noconfirm --needed
   else
-    fail "missing: $missing; no apt-get, dnf or pacman here, so install them yourself"
-  fi || fail "could not get: $missing (see above); install them yourself and run this again"
-  find_jdk || fail "no JDK $least or newer, even after installing one; set JAVA_HOME to one"
+    fail "missing: $missing; found no apt-get, dnf or pacman, so install them yourself"
+  fi || fail "could not install: $missing (see above); install them yourself and run this again"
+  find_jdk || fail "no JDK $min_java or newer, even after installing one; set JAVA_HOME to one"
   have mvn || fail "no mvn on PATH, even after installing maven"
 fi
 
@@ -179,28 +180,28 @@ if [ $mode = test ]; then
 fi
 
 built=cli/target/kvctl
-# A folder counts too: it becomes newer when a file in it is deleted.
+# Directories are compared too, because deleting a file updates its directory's modification time.
 if [ ! -x $built ] || [ -n "$(find pom.xml .mvn ./*/pom.xml ./*/src -newer $built | head -n 1)" ]; then
-  say "building (the first time, Maven fetches libraries; a few minutes at most)"
+  info "building (the first build downloads dependencies and may take a few minutes)"
   mvn -B -q -DskipTests package || fail "the build failed, see above"
 fi
 
 bin=$prefix/bin
-mkdir -p "$bin" || fail "cannot make the folder $bin"
-fresh_one=no
+mkdir -p "$bin" || fail "cannot create the directory $bin"
+updated=no
 if ! cmp -s $built "$bin/kvctl"; then
-  fresh=$(mktemp "$bin/.kvctl.XXXXXX") || fail "cannot write to $bin"
-  trap 'rm -f "$fresh"' EXIT
-  { cp $built "$fresh" && chmod 755 "$fresh" && mv -f "$fresh" "$bin/kvctl"; } || fail "cannot write $bin/kvctl"
+  staged=$(mktemp "$bin/.kvctl.XXXXXX") || fail "cannot write to $bin"
+  trap 'rm -f "$staged"' EXIT
+  { cp $built "$staged" && chmod 755 "$staged" && mv -f "$staged" "$bin/kvctl"; } || fail "cannot write $bin/kvctl"
   trap - EXIT
-  fresh_one=yes
+  updated=yes
 fi
-say "installed $bin/kvctl"
-if [ $fresh_one = yes ] && ! "$bin/kvctl" setup >/dev/null 2>&1; then
-  say "no start archives could be made: kvctl works without them, only starts slower"
+info "installed $bin/kvctl"
+if [ $updated = yes ] && ! "$bin/kvctl" setup >/dev/null 2>&1; then
+  info "could not create the class data sharing archives: kvctl works without them, but starts more slowly"
 fi
 
 case :${PATH:-}: in
   *":$bin:"*) ;;
-  *) say "not on your PATH yet; add this to your shell's profile: export PATH=\"$bin:\$PATH\"" ;;
+  *) info "not on your PATH yet; add this to your shell's profile: export PATH=\"$bin:\$PATH\"" ;;
 esac

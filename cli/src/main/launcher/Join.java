@@ -8,9 +8,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 
 /**
- * Writes a script and a jar into one file that is both. The build runs it from source: {@code java Join.java SCRIPT JAR
- * OUT}. Java finds its way in a zip with bytes in front of it anyhow, but unzip and jar complain about offsets that are
- * off by the length of the script, so every offset is moved by it.
+ * Concatenates a shell script and a jar into one executable file that is valid as both. The build runs this class from
+ * source: {@code java Join.java SCRIPT JAR OUT}. The JVM accepts a zip file with leading bytes, but {@code unzip} and
+ * {@code jar} complain about the wrong offsets, so every offset is increased by the length of the script.
  */
 final class Join {
     private static final int END_OF_DIRECTORY = 0x06054b50;
@@ -21,34 +21,34 @@ final class Join {
     public static void main(String[] args) throws IOException {
         byte[] script = Files.readAllBytes(Path.of(args[0]));
         ByteBuffer zip = ByteBuffer.wrap(Files.readAllBytes(Path.of(args[1]))).order(LITTLE_ENDIAN);
-        move(zip, script.length);
-        Path whole = Path.of(args[2]);
-        Path out = Path.of(args[2] + ".tmp");
-        try (OutputStream to = Files.newOutputStream(out)) {
-            to.write(script);
-            to.write(zip.array());
+        shiftOffsets(zip, script.length);
+        Path target = Path.of(args[2]);
+        Path temp = Path.of(args[2] + ".tmp");
+        try (OutputStream out = Files.newOutputStream(temp)) {
+            out.write(script);
+            out.write(zip.array());
         }
-        if (!out.toFile().setExecutable(true, false)) {
-            throw new IOException("cannot make " + out + " executable");
+        if (!temp.toFile().setExecutable(true, false)) {
+            throw new IOException("cannot make " + temp + " executable");
         }
-        // A new file in the old one's place: processes that run from the old one keep it.
-        Files.move(out, whole, StandardCopyOption.ATOMIC_MOVE);
+        // Replace the file by renaming, so that running processes can keep reading the old one.
+        Files.move(temp, target, StandardCopyOption.ATOMIC_MOVE);
     }
 
-    private static void move(ByteBuffer zip, int by) throws IOException {
-        int end = zip.capacity() - 22; // our own jar has no comment, so the record is exactly at the end
+    private static void shiftOffsets(ByteBuffer zip, int shift) throws IOException {
+        int end = zip.capacity() - 22; // The jar has no zip comment, so the end record is the last 22 bytes.
         int entries = zip.getShort(end + 10) & 0xffff;
         if (zip.getInt(end) != END_OF_DIRECTORY || entries == 0xffff) {
             throw new IOException("not a plain zip");
         }
-        int at = zip.getInt(end + 16);
-        zip.putInt(end + 16, at + by);
+        int offset = zip.getInt(end + 16);
+        zip.putInt(end + 16, offset + shift);
         for (int i = 0; i < entries; i++) {
-            if (zip.getInt(at) != DIRECTORY_ENTRY) {
-                throw new IOException("no directory entry at " + at);
+            if (zip.getInt(offset) != DIRECTORY_ENTRY) {
+                throw new IOException("no directory entry at " + offset);
             }
-            zip.putInt(at + 42, zip.getInt(at + 42) + by);
-            at += 46 + zip.getShort(at + 28) + zip.getShort(at + 30) + zip.getShort(at + 32);
+            zip.putInt(offset + 42, zip.getInt(offset + 42) + shift);
+            offset += 46 + zip.getShort(offset + 28) + zip.getShort(offset + 30) + zip.getShort(offset + 32);
         }
     }
 }

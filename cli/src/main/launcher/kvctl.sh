@@ -1,22 +1,23 @@
 #!/bin/sh
-# kvctl: this script with the jar behind it. It runs as a command and by `java -jar` alike.
-#   KVCTL_JAVA       the java to use; otherwise JAVA_HOME, PATH and the usual folders, whichever first is 17 or newer
-#   KVCTL_JAVA_OPTS  more options for it, put last, so they win
-#   JAVA_TOOL_OPTIONS, JDK_JAVA_OPTIONS and _JAVA_OPTIONS hold, too, but not their heap and collector
-least=17
+# The kvctl launcher. The build appends the jar to this script, so the file runs both directly and with `java -jar`.
+#   KVCTL_JAVA       the java command; by default the first Java 17 or newer in JAVA_HOME, PATH or a standard location
+#   KVCTL_JAVA_OPTS  additional JVM options; they come last, so they override the launcher's own
+# JAVA_TOOL_OPTIONS, JDK_JAVA_OPTIONS and _JAVA_OPTIONS also apply, except for conflicting heap and collector options.
+min_java=17
 
 fail() {
   printf 'kvctl: %s\n' "$1" >&2
   exit 127
 }
 
-# Sets release to the major version of the java given, or to nothing. Reads the JDK's own "release" file; only with
-# "ask" behind it java itself is asked where there is none, because that starts a second JVM on every call.
-release_of() {
+# Sets $release to the major version of the java command $1 (empty if unknown) and $full_version to its full version.
+# Reads the JDK's "release" file. If there is none and $2 is "run", falls back to `java -version`, which is slow because
+# it starts a second JVM on every call.
+detect_release() {
   release="" home=$1
   [ -x "$home" ] || return 0
   if [ -h "$home" ]; then
-    for real in /usr/lib/jvm/*/bin/java; do # Mostly it is one of these, and a look costs less than a process.
+    for real in /usr/lib/jvm/*/bin/java; do # The likely targets; testing them is cheaper than forking readlink.
       if [ "$real" -ef "$home" ]; then home=$real; break; fi
     done
   fi
@@ -27,33 +28,34 @@ release_of() {
       if [ "$key" = JAVA_VERSION ]; then release=${value#\"}; break; fi
     done <"$home/release"
   fi
-  if [ -z "$release" ] && [ "$2" = ask ]; then
+  if [ -z "$release" ] && [ "$2" = run ]; then
     release=$("$1" -version 2>&1) || { release=""; return 0; }
     release=${release#*version \"}
   fi
-  full=${release%%\"*}
-  release=${release#1.} # Java 8 called itself 1.8
+  full_version=${release%%\"*}
+  release=${release#1.} # Java 8 reports its version as 1.8.
   release=${release%%[!0-9]*}
 }
 
-# The next file that is opened takes the number of a standard stream that is closed, and would be read or written in
-# its place. So /dev/null does, the wrong way round: who needs the stream hears that it is not there.
+# If a standard stream is closed, the next file opened would get its descriptor and be read or written by mistake.
+# Reserve the descriptor with /dev/null, opened in the opposite direction so that using the stream still fails.
 { true 3<&0; } 2>/dev/null || exec 0>/dev/null
 { true 3>&1; } 2>/dev/null || exec 1</dev/null
 true 3>&2 || exec 2</dev/null
 
-# Java starts in no folder that was deleted. One that was made again, as by a fresh checkout, is meant now. One that is
-# there and can't be entered by its path, as below another user's home, does.
+# The JVM cannot start in a deleted working directory. If the directory was recreated, for example by a fresh checkout,
+# change to the new one. A directory that exists but is not accessible by its path, for example below another user's
+# home, works as it is.
 if [ -d . ] && ! [ . -ef "${PWD:-}" ]; then
-  gone=${PWD:-$(readlink "/proc/$$/cwd")}
-  gone=${gone%" (deleted)"}
-  { [ -n "$gone" ] && cd "$gone"; } 2>/dev/null || case $(readlink "/proc/$$/cwd" 2>/dev/null) in
-    "" | *" (deleted)") fail "the folder ${gone:-of this shell} is gone; cd to another one" ;;
+  old_cwd=${PWD:-$(readlink "/proc/$$/cwd")}
+  old_cwd=${old_cwd%" (deleted)"}
+  { [ -n "$old_cwd" ] && cd "$old_cwd"; } 2>/dev/null || case $(readlink "/proc/$$/cwd" 2>/dev/null) in
+    "" | *" (deleted)") fail "the directory ${old_cwd:-of this shell} no longer exists; cd to another one" ;;
   esac
 fi
 
-# Java names files in the encoding of the locale, and under cron there is none: only ASCII would be left. Where the
-# system has no such locale (a Mac needs none), programs that we start would complain of it.
+# The JVM encodes file names in the locale's charset, which is ASCII if no locale is set, as under cron. Switch to
+# C.UTF-8, but only if that locale is installed, because child processes would warn otherwise. macOS does not need it.
 case ${LC_ALL:-${LC_CTYPE:-${LANG:-C}}} in
   C | POSIX)
     if [ -d /usr/lib/locale/C.utf8 ] || [ -d /usr/lib/locale/C.UTF-8 ]; then
@@ -65,68 +67,72 @@ esac
 self=$0
 case $self in
   */*) ;;
-  *) self=$(command -v -- "$self") || fail "cannot find my own file; call me by a path" ;;
+  *) self=$(command -v -- "$self") || fail "cannot locate the kvctl executable; run it by its path" ;;
 esac
 
-java="" seen=""
+java="" too_old=""
 if [ -n "${KVCTL_JAVA:-}" ]; then
-  release_of "$KVCTL_JAVA" ask
+  detect_release "$KVCTL_JAVA" run
   [ -n "$release" ] || fail "KVCTL_JAVA=$KVCTL_JAVA is not a java command; unset it or point it to one"
-  [ "$release" -ge "$least" ] ||
-    fail "KVCTL_JAVA=$KVCTL_JAVA is Java $release, needs $least or newer; unset it or point it to a newer one"
+  [ "$release" -ge "$min_java" ] ||
+    fail "KVCTL_JAVA=$KVCTL_JAVA is Java $release, needs $min_java or newer; unset it or point it to a newer one"
   java=$KVCTL_JAVA
 else
   on_path="" IFS=:
-  for each in $PATH; do # Asking "command -v" for it takes a process.
+  for each in $PATH; do # Capturing the output of "command -v" would fork a subshell.
     if [ -f "$each/java" ] && [ -x "$each/java" ]; then on_path=$each/java; break; fi
   done
   unset IFS
-  # What has no "release" file only starts another java, as a rule: /usr/bin/java of a Mac does, and shims do.
-  for how in read ask; do
-    seen=""
+  # A java without a "release" file is usually a wrapper for another one, such as /usr/bin/java on macOS or a shim. Run
+  # such commands only in a second pass.
+  for method in read run; do
+    too_old=""
     for each in "${JAVA_HOME:+$JAVA_HOME/bin/java}" "$on_path" /usr/lib/jvm/*/bin/java \
       /Library/Java/JavaVirtualMachines/*/Contents/Home/bin/java \
       "${HOME:-}"/Library/Java/JavaVirtualMachines/*/Contents/Home/bin/java \
       /opt/homebrew/opt/openjdk*/bin/java; do
-      release_of "$each" $how
+      detect_release "$each" $method
       [ -n "$release" ] || continue
-      if [ "$release" -ge "$least" ]; then java=$each; break 2; fi
-      seen="$seen $release"
+      if [ "$release" -ge "$min_java" ]; then java=$each; break 2; fi
+      too_old="$too_old $release"
     done
   done
-  [ -n "$java" ] || fail "needs Java $least or newer, found ${seen:+only Java$seen}${seen:-none}; \
+  [ -n "$java" ] || fail "needs Java $min_java or newer, found ${too_old:+only Java$too_old}${too_old:-none}; \
 install one (Debian, Ubuntu: sudo apt install openjdk-17-jre-headless) or set KVCTL_JAVA"
 fi
 
-# Which standard streams are terminals is known here for certain, and in Java 17 only by native code.
+# Tell the JVM which standard streams are terminals, and whether stdout is a pipe. Java 17 would need native code to
+# find out.
 tty=
 [ -t 0 ] && tty=0
 [ -t 1 ] && tty=${tty}1
 [ -t 2 ] && tty=${tty}2
 [ -p /dev/fd/1 ] && tty=${tty}p
-# Shells know how wide the terminal is and keep it for themselves.
+# Shells set COLUMNS but do not export it, so query the terminal width.
 if [ -t 1 ] && [ -z "${COLUMNS:-}" ] && { size=$(stty size </dev/tty); } 2>/dev/null; then
   export COLUMNS="${size#* }"
 fi
 
-# A command lives for a blink: start fast and stay small. What computes for long gets the full compiler and heap.
-plain=yes quick="-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=5" heap=-Xmx128m
+# Most commands are short-lived, so optimize for startup time and a small heap. CPU-intensive commands get the full JIT
+# compiler and the default heap.
+plain=yes startup_opts="-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=5" heap=-Xmx128m
 for each in "$@"; do
   case $each in
-    --prefix) plain="" heap="" ;; # as below
+    --prefix) plain="" heap="" ;; # May scan, so it needs the same heap as scan.
     -*) plain= ;;
-    run | check | nemesis | simulate | verify | bench) quick="" heap="" ;;
-    scan | keys | export) heap= ;; # a page of each shard, with values of 4 MiB
+    run | check | nemesis | simulate | verify | bench) startup_opts="" heap="" ;;
+    scan | keys | export) heap= ;; # These buffer one page per shard, with values of up to 4 MiB.
   esac
 done
-# Java 17 can take objects from an archive of classes only with this collector.
+# Java 17 can load archived heap objects from a class data sharing (CDS) archive only with G1.
 collector=-XX:+UseSerialGC
-[ -n "$quick" ] && [ "$release" -eq 17 ] && collector="-XX:+UseG1GC -XX:ParallelGCThreads=1 -XX:ConcGCThreads=1"
-# An archive is used where it was made to lie; moving it to a place drawn by chance takes as long as the command.
-if [ "$release" -le 25 ]; then quick="$quick -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0"; fi
+[ -n "$startup_opts" ] && [ "$release" -eq 17 ] && collector="-XX:+UseG1GC -XX:ParallelGCThreads=1 -XX:ConcGCThreads=1"
+# Map the CDS archive at its preferred address. Relocating it to a random address takes as long as the command itself.
+if [ "$release" -le 25 ]; then startup_opts="$startup_opts -XX:+UnlockDiagnosticVMOptions -XX:ArchiveRelocationMode=0"; fi
 
-# A company's options for all Java programs hold here, too, but for those that contradict ours: Java would not start.
-set -f # Options may have a * in them.
+# Keep system-wide JVM options, except those that conflict with the options above and would prevent the JVM from
+# starting.
+set -f # Disable globbing, because options may contain a *.
 for name in JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS; do
   eval "all=\${$name:-}"
   [ -n "$all" ] || continue
@@ -140,16 +146,17 @@ for name in JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS; do
   done
   if [ -n "$kept" ]; then export "$name=$kept"; else unset "$name"; fi
 done
-case ${KVCTL_JAVA_OPTS:-} in *-XX:+Use*GC*) collector="" ;; esac # Java takes no two.
+case ${KVCTL_JAVA_OPTS:-} in *-XX:+Use*GC*) collector="" ;; esac # The JVM rejects two collectors.
 case ${KVCTL_JAVA_OPTS:-} in *-Xm[sx]*) heap="" ;; esac
 
-# Classes that `kvctl setup` prepared for this jar and this Java; older than the jar, they are of another one.
+# Use the CDS archive that `kvctl setup` created for this jar and Java version. An archive older than the jar is stale.
 case $self in
   /*) jar=$self ;;
   *) jar=$PWD/$self ;;
 esac
 case $plain${1:-} in
-  yesput | yesappend | yesget | yesdelete) # They need no parser, and without a manifest to obey Java starts a little sooner.
+  yesput | yesappend | yesget | yesdelete)
+    # These commands bypass the argument parser, and -cp starts slightly faster than -jar, which processes the manifest.
     archive=data
     set -- -cp "$self" kvctl.cli.Main "$@"
     ;;
@@ -158,10 +165,10 @@ case $plain${1:-} in
     set -- -jar "$self" "$@"
     ;;
 esac
-archive=${XDG_CACHE_HOME:-${HOME:-}/.cache}/kvctl$jar/$archive-$full.jsa
+archive=${XDG_CACHE_HOME:-${HOME:-}/.cache}/kvctl$jar/$archive-$full_version.jsa
 [ "$archive" -nt "$jar" ] || archive=
 
-# shellcheck disable=SC2086 # options are words
-exec "$java" $collector $quick $heap -Xss512k -XX:-UsePerfData -Xshare:auto \
+# shellcheck disable=SC2086 # The option variables must be split into arguments.
+exec "$java" $collector $startup_opts $heap -Xss512k -XX:-UsePerfData -Xshare:auto \
   -Xlog:disable '-Xlog:all=error,cds*=off:stderr' \
   ${archive:+"-XX:SharedArchiveFile=$archive"} -Dkvctl.tty=$tty ${KVCTL_JAVA_OPTS:-} "$@"
