@@ -13,15 +13,15 @@
   <artifactId>checks</artifactId>
   <packaging>pom</packaging>
   <name>kvctl checks</name>
-  <description>Judges the sources of all modules in one pass, beside the build of the others.</description>
+  <description>Runs the static checks on the sources of all modules in one pass, in parallel with their build.</description>
 
   <properties>
     <spotless.skip>false</spotless.skip>
-    <!-- 2.42.0 is the last Error Prone that runs on JDK 17. -->
+    <!-- 2.42.0 is the last version of Error Prone that runs on JDK 17. -->
     <errorprone.version>2.42.0</errorprone.version>
   </properties>
 
-  <!-- All that any module compiles against. -->
+  <!-- The libraries that any of the modules compiles against. -->
   <dependencies>
     <dependency>
       <groupId>io.netty</groupId>
@@ -111,17 +111,19 @@
               </compileSourceRoots>
               <showWarnings>true</showWarnings>
               <compilerArgs>
-                <!-- Off: "processing" complains that no processor claimed a library's annotations; "serial" asks
-                     every exception for a serialVersionUID, and nothing here is ever Java-serialized;
-                     "classfile" reports annotations that libraries were compiled with and do not ship. -->
+                <!-- Three lint categories are disabled. "processing" warns that no processor claimed a library's
+                     annotations. "serial" requires a serialVersionUID in every exception, but kvctl never uses Java
+                     serialization. "classfile" reports annotations that libraries were compiled with but do not
+                     ship. -->
                 <arg>-Xlint:all,-processing,-serial,-classfile</arg>
                 <arg>-Werror</arg>
                 <arg>-XDcompilePolicy=byfile</arg>
                 <arg>--should-stop=ifError=FLOW</arg>
-                <!-- The modules make the classes. -->
+                <!-- Stop after analysis, because each module generates its own class files. -->
                 <arg>--should-stop=ifNoError=FLOW</arg>
-                <!-- Error Prone's own errors stay errors. Of its warnings the ones below are errors too, and the rest,
-                     matters of taste, are off: a warning that nobody must act on is noise. -->
+                <!-- Error Prone's default errors remain errors, and the warnings listed below are promoted to errors.
+                     The other warnings concern style and are disabled, because a warning that needs no action is
+                     noise. -->
               <arg>-Xplugin:ErrorProne -XepDisableAllWarnings -XepDisableWarningsInGeneratedCode
                 -Xep:BadComparable:ERROR
                 -Xep:BoxedPrimitiveEquality:ERROR
@@ -199,8 +201,9 @@
 
   <profiles>
     <profile>
-      <!-- install.sh gives -Dwhole. This module then begins together with cli, whose compilers and unit tests leave a processor
-           idle. Without it, `mvn verify -pl .checks.xml` needs no other module. -->
+      <!-- install.sh passes -Dwhole. The dependency on node makes this module start together with cli, whose
+           compilation and unit tests leave a CPU idle. Without this profile, `mvn verify -pl .checks.xml` needs no
+           other module. -->
       <id>beside-cli</id>
       <activation>
         <property>

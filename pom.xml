@@ -8,7 +8,7 @@
   <version>0.1.0</version>
   <packaging>pom</packaging>
   <name>kvctl</name>
-  <description>A sharded, Raft-replicated key-value cluster in one jar, with a command line to run, question and break it.</description>
+  <description>A sharded, Raft-replicated key-value cluster in one jar, with a CLI to run it, query it and inject faults.</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>
@@ -29,25 +29,26 @@
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.reporting.outputEncoding>UTF-8</project.reporting.outputEncoding>
-    <!-- Equal sources give equal jars. -->
+    <!-- A fixed timestamp makes the jars reproducible. -->
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
     <netty.version>4.2.20.Final</netty.version>
     <jackson.version>2.22.4</jackson.version>
     <teavm.version>0.16.0</teavm.version>
-    <!-- .checks.xml does it for all. -->
+    <!-- Spotless runs once for all modules, in .checks.xml. -->
     <spotless.skip>true</spotless.skip>
 
-    <!-- JUnit tags that are left out; see the profiles. -->
+    <!-- The JUnit tags to exclude. The profiles below override this list. -->
     <excludedTags>full,long</excludedTags>
-    <!-- The tests tagged "alone" get a processor each; those of full rounds measure, and get the machine. -->
+    <!-- Tests tagged "alone" get one CPU each. The "full" profile runs them one at a time, because it includes
+         performance measurements. -->
     <alone.forks>2</alone.forks>
-    <!-- One place for what every test process gets. Xodus hides a lost fsync when an interrupted channel cannot be
-         reopened by reflection, hence the opening; the shipped jar has the same in its manifest. Processes that run side by
-         side have ports and folders by the number of their fork, which Maven knows in a line like this only: as a property
-         of its own it is empty. -->
+    <!-- The JVM options of every test process. sun.nio.ch is opened as in the manifest of the shipped jar; see
+         Add-Opens in cli/pom.xml. Concurrent test processes derive their ports and directories from kvctl.fork. Maven
+         substitutes the fork number only in an argument line; as a separate system property it would be empty. -->
     <test.jvm>-Xms384m -Xmx768m -XX:+UseSerialGC -Xshare:auto --add-opens=java.base/sun.nio.ch=ALL-UNNAMED -Dio.netty.leakDetection.level=paranoid -Dkvctl.fork=${surefire.forkNumber} ${test.compiler}</test.jvm>
-    <!-- Most tests are over before the second compiler's work is worth half of their processor. -->
+    <!-- Use only the C1 compiler. Most tests finish too soon to benefit from C2, which would take half of their CPU
+         time. -->
     <test.compiler>-XX:TieredStopAtLevel=1</test.compiler>
   </properties>
 
@@ -98,7 +99,7 @@
         <artifactId>xodus-environment</artifactId>
         <version>2.0.1</version>
         <exclusions>
-          <!-- Only Xodus's backup to archives needs it; snapshots here are our own. -->
+          <!-- Only Xodus's archive backup needs this library, and kvctl implements its own snapshots. -->
           <exclusion>
             <groupId>org.apache.commons</groupId>
             <artifactId>commons-compress</artifactId>
@@ -121,7 +122,7 @@
         <version>4.7.7</version>
       </dependency>
       <dependency>
-        <!-- The bundle already holds org.jline.jansi; org.jline:jansi beside it would bring every class twice. -->
+        <!-- This bundle already contains org.jline.jansi. Adding org.jline:jansi would duplicate those classes. -->
         <groupId>org.jline</groupId>
         <artifactId>jline</artifactId>
         <version>3.30.16</version>
@@ -160,7 +161,7 @@
         <version>1.5.0</version>
       </dependency>
       <dependency>
-        <!-- Its models know every field of Kubernetes' API, and refuse what is none. -->
+        <!-- Tests validate exported manifests with these Kubernetes API models, which reject unknown fields. -->
         <groupId>io.kubernetes</groupId>
         <artifactId>client-java-api</artifactId>
         <version>27.0.1</version>
@@ -178,7 +179,7 @@
     </dependencies>
   </dependencyManagement>
 
-  <!-- Every module tests with the same three. -->
+  <!-- The test libraries that all modules use. -->
   <dependencies>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
@@ -213,10 +214,11 @@
           <version>3.15.0</version>
           <configuration>
             <parameters>true</parameters>
-            <!-- .checks.xml has the linters. -->
+            <!-- The linters run in .checks.xml, so no annotation processing is needed here. -->
             <proc>none</proc>
             <compilerArgs>
-              <!-- Joining strings by invokedynamic costs a one-shot command a fifth of its time, and a node a part of its start. -->
+              <!-- String concatenation with invokedynamic costs a one-shot command a fifth of its run time, and slows
+                   down node startup. -->
               <arg>-XDstringConcat=inline</arg>
             </compilerArgs>
           </configuration>
@@ -230,7 +232,7 @@
             <excludedGroups>${excludedTags}</excludedGroups>
             <trimStackTrace>false</trimStackTrace>
             <properties>
-              <!-- A hang becomes a failure with a dump of all threads instead of a silent build. -->
+              <!-- A test that hangs fails with a thread dump instead of blocking the build. -->
               <configurationParameters>
                 junit.jupiter.execution.timeout.default = 15 m
                 junit.jupiter.execution.timeout.mode = disabled_on_debug
@@ -307,7 +309,7 @@
 
   <profiles>
     <profile>
-      <!-- mvn verify -Dquick: without the tests tagged "slow" (many seeds, many processes). -->
+      <!-- mvn verify -Dquick skips the tests tagged "slow", which use many seeds or many processes. -->
       <id>quick</id>
       <activation>
         <property>
@@ -319,7 +321,7 @@
       </properties>
     </profile>
     <profile>
-      <!-- mvn verify -Dkvctl.rounds=long: also the situations that take longest, more seeds, and the tests of the simulators. -->
+      <!-- mvn verify -Dkvctl.rounds=long adds the longest scenarios, more seeds, and the tests of the simulators. -->
       <id>long</id>
       <activation>
         <property>
@@ -332,8 +334,8 @@
       </properties>
     </profile>
     <profile>
-      <!-- mvn verify -Dkvctl.rounds=full: more rounds in real processes, and those tests that repeat what simulated ones do in
-           every build. -->
+      <!-- mvn verify -Dkvctl.rounds=full runs more rounds with real processes, and adds the real-process versions of
+           tests that every build runs in simulation. -->
       <id>full</id>
       <activation>
         <property>

@@ -24,18 +24,18 @@ import javax.tools.ToolProvider;
  * warning for long files. Record components do not count as parameters.
  */
 final class Sizes extends TreeScanner<Void, Void> {
-    private static final int FILE_LINES = 600;
-    private static final int METHOD_LINES = 60;
-    private static final int PARAMETERS = 6;
+    private static final int MAX_FILE_LINES = 600;
+    private static final int MAX_METHOD_LINES = 60;
+    private static final int MAX_PARAMETERS = 6;
 
-    /** What javac cannot see may be said where it stands; Error Prone's checks may not be switched off. */
-    private static final Set<String> SUPPRESSED =
+    /** The javac warnings that code may suppress locally. Error Prone checks may not be suppressed. */
+    private static final Set<String> SUPPRESSIBLE_WARNINGS =
             Set.of("unchecked", "rawtypes", "deprecation", "removal", "try", "this-escape");
 
     private final CompilationUnitTree file;
     private final SourcePositions positions;
     private final LineMap lines;
-    private int refused;
+    private int violations;
 
     private Sizes(CompilationUnitTree file, SourcePositions positions) {
         this.file = file;
@@ -45,80 +45,80 @@ final class Sizes extends TreeScanner<Void, Void> {
 
     public static void main(String[] args) throws IOException {
         JavaCompiler compiler = ToolProvider.getSystemJavaCompiler();
-        int refused = 0;
+        int violations = 0;
         try (StandardJavaFileManager files = compiler.getStandardFileManager(null, null, null)) {
             JavacTask task = (JavacTask) compiler.getTask(
-                    null, files, null, List.of("-proc:none"), null, files.getJavaFileObjectsFromPaths(sources()));
+                    null, files, null, List.of("-proc:none"), null, files.getJavaFileObjectsFromPaths(findSources()));
             for (CompilationUnitTree file : task.parse()) {
                 Sizes sizes = new Sizes(file, Trees.instance(task).getSourcePositions());
                 long length = file.getSourceFile().getCharContent(true).toString().lines().count();
-                if (length > FILE_LINES) {
+                if (length > MAX_FILE_LINES) {
                     System.out.println("warning: " + file.getSourceFile().getName() + " has " + length
                             + " lines; check that it still has a single responsibility");
                 }
                 sizes.scan(file, null);
-                refused += sizes.refused;
+                violations += sizes.violations;
             }
         }
-        System.exit(refused == 0 ? 0 : 1);
+        System.exit(violations == 0 ? 0 : 1);
     }
 
-    /** Those of all modules, and their tests. */
-    private static List<Path> sources() throws IOException {
+    /** Returns the main and test source files of all modules. */
+    private static List<Path> findSources() throws IOException {
         try (Stream<Path> all = Files.find(
-                Path.of("."), Integer.MAX_VALUE, (path, facts) -> path.toString().matches("\\./\\w+/src/\\w+/java/.*\\.java"))) {
+                Path.of("."), Integer.MAX_VALUE, (path, attributes) -> path.toString().matches("\\./\\w+/src/\\w+/java/.*\\.java"))) {
             return all.sorted().toList();
         }
     }
 
     @Override
-    public Void visitMethod(MethodTree method, Void nothing) {
+    public Void visitMethod(MethodTree method, Void unused) {
         if (method.getBody() != null) {
             long first = lines.getLineNumber(positions.getStartPosition(file, method.getBody()));
             long last = lines.getLineNumber(positions.getEndPosition(file, method.getBody()) - 1);
-            limit(method, "lines in a method", last - first + 1, METHOD_LINES);
+            checkLimit(method, "lines in a method", last - first + 1, MAX_METHOD_LINES);
         }
         if (method.getModifiers().getAnnotations().stream().noneMatch(each -> isNamed(each, "Override"))) {
             long start = positions.getStartPosition(file, method);
             long count = method.getParameters().stream()
-                    .filter(each -> positions.getStartPosition(file, each) >= start) // Else it is a component of a record.
+                    .filter(each -> positions.getStartPosition(file, each) >= start) // Skips record components.
                     .count();
-            limit(method, "parameters", count, PARAMETERS);
+            checkLimit(method, "parameters", count, MAX_PARAMETERS);
         }
-        return super.visitMethod(method, nothing);
+        return super.visitMethod(method, unused);
     }
 
     @Override
-    public Void visitAnnotation(AnnotationTree annotation, Void nothing) {
+    public Void visitAnnotation(AnnotationTree annotation, Void unused) {
         if (isNamed(annotation, "SuppressWarnings")) {
             for (ExpressionTree argument : annotation.getArguments()) {
                 new TreeScanner<Void, Void>() {
                     @Override
-                    public Void visitLiteral(LiteralTree warning, Void none) {
-                        if (!SUPPRESSED.contains(warning.getValue())) {
-                            refuse(warning, "'" + warning.getValue() + "' may not be suppressed");
+                    public Void visitLiteral(LiteralTree warning, Void ignored) {
+                        if (!SUPPRESSIBLE_WARNINGS.contains(warning.getValue())) {
+                            reportViolation(warning, "'" + warning.getValue() + "' may not be suppressed");
                         }
                         return null;
                     }
                 }.scan(argument, null);
             }
         }
-        return super.visitAnnotation(annotation, nothing);
+        return super.visitAnnotation(annotation, unused);
     }
 
     private static boolean isNamed(AnnotationTree annotation, String name) {
         return annotation.getAnnotationType().toString().matches("(java\\.lang\\.)?" + name);
     }
 
-    private void limit(Tree where, String what, long count, int most) {
-        if (count > most) {
-            refuse(where, count + " " + what + ", at most " + most + " are allowed");
+    private void checkLimit(Tree tree, String unit, long count, int max) {
+        if (count > max) {
+            reportViolation(tree, count + " " + unit + ", at most " + max + " are allowed");
         }
     }
 
-    private void refuse(Tree where, String why) {
-        refused++;
-        long line = lines.getLineNumber(Math.max(0, positions.getStartPosition(file, where)));
-        System.err.println(file.getSourceFile().getName() + ":" + line + ": " + why);
+    private void reportViolation(Tree tree, String message) {
+        violations++;
+        long line = lines.getLineNumber(Math.max(0, positions.getStartPosition(file, tree)));
+        System.err.println(file.getSourceFile().getName() + ":" + line + ": " + message);
     }
 }

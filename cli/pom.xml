@@ -11,7 +11,7 @@
 
   <artifactId>cli</artifactId>
   <name>kvctl cli</name>
-  <description>The kvctl command: one-shot, script and REPL, and the jar that is shipped.</description>
+  <description>The kvctl CLI (one-shot commands, scripts and the REPL) and the shipped jar.</description>
 
   <dependencies>
     <dependency>
@@ -35,7 +35,8 @@
       <artifactId>HdrHistogram</artifactId>
     </dependency>
     <dependency>
-      <!-- Java's library for the browser, and how scripts call Java. Only the compiler of the simulated page needs them. -->
+      <!-- TeaVM's Java class library and JavaScript interop API. They are needed only to compile the in-browser
+           simulator. -->
       <groupId>org.teavm</groupId>
       <artifactId>teavm-classlib</artifactId>
       <version>${teavm.version}</version>
@@ -135,8 +136,9 @@
                   </excludes>
                 </filter>
                 <filter>
-                  <!-- Only the jni provider is used: ffm is Java 22 bytecode, jna and jansi are deprecated and need
-                       libraries that are not here. org.jline.jansi is another thing and stays. -->
+                  <!-- Only the jni terminal provider is used. ffm is Java 22 bytecode, and jna and jansi are deprecated
+                       and need libraries that are not bundled. The package org.jline.jansi is unrelated and is
+                       kept. -->
                   <artifact>org.jline:jline</artifact>
                   <excludes>
                     <exclude>org/jline/terminal/impl/ffm/**</exclude>
@@ -148,7 +150,7 @@
                   </excludes>
                 </filter>
                 <filter>
-                  <!-- HTTP/1.1 and no more. -->
+                  <!-- kvctl uses only basic HTTP/1.1. -->
                   <artifact>io.netty:netty-codec-http</artifact>
                   <excludes>
                     <exclude>io/netty/handler/codec/rtsp/**</exclude>
@@ -182,9 +184,11 @@
                     <Implementation-Title>kvctl</Implementation-Title>
                     <Implementation-Version>${project.version}</Implementation-Version>
                     <Multi-Release>true</Multi-Release>
-                    <!-- Xodus reopens a channel that an interrupt closed; without this a commit loses its fsync. -->
+                    <!-- Xodus's own FileDataWriter needs reflective access to sun.nio.ch to make its channels
+                         uninterruptible. kvctl replaces that writer with XodusFiles, so durability does not depend on
+                         this entry (HAZARDS D3). -->
                     <Add-Opens>java.base/sun.nio.ch</Add-Opens>
-                    <!-- JLine's and Netty's native code; JDK 24 and newer warn without it. -->
+                    <!-- JLine and Netty load native code. JDK 24 and newer print a warning without this entry. -->
                     <Enable-Native-Access>ALL-UNNAMED</Enable-Native-Access>
                   </manifestEntries>
                 </transformer>
@@ -197,7 +201,7 @@
         <artifactId>maven-antrun-plugin</artifactId>
         <executions>
           <execution>
-            <!-- The simulated page as one file. It goes into the jar, too. -->
+            <!-- Bundles the in-browser simulator into a single HTML file, which is also included in the jar. -->
             <id>page</id>
             <phase>prepare-package</phase>
             <goals>
@@ -216,7 +220,8 @@
             </configuration>
           </execution>
           <execution>
-            <!-- The commit, for kvctl.protocol.Build. Outside a clone, the file stays as the sources have it. -->
+            <!-- Records the Git commit for kvctl.protocol.Build. Outside a Git clone, the resource is copied unchanged
+                 from the sources. -->
             <id>commit</id>
             <phase>prepare-package</phase>
             <goals>
@@ -226,7 +231,8 @@
               <target>
                 <exec executable="git" dir="${project.basedir}/.." outputproperty="commit" errorproperty="commit.error"
                       resultproperty="commit.result" failifexecutionfails="false">
-                  <!-- Without this, sources that were unpacked inside another clone would get its commit. -->
+                  <!-- Without GIT_DIR, sources unpacked inside another repository would get the commit of that
+                       repository. -->
                   <env key="GIT_DIR" value=".git"/>
                   <arg line="describe --always --dirty --abbrev=40 --exclude=*"/>
                 </exec>
@@ -239,7 +245,7 @@
             </configuration>
           </execution>
           <execution>
-            <!-- The command: a script that finds java, and behind it the jar. -->
+            <!-- Builds the kvctl executable: the launcher script followed by the jar. -->
             <id>command</id>
             <phase>package</phase>
             <goals>
@@ -262,35 +268,38 @@
       <plugin>
         <artifactId>maven-failsafe-plugin</artifactId>
         <configuration>
-          <!-- The classes themselves, not the shaded jar with every library a second time. -->
+          <!-- Test against the compiled classes, because the shaded jar would put every library on the class path
+               twice. -->
           <classesDirectory>${project.build.outputDirectory}</classesDirectory>
           <systemPropertyVariables>
             <kvctl.jar>${project.build.directory}/kvctl.jar</kvctl.jar>
             <kvctl.command>${project.build.directory}/kvctl</kvctl.command>
-            <!-- CpuTimeReport, from the tests of node. -->
+            <!-- Enables the CpuTimeReport extension from the test jar of the node module. -->
             <junit.jupiter.extensions.autodetection.enabled>true</junit.jupiter.extensions.autodetection.enabled>
           </systemPropertyVariables>
           <environmentVariables>
-            <!-- Shipped.cache(): nothing is written into the home of whoever builds. -->
+            <!-- Keeps the class data sharing archives out of the developer's home directory. See Shipped.cache(). -->
             <XDG_CACHE_HOME>${project.build.directory}/start-archives</XDG_CACHE_HOME>
           </environmentVariables>
         </configuration>
         <executions>
           <execution>
-            <!-- They wait for elections and timeouts half of their time; so many keep two cores busy. -->
+            <!-- These tests spend half of their time waiting for elections and timeouts, so four forks keep two cores
+                 busy. -->
             <id>together</id>
             <goals>
               <goal>integration-test</goal>
             </goals>
             <configuration>
               <forkCount>4</forkCount>
-              <!-- Those that wait most come first this way. -->
+              <!-- This order starts the tests that wait longest first. -->
               <runOrder>reversealphabetical</runOrder>
               <excludedGroups>alone,${excludedTags}</excludedGroups>
             </configuration>
           </execution>
           <execution>
-            <!-- They measure, or drive a moving page, which answers nothing for a minute beside three other tests. -->
+            <!-- These tests measure performance or drive the animated web UI, which can be unresponsive for a minute
+                 when three other tests run concurrently. -->
             <id>alone</id>
             <goals>
               <goal>integration-test</goal>
@@ -298,7 +307,7 @@
             <configuration>
               <groups>alone</groups>
               <forkCount>${alone.forks}</forkCount>
-              <!-- A class may have tests in both executions. -->
+              <!-- The suffix keeps the reports apart, because a class may have tests in both executions. -->
               <reportNameSuffix>alone</reportNameSuffix>
             </configuration>
           </execution>
@@ -314,8 +323,8 @@
   </build>
   <profiles>
     <profile>
-      <!-- mvn -Pfuzz -pl cli process-test-classes -Dfuzz=Frame: see "Fuzzing" in cli/README.md. The targets are plain
-           methods, so that no other build needs Jazzer. -->
+      <!-- Run with `mvn -Pfuzz -pl cli process-test-classes -Dfuzz=Frame`; see "Fuzzing" in cli/README.md. The fuzz
+           targets are plain methods, so only this profile depends on Jazzer. -->
       <id>fuzz</id>
       <properties>
         <fuzz.seconds>720</fuzz.seconds>
@@ -349,7 +358,7 @@
                         <java classname="com.code_intelligence.jazzer.Jazzer" classpathref="maven.test.classpath"
                               fork="true" failonerror="true" maxmemory="700m">
                           <arg value="--target_class=kvctl.fuzz.${fuzz}Target"/>
-                          <!-- What it watches, and so finds its way through. -->
+                          <!-- The packages that are instrumented for coverage, which guides the fuzzer. -->
                           <arg value="--instrumentation_includes=kvctl.**:org.yaml.**:io.netty.handler.codec.**"/>
                           <arg value="--custom_hook_includes=kvctl.**"/>
                           <arg value="--reproducer_path=${work}"/>
@@ -367,7 +376,7 @@
                       <arg value="${work}/all"/>
                       <arg value="${named}"/>
                     </jazzer>
-                    <!-- The fewest inputs that get everywhere are kept. -->
+                    <!-- Minimizes the corpus: keeps only the inputs that are needed to reach the same coverage. -->
                     <mkdir dir="${work}/few"/>
                     <jazzer>
                       <arg value="-merge=1"/>

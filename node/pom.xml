@@ -11,7 +11,7 @@
 
   <artifactId>node</artifactId>
   <name>kvctl node</name>
-  <description>One node: its loop, network, key-value state machine, shard controller and doors.</description>
+  <description>The server: event loop, networking, key-value state machine, shard controller, and the HTTP and RESP endpoints.</description>
 
   <dependencies>
     <dependency>
@@ -30,7 +30,7 @@
       <groupId>io.netty</groupId>
       <artifactId>netty-codec-http</artifactId>
       <exclusions>
-        <!-- Bodies come and go as they are. -->
+        <!-- HTTP bodies are never compressed or decompressed. -->
         <exclusion>
           <groupId>io.netty</groupId>
           <artifactId>netty-codec-compression</artifactId>
@@ -72,13 +72,15 @@
   <build>
     <plugins>
       <plugin>
-        <!-- Real nodes wait for elections and timeouts, simulated ones for a processor: five at once. -->
+        <!-- Tests with real nodes mostly wait for elections and timeouts, while simulated ones are CPU-bound, so five
+             forks run concurrently. -->
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <forkCount>5</forkCount>
-          <!-- Every buffer is watched, but its uses are not noted: that took a quarter of a node's processor. -->
+          <!-- Leak detection tracks every buffer but does not record accesses, which took a quarter of a node's CPU
+               time. -->
           <argLine>${test.jvm} -Dio.netty.leakDetection.targetRecords=0</argLine>
-          <!-- Those that wait come first this way, so no processor is idle at the end. -->
+          <!-- This order starts the tests that mostly wait first, so no CPU is idle at the end. -->
           <runOrder>alphabetical</runOrder>
         </configuration>
       </plugin>
@@ -86,7 +88,8 @@
         <artifactId>maven-jar-plugin</artifactId>
         <executions>
           <execution>
-            <!-- The planted bugs, of which cli runs some in real processes, and what the tests of both share. -->
+            <!-- The test jar contains the mutants (deliberate bugs), some of which cli runs in real processes, and the
+                 test utilities that both modules share. -->
             <goals>
               <goal>test-jar</goal>
             </goals>

@@ -11,7 +11,7 @@
 
   <artifactId>protocol</artifactId>
   <name>kvctl protocol</name>
-  <description>What clients, nodes and peers say to each other; the client; the linearizability checker.</description>
+  <description>The wire protocol for clients and nodes, the Java client, and the linearizability checker.</description>
 
   <dependencies>
     <dependency>

@@ -15,7 +15,8 @@
 
   <profiles>
     <profile>
-      <!-- Thousands of seeds are worth both compilers; for the usual ones the second doubles the processor time. -->
+      <!-- The C2 compiler pays off with thousands of seeds. With the default number of seeds it doubles the CPU
+           time. -->
       <id>many-seeds</id>
       <activation>
         <property>

@@ -11,7 +11,7 @@
 
   <artifactId>storage</artifactId>
   <name>kvctl storage</name>
-  <description>Durable log, promises and tables on Xodus; the only module that knows Xodus.</description>
+  <description>The write-ahead log, Raft hard state, and tables stored in Xodus. No other module uses Xodus directly.</description>
 
   <dependencies>
     <dependency>
@@ -31,7 +31,7 @@
   <build>
     <plugins>
       <plugin>
-        <!-- They wait for syncs and killed processes more than for a processor. -->
+        <!-- These tests mostly wait for fsync and for killed processes, so two forks run concurrently. -->
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <forkCount>2</forkCount>

@@ -14,7 +14,7 @@ jobs:
       - run: ./install.sh --test --long
       - run: sha256sum kvctl > kvctl.sha256
         working-directory: cli/target
-      - name: Attach the command, its checksum and the simulated page
+      - name: Publish the executable, its checksum and the in-browser simulator
         run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes kvctl kvctl.sha256 raft.html
         working-directory: cli/target
         env:

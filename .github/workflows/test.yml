@@ -32,9 +32,9 @@ jobs:
           distribution: temurin
           java-version: 17
           cache: maven
-      - name: Run the tests that need no cluster of processes
+      - name: Run the tests that need no multi-process cluster
         run: mvn -B -Dquick test
-      - name: Start a cluster and lose its leader
+      - name: Start a cluster and kill its leader
         run: |
           ./install.sh
           export PATH=~/.local/bin:$PATH
