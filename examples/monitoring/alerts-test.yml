@@ -1,9 +1,9 @@
-# promtool test rules alerts-test.yml
+# Unit tests for alerts.yml. Run them with:  promtool test rules alerts-test.yml
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 
 tests:
-  - name: One node is cut off, and the others go on
+  - name: One node is partitioned, and the others continue
     interval: 1m
     input_series:
       - { series: 'kvctl_group_can_lose{job="kvctl", instance="a", group="g1"}', values: -1x10 }
@@ -22,16 +22,16 @@ tests:
           - exp_labels: { severity: warning, job: kvctl, group: g1 }
             exp_annotations:
               summary: "g1 can't lose another node."
-              description: "Stop no other node. 'kvctl doctor' names those that are missing."
+              description: "Do not stop another node. 'kvctl doctor' lists the unavailable nodes."
       - eval_time: 6m
         alertname: KvctlPeerIsOutOfReach
         exp_alerts:
           - exp_labels: { severity: warning, job: kvctl, peer: n1 }
             exp_annotations:
               summary: "Some nodes can't reach n1."
-              description: "If it runs, check the network and the addresses in the topology."
+              description: "If it is running, check the network and the addresses in the topology."
 
-  - name: A group of one node never could lose one
+  - name: A single-node group raises no redundancy alert
     interval: 1m
     input_series:
       - { series: 'kvctl_group_can_lose{job="kvctl", instance="a", group="g1"}', values: 0x10 }
@@ -39,7 +39,7 @@ tests:
     alert_rule_test:
       - { eval_time: 10m, alertname: KvctlGroupCannotLoseANode }
 
-  - name: An election passes, and then the majority is lost
+  - name: A brief election raises no alert, and then the majority is lost
     interval: 1m
     input_series:
       - { series: 'kvctl_group_can_lose{job="kvctl", instance="a", group="g1"}', values: 1 0 1 -1x5 }
@@ -51,15 +51,15 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: kvctl, group: g1 }
             exp_annotations:
-              summary: "g1 has no leader, so its writes wait."
-              description: "'kvctl doctor' tells what is missing, and 'kvctl timeline' shows the elections."
+              summary: "g1 has no leader, so its writes are blocked."
+              description: "'kvctl doctor' shows what is missing, and 'kvctl timeline' shows the elections."
       - eval_time: 5m
         alertname: KvctlGroupHasNoMajority
         exp_alerts:
           - exp_labels: { severity: critical, job: kvctl, group: g1 }
             exp_annotations:
-              summary: "g1 has lost its majority, so its writes wait."
-              description: "Bring back its nodes. 'kvctl doctor' names them."
+              summary: "g1 has lost its majority, so its writes are blocked."
+              description: "Bring its nodes back up. 'kvctl doctor' lists them."
 
   - name: A group leaves, and later all nodes of another one fail
     interval: 1m
@@ -84,7 +84,7 @@ tests:
           - exp_labels: { severity: warning, job: kvctl, instance: b }
             exp_annotations:
               summary: "b does not respond."
-              description: "Look at its process and its log."
+              description: "Check its process and its log."
 
   - name: Disks are lost or restored
     interval: 1m
@@ -98,22 +98,22 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: kvctl, instance: a }
             exp_annotations:
-              summary: "a has lost data, and does not vote until it has copied it again."
-              description: "It copies by itself while its groups have leaders. Otherwise 'kvctl doctor' tells how to save what is left."
+              summary: "a has lost data, and does not vote until it has recovered it."
+              description: "It recovers automatically if its groups have leaders. Otherwise 'kvctl doctor' explains how to save the remaining data."
       - eval_time: 2m
         alertname: KvctlReplicaHasDiverged
         exp_alerts:
           - exp_labels: { severity: critical, job: kvctl, instance: b, group: g1, role: diverged }
             exp_annotations:
-              summary: "b has committed other entries than the leader of g1."
-              description: "One of them was restored from an older disk. 'kvctl status' tells how to save the data of both."
+              summary: "b has committed entries that differ from those of the leader of g1."
+              description: "One of them was restored from an older disk. 'kvctl status' explains how to save the data of both."
       - { eval_time: 20m, alertname: KvctlReplicaCopiesForLong }
       - eval_time: 35m
         alertname: KvctlReplicaCopiesForLong
         exp_alerts:
           - exp_labels: { severity: warning, job: kvctl, instance: a, group: g1 }
             exp_annotations:
-              summary: "a has been copying g1 for half an hour."
+              summary: "a has been copying the data of g1 for half an hour."
               description: "Check its disk and its network."
 
   - name: One disk fills slowly, and one is full
@@ -130,17 +130,17 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: kvctl, instance: a }
             exp_annotations:
-              summary: "a is running out of room."
-              description: "Free or enlarge its disk, or delete keys."
+              summary: "a is running out of space."
+              description: "Free up disk space, enlarge the disk, or delete keys."
       - eval_time: 2m
         alertname: KvctlNodeIsFull
         exp_alerts:
           - exp_labels: { severity: critical, job: kvctl, instance: c }
             exp_annotations:
-              summary: "c has no room, and accepts no writes."
-              description: "Free or enlarge its disk, or delete keys."
+              summary: "c is out of space and rejects writes."
+              description: "Free up disk space, enlarge the disk, or delete keys."
 
-  - name: A refused node is not out of reach
+  - name: A refused peer is not reported as unreachable
     interval: 1m
     input_series:
       - { series: 'kvctl_peer_connected{job="kvctl", instance="a", peer="n2"}', values: 0x10 }
@@ -151,8 +151,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: kvctl, instance: a, peer: n2 }
             exp_annotations:
-              summary: "a and n2 do not accept each other."
-              description: "'kvctl doctor' tells why. Compare their certificates, tokens and topologies."
+              summary: "a and n2 refuse to connect to each other."
+              description: "'kvctl doctor' shows the reason. Compare their certificates, tokens and topologies."
       - { eval_time: 10m, alertname: KvctlPeerIsOutOfReach }
 
   - name: A machine is overloaded
@@ -170,14 +170,14 @@ tests:
           - exp_labels: { severity: warning, job: kvctl, group: g1 }
             exp_annotations:
               summary: "g1 keeps electing leaders."
-              description: "'kvctl timeline' tells why. Look for pauses, slow disks and lossy links."
+              description: "'kvctl timeline' shows the reason. Look for pauses, slow disks and lossy links."
       - eval_time: 15m
         alertname: KvctlNodePauses
         exp_alerts:
           - exp_labels: { severity: warning, job: kvctl, instance: a }
             exp_annotations:
               summary: "a is paused for more than 5% of the time."
-              description: "Look for a slow disk, too little memory, or a busy processor."
+              description: "Look for a slow disk, too little memory, or a busy CPU."
       - eval_time: 15m
         alertname: KvctlTooManyOpenFiles
         exp_alerts:
@@ -186,7 +186,7 @@ tests:
               summary: "a is near its limit of open files."
               description: "Raise the limit, or find the client that leaves connections open."
 
-  - name: Certificates end in 20 and in 400 days, and then in 5
+  - name: Certificates expire in 20 and 400 days, and later in 5 days
     interval: 1m
     input_series:
       - { series: 'kvctl_certificate_end_timestamp_seconds{job="kvctl", instance="a", certificate="node"}', values: 1728000x10 432000x10 }
@@ -197,18 +197,18 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: kvctl, instance: a, certificate: node }
             exp_annotations:
-              summary: "The node certificate of a ends within 30 days."
-              description: "Renew it: 'kvctl help cluster certs' tells how."
+              summary: "The node certificate of a expires within 30 days."
+              description: "Renew it: 'kvctl help cluster certs' explains how."
       - { eval_time: 10m, alertname: KvctlCertificateEndsThisWeek }
       - eval_time: 20m
         alertname: KvctlCertificateEndsThisWeek
         exp_alerts:
           - exp_labels: { severity: critical, job: kvctl, instance: a, certificate: node }
             exp_annotations:
-              summary: "The node certificate of a ends within 7 days."
-              description: "Renew it now: after its end, new connections are refused."
+              summary: "The node certificate of a expires within 7 days."
+              description: "Renew it now: after it expires, new connections are refused."
 
-  - name: A node that missed the last backup does not count
+  - name: A node that missed the last backup is ignored
     interval: 1m
     input_series:
       - { series: 'kvctl_last_backup_timestamp_seconds{job="kvctl", instance="a"}', values: -900000x180 }
@@ -223,7 +223,7 @@ tests:
               summary: "kvctl has had no backup for two days."
               description: "Run 'kvctl backup FILE', and check the job that should do it."
 
-  - name: An upgrade and a fault are forgotten
+  - name: An upgrade is left unfinished and a fault is left active
     interval: 1m
     input_series:
       - { series: 'kvctl_build_info{job="kvctl", instance="a", version="0.1.0", commit="28bc628d"}', values: 1x70 }
@@ -237,11 +237,11 @@ tests:
           - exp_labels: { severity: warning, job: kvctl }
             exp_annotations:
               summary: "The nodes of kvctl run different builds."
-              description: "Finish the upgrade, or take it back."
+              description: "Finish the upgrade, or roll it back."
       - eval_time: 65m
         alertname: KvctlFaultIsActive
         exp_alerts:
           - exp_labels: { severity: warning, job: kvctl }
             exp_annotations:
-              summary: "kvctl has had a fault that was made on purpose for an hour."
-              description: "'kvctl faults' lists the faults, and 'kvctl heal' ends them."
+              summary: "kvctl has had an injected fault for an hour."
+              description: "'kvctl faults' lists the faults, and 'kvctl heal' removes them."

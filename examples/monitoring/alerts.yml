@@ -1,5 +1,5 @@
-# Alerts for kvctl. "critical" means that requests fail or soon will; "warning" can wait for the morning.
-# Each node reports what it sees of its groups. A node that is cut off sees less than there is, so the best report counts.
+# Alerts for kvctl. "critical" means that requests fail or soon will; "warning" can wait until working hours.
+# Each node reports its own view of its groups. A partitioned node underestimates their health, so the rules take the maximum.
 # After a change:  promtool test rules alerts-test.yml
 groups:
   - name: kvctl
@@ -9,16 +9,16 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.group }} has lost its majority, so its writes wait."
-          description: "Bring back its nodes. 'kvctl doctor' names them."
+          summary: "{{ $labels.group }} has lost its majority, so its writes are blocked."
+          description: "Bring its nodes back up. 'kvctl doctor' lists them."
 
       - alert: KvctlGroupHasNoLeader
         expr: max by (job, group) (kvctl_raft_knows_leader) == 0
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.group }} has no leader, so its writes wait."
-          description: "'kvctl doctor' tells what is missing, and 'kvctl timeline' shows the elections."
+          summary: "{{ $labels.group }} has no leader, so its writes are blocked."
+          description: "'kvctl doctor' shows what is missing, and 'kvctl timeline' shows the elections."
 
       - alert: KvctlGroupIsSilent
         expr: |
@@ -36,7 +36,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }} can't lose another node."
-          description: "Stop no other node. 'kvctl doctor' names those that are missing."
+          description: "Do not stop another node. 'kvctl doctor' lists the unavailable nodes."
 
       - alert: KvctlNodeIsDown
         expr: up{job=~"kvctl.*"} == 0
@@ -44,30 +44,30 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not respond."
-          description: "Look at its process and its log."
+          description: "Check its process and its log."
 
       - alert: KvctlDiskIsLost
         expr: max by (job, instance) (kvctl_raft_role{role=~"wiped|forgetful"})
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has lost data, and does not vote until it has copied it again."
-          description: "It copies by itself while its groups have leaders. Otherwise 'kvctl doctor' tells how to save what is left."
+          summary: "{{ $labels.instance }} has lost data, and does not vote until it has recovered it."
+          description: "It recovers automatically if its groups have leaders. Otherwise 'kvctl doctor' explains how to save the remaining data."
 
       - alert: KvctlReplicaHasDiverged
         expr: kvctl_raft_role{role="diverged"}
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has committed other entries than the leader of {{ $labels.group }}."
-          description: "One of them was restored from an older disk. 'kvctl status' tells how to save the data of both."
+          summary: "{{ $labels.instance }} has committed entries that differ from those of the leader of {{ $labels.group }}."
+          description: "One of them was restored from an older disk. 'kvctl status' explains how to save the data of both."
 
       - alert: KvctlReplicaCopiesForLong
         expr: kvctl_raft_copying == 1
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has been copying {{ $labels.group }} for half an hour."
+          summary: "{{ $labels.instance }} has been copying the data of {{ $labels.group }} for half an hour."
           description: "Check its disk and its network."
 
       - alert: KvctlNodeIsFull
@@ -75,8 +75,8 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has no room, and accepts no writes."
-          description: "Free or enlarge its disk, or delete keys."
+          summary: "{{ $labels.instance }} is out of space and rejects writes."
+          description: "Free up disk space, enlarge the disk, or delete keys."
 
       - alert: KvctlNodeHasLittleRoom
         expr: |
@@ -85,16 +85,16 @@ groups:
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is running out of room."
-          description: "Free or enlarge its disk, or delete keys."
+          summary: "{{ $labels.instance }} is running out of space."
+          description: "Free up disk space, enlarge the disk, or delete keys."
 
       - alert: KvctlPeerIsRefused
         expr: kvctl_peer_refused == 1
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} and {{ $labels.peer }} do not accept each other."
-          description: "'kvctl doctor' tells why. Compare their certificates, tokens and topologies."
+          summary: "{{ $labels.instance }} and {{ $labels.peer }} refuse to connect to each other."
+          description: "'kvctl doctor' shows the reason. Compare their certificates, tokens and topologies."
 
       - alert: KvctlPeerIsOutOfReach
         expr: count by (job, peer) (kvctl_peer_connected == 0 unless kvctl_peer_refused == 1)
@@ -102,7 +102,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Some nodes can't reach {{ $labels.peer }}."
-          description: "If it runs, check the network and the addresses in the topology."
+          description: "If it is running, check the network and the addresses in the topology."
 
       - alert: KvctlLeadersKeepChanging
         expr: max by (job, group) (changes(kvctl_raft_term[15m])) > 5
@@ -110,7 +110,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }} keeps electing leaders."
-          description: "'kvctl timeline' tells why. Look for pauses, slow disks and lossy links."
+          description: "'kvctl timeline' shows the reason. Look for pauses, slow disks and lossy links."
 
       - alert: KvctlNodePauses
         expr: rate(kvctl_pause_seconds_sum[5m]) > 0.05
@@ -118,7 +118,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is paused for more than 5% of the time."
-          description: "Look for a slow disk, too little memory, or a busy processor."
+          description: "Look for a slow disk, too little memory, or a busy CPU."
 
       - alert: KvctlTooManyOpenFiles
         expr: process_open_fds{job=~"kvctl.*"} / process_max_fds > 0.8
@@ -133,16 +133,16 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} ends within 30 days."
-          description: "Renew it: 'kvctl help cluster certs' tells how."
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 30 days."
+          description: "Renew it: 'kvctl help cluster certs' explains how."
 
       - alert: KvctlCertificateEndsThisWeek
         expr: (kvctl_certificate_end_timestamp_seconds - time()) / 86400 < 7
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} ends within 7 days."
-          description: "Renew it now: after its end, new connections are refused."
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 7 days."
+          description: "Renew it now: after it expires, new connections are refused."
 
       - alert: KvctlBackupIsOld
         expr: time() - max by (job) (kvctl_last_backup_timestamp_seconds) > 2 * 86400
@@ -158,12 +158,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The nodes of {{ $labels.job }} run different builds."
-          description: "Finish the upgrade, or take it back."
+          description: "Finish the upgrade, or roll it back."
 
       - alert: KvctlFaultIsActive
         expr: max by (job) (kvctl_faults) > 0
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} has had a fault that was made on purpose for an hour."
-          description: "'kvctl faults' lists the faults, and 'kvctl heal' ends them."
+          summary: "{{ $labels.job }} has had an injected fault for an hour."
+          description: "'kvctl faults' lists the faults, and 'kvctl heal' removes them."

@@ -1,4 +1,4 @@
-# Prometheus for the three nodes of `kvctl cluster up`:  prometheus --config.file=prometheus.yml
+# Prometheus configuration for the three nodes of `kvctl cluster up`:  prometheus --config.file=prometheus.yml
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -6,7 +6,7 @@ global:
 rule_files: [alerts.yml]
 
 scrape_configs:
-  # One job for each cluster. The alerts and the dashboard find the jobs whose names begin with kvctl.
+  # Use one job per cluster. The alerts and the dashboard select the jobs whose names begin with kvctl.
   - job_name: kvctl
     static_configs:
       - targets: ["127.0.0.1:7101", "127.0.0.1:7102", "127.0.0.1:7103"]
