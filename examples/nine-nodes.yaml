@@ -1,4 +1,4 @@
-# Nine nodes, but only one group, on the first three of them. The other six wait for groups: scale-out.sh adds g2 on n4 to n6
+# Nine nodes, but only one group, on the first three of them. The other six are spare: scale-out.sh adds g2 on n4 to n6
 # and g3 on n7 to n9, then removes g1 and its nodes. The controller stays on n4 to n6.
 cluster: nine-nodes
 shards: 32

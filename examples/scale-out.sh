@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs scale-out.kv while a client reads and writes, from before the first move until the last node has stopped.
-# The exit code is 0 if every step succeeded and none of the client's requests failed or remained unknown.
-#   KVCTL   the kvctl to use, if it is not on the path
+# The exit code is 0 if every step succeeded and none of the client's requests failed or had an unknown outcome.
+#   KVCTL   the kvctl command, if it is not on the PATH
 set -eu
 
 here=$(dirname "$0")
@@ -13,7 +13,7 @@ trap 'kill $bench 2>/dev/null || true; rm -f "$client"' EXIT
 ${KVCTL:-kvctl} -f "$here/scale-out.kv" "$@"
 
 kill $bench
-wait $bench || true # 143: it was stopped, and has printed its results
-echo '== What the client saw'
+wait $bench || true # On SIGTERM, bench prints its results and exits with code 143.
+echo '== Client results'
 cat "$client"
 grep -q '"errors":0,"unknown":0,' "$client"

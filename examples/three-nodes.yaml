@@ -13,4 +13,4 @@ groups:
 
 node:
   heap: 128m
-  faults: true                               # allows faults on purpose, such as partitions and delays
+  faults: true                               # allows fault injection, such as partitions and delays

@@ -8,17 +8,17 @@ import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
-/** Spring's cache; run.sh starts this. */
+/** Compatibility test for Spring's Redis cache, started by run.sh. */
 final class Cases {
     private Cases() {}
 
     public static void main(String[] arguments) throws Exception {
         LettuceConnectionFactory redis = new LettuceConnectionFactory("127.0.0.1", Integer.parseInt(arguments[0]));
         redis.start();
-        // By default a put returns before it is written, and the results would depend on chance.
+        // By default, puts are asynchronous, which would make the results nondeterministic.
         RedisCacheManager caches = RedisCacheManager.builder(RedisCacheWriter.create(redis, writer -> writer.immediateWrites()))
-                .cacheDefaults(living(600))
-                .withCacheConfiguration("brief", living(1))
+                .cacheDefaults(configWithTtl(600))
+                .withCacheConfiguration("brief", configWithTtl(1))
                 .build();
         caches.afterPropertiesSet();
         Cache books = caches.getCache("books");
@@ -40,7 +40,7 @@ final class Cases {
         redis.destroy();
     }
 
-    private static RedisCacheConfiguration living(int seconds) {
+    private static RedisCacheConfiguration configWithTtl(int seconds) {
         return RedisCacheConfiguration.defaultCacheConfig().entryTtl(Duration.ofSeconds(seconds));
     }
 }

@@ -1,4 +1,5 @@
-// Libraries for Node.js; run.sh starts this. A case yields its results, and BETWEEN where the leader is to be killed.
+// Compatibility tests for Node.js libraries, started by run.sh.
+// Each case yields its results, and yields BETWEEN at the point where the leader should be killed.
 const { execSync } = require('node:child_process');
 const { once } = require('node:events');
 const { createCache } = require('cache-manager');
@@ -100,14 +101,14 @@ const cases = {
   },
   async *'rate-limiter-flexible'() {
     const limiter = new RateLimiterRedis({ storeClient: new IoRedis(url), points: 3, duration: 600 });
-    const hit = () => limiter.consume('ann').then(() => true, (why) => (why instanceof Error ? Promise.reject(why) : false));
+    const hit = () => limiter.consume('ann').then(() => true, (rejection) => (rejection instanceof Error ? Promise.reject(rejection) : false));
     yield [await hit(), await hit()];
     yield BETWEEN;
     yield [await hit(), await hit()];
   },
   async *'rate-limit-redis'() {
     const client = await createClient({ url }).connect();
-    const store = new LimitStore({ sendCommand: (...words) => client.sendCommand(words) });
+    const store = new LimitStore({ sendCommand: (...args) => client.sendCommand(args) });
     const get = await serve(rateLimit({ windowMs: 600_000, limit: 3, store }), (request, response) => response.send('ok'));
     yield [await get('/'), await get('/')];
     yield BETWEEN;
@@ -117,7 +118,7 @@ const cases = {
 
 const runs = Object.entries(cases).map(([name, steps]) => ({ name, steps: steps(), results: [] }));
 
-async function half() {
+async function runPhase() {
   for (const { steps, results } of runs) {
     try {
       for (let step = await steps.next(); !step.done && step.value !== BETWEEN; step = await steps.next()) {
@@ -129,6 +130,6 @@ async function half() {
   }
 }
 
-half().then(() => execSync(process.env.BETWEEN)).then(half).then(() => {
+runPhase().then(() => execSync(process.env.BETWEEN)).then(runPhase).then(() => {
   process.stdout.write(runs.map(({ name, results }) => `${name}: ${results.join(' ')}\n`).join(''), () => process.exit());
 });

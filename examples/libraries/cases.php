@@ -1,5 +1,6 @@
 <?php
-// Libraries for PHP; run.sh starts this. A case yields its results, and BETWEEN where the leader is to be killed.
+// Compatibility tests for PHP libraries, started by run.sh.
+// Each case yields its results, and yields BETWEEN at the point where the leader should be killed.
 
 use Symfony\Component\Cache\Adapter\RedisAdapter;
 use Symfony\Component\Lock\LockFactory;
@@ -19,7 +20,7 @@ function connection(): Redis
     return RedisAdapter::createConnection('redis://' . ADDRESS);
 }
 
-/** One request of a visitor; returns how many it has made. */
+/** Simulates one request in a session, and returns the number of requests in that session so far. */
 function visit(string $id, bool $locking): int
 {
     ini_set('session.save_handler', 'redis');
@@ -87,7 +88,7 @@ $cases = [
 ];
 $results = array_fill_keys(array_keys($cases), []);
 
-function half(array $cases, array &$results, bool $second): void
+function run_phase(array $cases, array &$results, bool $second): void
 {
     foreach ($cases as $name => $case) {
         try {
@@ -101,12 +102,12 @@ function half(array $cases, array &$results, bool $second): void
 }
 
 ini_set('display_errors', 'stderr');
-half($cases, $results, false);
+run_phase($cases, $results, false);
 exec(getenv('BETWEEN'), result_code: $status);
 if ($status !== 0) {
     exit($status);
 }
-half($cases, $results, true);
+run_phase($cases, $results, true);
 foreach ($results as $name => $found) {
     echo "$name: ", implode(' ', $found), "\n";
 }

@@ -1,4 +1,7 @@
-"""Libraries for Python; run.sh starts this. A case yields its results, and BETWEEN where the leader is to be killed."""
+"""Compatibility tests for Python libraries, started by run.sh.
+
+Each case yields its results, and yields BETWEEN at the point where the leader should be killed.
+"""
 
 import os
 import subprocess
@@ -25,7 +28,7 @@ settings.configure(CACHES={
 })
 
 
-def at_once(times, action):
+def run_concurrently(times, action):
     with ThreadPoolExecutor(8) as pool:
         return list(pool.map(lambda _: action(), range(times)))
 
@@ -88,9 +91,9 @@ def django_set_many(alias):
 def django_incr(alias):
     cache = caches[alias]
     cache.set("n", 0)
-    yield max(at_once(100, lambda: cache.incr("n")))
+    yield max(run_concurrently(100, lambda: cache.incr("n")))
     yield BETWEEN
-    yield max(at_once(100, lambda: cache.incr("n"))), cache.get("n")
+    yield max(run_concurrently(100, lambda: cache.incr("n"))), cache.get("n")
 
 
 def pipeline():
@@ -118,7 +121,7 @@ def messages():
 class LockWithoutScripts(redis.lock.Lock):
     def do_release(self, token):
         if not self.redis.execute_command("DELEX", self.name, "IFEQ", token):
-            raise redis.exceptions.LockNotOwnedError("the lock has ended, or has another holder")
+            raise redis.exceptions.LockNotOwnedError("the lock has expired, or has another holder")
 
 
 def lock(kind):
@@ -157,7 +160,7 @@ CASES = {
 results = {name: [] for name in CASES}
 
 
-def half():
+def run_phase():
     for name, case in CASES.items():
         try:
             results[name].extend(repr(result) for result in iter(lambda: next(case, BETWEEN), BETWEEN))
@@ -165,8 +168,8 @@ def half():
             results[name].append(f"error: {type(error).__name__}: {error}")
 
 
-half()
+run_phase()
 subprocess.run(os.environ["BETWEEN"], shell=True, check=True)
-half()
+run_phase()
 for name, found in results.items():
     print(f"{name}:", *found)

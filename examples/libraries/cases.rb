@@ -1,4 +1,5 @@
-# Libraries for Ruby; run.sh starts this. A case adds its results to a list, and pauses where the leader is to be killed.
+# Compatibility tests for Ruby libraries, started by run.sh. Each case appends its results to a list, and yields its
+# fiber at the point where the leader should be killed.
 require 'active_support'
 require 'active_support/core_ext'
 require 'active_support/cache/redis_cache_store'

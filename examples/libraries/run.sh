@@ -1,18 +1,18 @@
 #!/bin/sh
-# Runs the first steps of libraries that people put on Redis: on Redis, on kvctl with 16 shards, and on kvctl with one.
-# Halfway through, kvctl's leader is killed; the clients stay connected to another node. The exit code is 0 if every
-# result is as node/src/main/java/kvctl/node/resp/LIBRARIES.md says.
+# Tests the basic use of popular Redis-based libraries against Redis, kvctl with 16 shards, and kvctl with one shard.
+# Halfway through, kvctl's leader is killed while the clients stay connected to another node. The exit code is 0 if
+# every result matches the table in node/src/main/java/kvctl/node/resp/LIBRARIES.md.
 #
 #   run.sh [python] [node] [php] [ruby] [java]
 #
-# It needs Debian with java, mvn, npm, ruby and micromamba, and installs everything else into a temporary folder.
-#   KVCTL   the kvctl to use, if it is not on the path
-#   WORK    a folder to use instead, and to keep for the next run
+# It needs Debian with java, mvn, npm, ruby and micromamba, and installs everything else into a temporary directory.
+#   KVCTL   the kvctl command, if it is not on the PATH
+#   WORK    a directory to use instead, which is kept for the next run
 #   PORT    the first of four free ports (default 7301)
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
-page=$here/../../node/src/main/java/kvctl/node/resp/LIBRARIES.md
+results_table=$here/../../node/src/main/java/kvctl/node/resp/LIBRARIES.md
 kvctl=${KVCTL:-kvctl} port=${PORT:-7301} languages=${*:-python node php ruby java}
 for tool in "$kvctl" apt-get java mvn npm ruby micromamba; do
   command -v "$tool" >/dev/null || { echo "error: $tool is not installed" >&2; exit 2; }
@@ -21,15 +21,15 @@ work=${WORK:-$(mktemp -d)}
 mkdir -p "$work"
 work=$(cd "$work" && pwd) redis=
 export KVCTL_HOME="$work/home"
-unset KVCTL_CLUSTER KVCTL_TLS KVCTL_TOKEN # Only the cluster that is started here is meant.
+unset KVCTL_CLUSTER KVCTL_TLS KVCTL_TOKEN # Use only the cluster that this script starts.
 
-end() {
+cleanup() {
   [ -z "$redis" ] || kill "$redis"
   "$kvctl" cluster down libraries >/dev/null 2>&1 || true
   rm -rf "$KVCTL_HOME"
   [ -n "${WORK:-}" ] || rm -rf "$work"
 }
-trap end EXIT
+trap cleanup EXIT
 trap 'exit 130' INT TERM
 
 fail() {
@@ -49,17 +49,18 @@ install() {
   cd "$work/debs"
   apt-get -s install --no-install-recommends php-cli php-redis php-symfony-cache php-symfony-lock \
     php-symfony-rate-limiter ruby-activesupport ruby-redis ruby-rack-attack >plan
-  awk '/^Inst/ { print $2 }' plan | xargs -r apt-get -q download # Only those that the machine lacks.
+  awk '/^Inst/ { print $2 }' plan | xargs -r apt-get -q download # Only packages that are not installed.
   find . -name '*.deb' -exec dpkg -x {} "$work/debian" \;
   touch "$work/installed"
 }
 
-# A file of a Debian package, unpacked here or installed on the machine.
-debian() { # FOLDER NAME
+# Prints the path of a file from a Debian package, either unpacked in $work or installed on the system.
+debian() { # DIRECTORY NAME
   find "$work/debian$1" "$1" -name "$2" 2>/dev/null | head -n 1
 }
 
-# Each program runs the first half of its cases, then the command in BETWEEN, then the second half. It prints a line for each case.
+# Runs the test program for one language. The program runs the first half of each case, then the command in BETWEEN,
+# then the second half, and prints one line per case.
 cases() { # LANGUAGE PORT
   case $1 in
   python) timeout 300 "$work/conda/bin/python" "$here/cases.py" "$2" ;;
@@ -70,8 +71,8 @@ cases() { # LANGUAGE PORT
   ruby) GEM_PATH="$work/debian/usr/share/rubygems-integration/all:" timeout 300 ruby "$here/cases.rb" "$2" ;;
   java) timeout 300 java -XX:TieredStopAtLevel=1 -cp "$work/java/*" "$here/Cases.java" "$2" ;;
   *) false ;;
-  esac >"$work/lines" 2>>"$work/log" </dev/null || fail "the cases in $1 did not run to their end"
-  LC_ALL=C tr -cd '[:print:]\n' <"$work/lines" # Errors may quote binary values.
+  esac >"$work/lines" 2>>"$work/log" </dev/null || fail "the cases in $1 did not complete"
+  LC_ALL=C tr -cd '[:print:]\n' <"$work/lines" # Error messages may contain binary data.
 }
 
 on_redis() {
@@ -79,7 +80,7 @@ on_redis() {
   redis=$!
   sleep 1
   kill -0 "$redis" 2>/dev/null || { redis=; fail "Redis can't use port $((port + 3)); set PORT"; }
-  export BETWEEN='sleep 3' # Keys that live for a second end meanwhile.
+  export BETWEEN='sleep 3' # Lets the keys with a TTL of one second expire.
   for language in $languages; do cases "$language" $((port + 3)); done
 }
 
@@ -111,23 +112,23 @@ on_kvctl 16 >"$work/16.txt"
 on_kvctl 1 >"$work/1.txt"
 
 status=0
-while IFS= read -r wanted; do
-  name=${wanted%%: *}
-  got=$(grep "^$name: " "$work/1.txt" || true)
-  case $wanted in
+while IFS= read -r expected; do
+  name=${expected%%: *}
+  actual=$(grep "^$name: " "$work/1.txt" || true)
+  case $expected in
   *'error: '*) result='fails on Redis' ;;
-  *) if grep -qxF "$wanted" "$work/16.txt" && [ "$got" = "$wanted" ]; then
+  *) if grep -qxF "$expected" "$work/16.txt" && [ "$actual" = "$expected" ]; then
     result=works
-  elif [ "$got" = "$wanted" ]; then
-    result='needs one shard' got=$(grep "^$name: " "$work/16.txt" || true)
-  elif [ "${got#"$name: error: "}" != "$got" ]; then
-    result=refused # Before its first result.
+  elif [ "$actual" = "$expected" ]; then
+    result='needs one shard' actual=$(grep "^$name: " "$work/16.txt" || true)
+  elif [ "${actual#"$name: error: "}" != "$actual" ]; then
+    result=refused # The case failed before its first result.
   else
     result=unsafe
   fi ;;
   esac
   printf '%-40s %s\n' "$name" "$result"
-  [ "$result" = works ] || printf '    Redis:%s\n    kvctl:%s\n' "${wanted#"$name":}" "${got#"$name":}" | cut -c 1-200
-  grep -F "| $name |" "$page" | grep -qF "| $result |" || { echo '    The table says otherwise.'; status=1; }
+  [ "$result" = works ] || printf '    Redis:%s\n    kvctl:%s\n' "${expected#"$name":}" "${actual#"$name":}" | cut -c 1-200
+  grep -F "| $name |" "$results_table" | grep -qF "| $result |" || { echo '    This differs from the table in LIBRARIES.md.'; status=1; }
 done <"$work/redis.txt"
 exit $status

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The libraries of Cases.java; run.sh fetches them. -->
+<!-- The dependencies of Cases.java, which run.sh downloads. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>kvctl</groupId>

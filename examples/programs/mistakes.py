@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The store of raft.py with one of three mistakes that people make. Each works well until something breaks.
+"""The store from raft.py with one of three common Raft bugs. Each variant works until a fault occurs.
 
     kvctl cluster up --program './mistakes.py 1 {data}' --nodes 5
     kvctl check run --for 50s --nemesis kill,isolate
@@ -14,22 +14,22 @@ from raft import Body, Raft  # noqa: E402
 
 
 class CommitsEarlierTerms(Raft):
-    """1: What a majority has counts as committed, whichever term it is of."""
+    """Bug 1: commits any entry that is stored on a majority, even if it is from an earlier term."""
 
     def may_commit(self, index: int) -> bool:
         return True
 
 
 class ForgetsItsVote(Raft):
-    """2: The term is saved, but not who got the vote."""
+    """Bug 2: persists the current term but not the vote, so a restarted node can vote twice in one term."""
 
     def set_term(self, term: int, vote: str | None) -> None:
         self.term, self.vote = term, vote
         self.unsaved.append({"term": term, "vote": None})
 
 
-class ReadsWithoutAsking(Raft):
-    """3: A leader answers reads from its own keys, and does not ask whether it still leads."""
+class ReadsWithoutQuorum(Raft):
+    """Bug 3: the leader serves reads from its local state without confirming that it is still the leader."""
 
     def on_request(self, request: Body) -> None:
         if self.role == "leader" and request["body"]["type"] == "read":
@@ -38,7 +38,7 @@ class ReadsWithoutAsking(Raft):
             super().on_request(request)
 
 
-MISTAKES = {"1": CommitsEarlierTerms, "2": ForgetsItsVote, "3": ReadsWithoutAsking}
+MISTAKES = {"1": CommitsEarlierTerms, "2": ForgetsItsVote, "3": ReadsWithoutQuorum}
 
 if __name__ == "__main__":
     if len(sys.argv) != 3 or sys.argv[1] not in MISTAKES:

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""A linearizable key-value store on Raft, for Maelstrom's protocol. Sections (§) are those of the Raft paper.
+"""A linearizable key-value store on Raft, using the Maelstrom protocol. Sections (§) refer to the Raft paper.
 
     kvctl cluster up --program './raft.py {data}' --nodes 5
 
-It has no snapshots, so its log only grows.
+It has no snapshots, so its log grows without bound.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ from typing import Any, Dict
 Body = Dict[str, Any]
 
 HEARTBEAT_S = 0.1
-ELECTION_S = (0.4, 0.8)
-ENTRIES_A_MESSAGE = 200
+ELECTION_TIMEOUT_S = (0.4, 0.8)
+MAX_BATCH_ENTRIES = 200
 FIELDS = {"read": ["key"], "write": ["key", "value"], "cas": ["key", "from", "to"]}
 
 
@@ -28,11 +28,11 @@ class Raft:
     def __init__(self, data: str) -> None:
         self.name = ""
         self.peers: list[str] = []
-        # What must outlast a crash (Figure 2). Entry i is log[i]; entry 0 only saves the case of an empty log.
+        # Persistent state (Figure 2). Entry i is log[i]; entry 0 is a sentinel, so the log is never empty.
         self.term = 0
         self.vote: str | None = None
         self.log: list[list[Any]] = [[0, None]]
-        # What begins anew with each start.
+        # Volatile state, which is reset on every start.
         self.role = "follower"
         self.commit = 0
         self.applied = 0
@@ -40,23 +40,23 @@ class Raft:
         self.votes: set[str] = set()
         self.next_index: dict[str, int] = {}
         self.match_index: dict[str, int] = {}
-        self.waiting: dict[int, Body] = {}  # Requests of clients, by the index of their entries.
-        self.due = 0.0  # Of the next election; on a leader, of the next heartbeat.
+        self.pending: dict[int, Body] = {}  # Client requests that await a reply, by log index.
+        self.deadline = 0.0  # When the next election starts or, on a leader, the next heartbeat is due.
         self.outbox: list[Body] = []
         self.unsaved: list[Body] = []
-        self.told: Body = {}
+        self.reported_state: Body = {}
         self.path = os.path.join(data, "journal")
         self.load()
 
-    # --- the disk ---
+    # --- persistence ---
 
     def load(self) -> None:
         with open(self.path, "a+b") as journal:
             journal.seek(0)
             saved = journal.read()
-            whole = saved[: saved.rfind(b"\n") + 1]  # A crash may have cut the last line.
-            journal.truncate(len(whole))
-        for change in map(json.loads, whole.splitlines()):
+            complete = saved[: saved.rfind(b"\n") + 1]  # A crash may have left a partial last line.
+            journal.truncate(len(complete))
+        for change in map(json.loads, complete.splitlines()):
             if "entries" in change:
                 self.log[change["index"] :] = change["entries"]
             else:
@@ -86,25 +86,25 @@ class Raft:
     def reply(self, request: Body, body: Body) -> None:
         self.send(request["src"], {**body, "in_reply_to": request["body"]["msg_id"]})
 
-    def tell_state(self) -> None:
-        """kvctl draws this, and holds it against the rules of Raft."""
+    def report_state(self) -> None:
+        """Reports state changes to kvctl, which displays them and checks them against Raft's safety rules."""
         first = max(1, len(self.log) - 20)
         state = {"type": "state", "role": self.role, "term": self.term, "vote": self.vote}
         log = [[term, f"{key}={new[-1]}" if new else f"read {key}"] for term, (_, key, *new) in self.log[first:]]
         state.update(commit=self.commit, first=first, log=log)
-        if state != self.told:
-            self.told = state
+        if state != self.reported_state:
+            self.reported_state = state
             self.send("kvctl", state)
 
     def receive(self, message: Body) -> None:
         sender, body = message["src"], message["body"]
         if sender in self.peers and body["term"] > self.term:
             self.set_term(body["term"], None)
-            self.follow()
+            self.become_follower()
         if body["type"] == "init":
             self.name = body["node_id"]
             self.peers = [node for node in body["node_ids"] if node != self.name]
-            self.wait_for_leader()
+            self.reset_election_timer()
             self.reply(message, {"type": "init_ok"})
         elif body["type"] in FIELDS and all(field in body for field in FIELDS[body["type"]]):
             self.on_request(message)
@@ -118,20 +118,20 @@ class Raft:
     def is_majority(self, nodes: int) -> bool:
         return 2 * nodes > len(self.peers) + 1
 
-    def wait_for_leader(self) -> None:
-        self.due = time.monotonic() + random.uniform(*ELECTION_S)
+    def reset_election_timer(self) -> None:
+        self.deadline = time.monotonic() + random.uniform(*ELECTION_TIMEOUT_S)
 
-    def follow(self) -> None:
+    def become_follower(self) -> None:
         if self.role == "leader":
-            self.waiting.clear()  # Nobody knows yet what comes of them, so they get no answer.
-            self.wait_for_leader()
+            self.pending.clear()  # The outcome of these requests is unknown, so they get no reply.
+            self.reset_election_timer()
         self.role = "follower"
 
-    def stand(self) -> None:
+    def start_election(self) -> None:
         self.role = "candidate"
         self.set_term(self.term + 1, self.name)
         self.votes = set()
-        self.wait_for_leader()
+        self.reset_election_timer()
         for peer in self.peers:
             self.send(peer, {"type": "request_vote", "term": self.term, "last": [self.log[-1][0], len(self.log) - 1]})
         self.on_vote(self.name, {"term": self.term, "granted": True})
@@ -141,7 +141,7 @@ class Raft:
         granted = body["term"] == self.term and self.vote in (None, sender) and is_up_to_date
         if granted:
             self.set_term(self.term, sender)
-            self.wait_for_leader()
+            self.reset_election_timer()
         self.send(sender, {"type": "vote", "term": self.term, "granted": granted})
 
     def on_vote(self, sender: str, body: Body) -> None:
@@ -152,29 +152,29 @@ class Raft:
                 self.role = "leader"
                 self.next_index = dict.fromkeys(self.peers, len(self.log))
                 self.match_index = dict.fromkeys(self.peers, 0)
-                self.due = 0
+                self.deadline = 0
 
-    # --- the log (§5.3) ---
+    # --- log replication (§5.3) ---
 
     def replicate(self, is_heartbeat: bool) -> None:
         for peer, index in self.next_index.items():
-            entries = self.log[index : index + ENTRIES_A_MESSAGE]
+            entries = self.log[index : index + MAX_BATCH_ENTRIES]
             if entries or is_heartbeat:
                 body = {"type": "append", "term": self.term, "before": [self.log[index - 1][0], index - 1]}
                 self.send(peer, {**body, "commit": self.commit, "entries": entries})
                 self.next_index[peer] = index + len(entries)
 
     def on_append(self, sender: str, body: Body) -> None:
-        term_before, index = body["before"]
+        prev_term, index = body["before"]
         if body["term"] == self.term:
-            self.follow()
-            self.wait_for_leader()
-        if body["term"] < self.term or index >= len(self.log) or self.log[index][0] != term_before:
-            retry = max(0, min(index - ENTRIES_A_MESSAGE, len(self.log) - 1))
+            self.become_follower()
+            self.reset_election_timer()
+        if body["term"] < self.term or index >= len(self.log) or self.log[index][0] != prev_term:
+            retry = max(0, min(index - MAX_BATCH_ENTRIES, len(self.log) - 1))
             self.send(sender, {"type": "appended", "term": self.term, "ok": False, "index": retry})
             return
         for at, entry in enumerate(body["entries"], index + 1):
-            if at == len(self.log) or self.log[at][0] != entry[0]:  # What is there already stays.
+            if at == len(self.log) or self.log[at][0] != entry[0]:  # Matching entries are kept.
                 self.set_log(at, body["entries"][at - index - 1 :])
                 break
         last = index + len(body["entries"])
@@ -195,18 +195,21 @@ class Raft:
             self.commit = index
 
     def may_commit(self, index: int) -> bool:
-        """An entry of an earlier term can be overwritten although a majority has it (§5.4.2, Figure 8)."""
+        """Returns whether the entry is from the current term.
+
+        An entry from an earlier term can be overwritten even if a majority has stored it (§5.4.2, Figure 8).
+        """
         return bool(self.log[index][0] == self.term)
 
-    # --- the keys ---
+    # --- state machine ---
 
     def on_request(self, request: Body) -> None:
-        """Reads go through the log, too: only a majority can tell that this node still leads (§8)."""
+        """Appends a request to the log. Reads are logged too, because only a majority can confirm leadership (§8)."""
         if self.role != "leader":
             self.reply(request, {"type": "error", "code": 11, "text": "not the leader"})
             return
         body = request["body"]
-        self.waiting[len(self.log)] = request
+        self.pending[len(self.log)] = request
         command = [body["type"], *(body[field] for field in FIELDS[body["type"]])]
         self.set_log(len(self.log), [[self.term, command]])
 
@@ -225,25 +228,25 @@ class Raft:
         while self.applied < self.commit:
             self.applied += 1
             result = self.execute(self.log[self.applied][1])
-            if self.applied in self.waiting:
-                self.reply(self.waiting.pop(self.applied), result)
+            if self.applied in self.pending:
+                self.reply(self.pending.pop(self.applied), result)
 
-    # --- the loop ---
+    # --- event loop ---
 
-    def turn(self, messages: list[Body]) -> None:
-        """Nothing leaves the node before all that it depends on is on the disk."""
+    def step(self, messages: list[Body]) -> None:
+        """Runs one event-loop iteration. Messages are sent only after the state they depend on is on disk."""
         for message in messages:
             self.receive(message)
-        if self.role != "leader" and time.monotonic() >= self.due:
-            self.stand()
+        if self.role != "leader" and time.monotonic() >= self.deadline:
+            self.start_election()
         if self.role == "leader":
-            is_heartbeat = time.monotonic() >= self.due
-            self.due = time.monotonic() + HEARTBEAT_S if is_heartbeat else self.due
+            is_heartbeat = time.monotonic() >= self.deadline
+            self.deadline = time.monotonic() + HEARTBEAT_S if is_heartbeat else self.deadline
             self.advance_commit()
             self.replicate(is_heartbeat)
         self.save()
         self.apply()
-        self.tell_state()
+        self.report_state()
         sys.stdout.writelines(json.dumps(message) + "\n" for message in self.outbox)
         sys.stdout.flush()
         self.outbox.clear()
@@ -251,14 +254,14 @@ class Raft:
     def run(self) -> None:
         unread = b""
         while True:
-            if select.select([0], [], [], max(0, self.due - time.monotonic()) if self.name else None)[0]:
+            if select.select([0], [], [], max(0, self.deadline - time.monotonic()) if self.name else None)[0]:
                 chunk = os.read(0, 1 << 20)
                 if not chunk:
                     return
                 unread += chunk
             *lines, unread = unread.split(b"\n")
             if lines or self.name:
-                self.turn([json.loads(line) for line in lines])
+                self.step([json.loads(line) for line in lines])
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-# Redis with one replica, and a fail-over that loses acknowledged writes. It needs redis-server.
+# Redis with one replica, and a failover that loses acknowledged writes. It needs redis-server.
 #
 #   kvctl cluster up -f examples/programs/redis.yaml -d
 #   kvctl check run --for 10s                                 linearizable

@@ -1,10 +1,10 @@
-"""Answers init, and then makes the mistake that a request names; its argument is one to make with init."""
+"""A faulty test program. The key of a request selects a protocol error; an argument selects one for the init reply."""
 
 import json
 import sys
 from typing import Any, Dict
 
-# Not sys.stdout, which the environment may leave without a buffer.
+# Open a buffered stream, because the environment may make sys.stdout unbuffered.
 out = open(1, "w", encoding="utf-8")
 
 

@@ -1,4 +1,4 @@
-"""http_store.py NAME PORT PEERS: n1 has the keys and copies each write to the others, which redirect their clients."""
+"""http_store.py NAME PORT PEERS: n1 stores the keys and replicates each PUT. The other nodes redirect clients."""
 import http.client
 import http.server
 import sys
@@ -9,7 +9,7 @@ keys: Dict[str, bytes] = {}
 
 
 class Store(http.server.BaseHTTPRequestHandler):
-    def answer(self, status: int, body: bytes = b"") -> None:
+    def respond(self, status: int, body: bytes = b"") -> None:
         self.send_response(status)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
@@ -18,30 +18,30 @@ class Store(http.server.BaseHTTPRequestHandler):
     def serve(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"] or 0))
         if self.command == "COPY":
-            self.answer(200)
+            self.respond(200)
         elif name != "n1":
-            self.answer(307)
+            self.respond(307)
         elif self.path == "/kv/fails":
-            self.answer(500)
+            self.respond(500)
         elif self.path == "/kv/hangs-up":
             pass
         elif self.command == "PUT":
             keys[self.path] = body
-            self.answer(200 if all(map(self.copy, peers.split(","))) else 504)
+            self.respond(200 if all(map(self.copy, peers.split(","))) else 504)
         elif self.path not in keys:
-            self.answer(404)
+            self.respond(404)
         else:
-            self.answer(200, keys[self.path] if self.command == "GET" else keys.pop(self.path))
+            self.respond(200, keys[self.path] if self.command == "GET" else keys.pop(self.path))
 
     def copy(self, peer: str) -> bool:
-        other = http.client.HTTPConnection(peer.split("=")[1], timeout=10)
+        connection = http.client.HTTPConnection(peer.split("=")[1], timeout=10)
         try:
-            other.request("COPY", self.path, keys[self.path])
-            return other.getresponse().status == 200
+            connection.request("COPY", self.path, keys[self.path])
+            return connection.getresponse().status == 200
         except OSError:
             return False
         finally:
-            other.close()
+            connection.close()
 
     do_GET = do_PUT = do_DELETE = do_COPY = serve
 

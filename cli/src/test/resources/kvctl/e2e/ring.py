@@ -1,4 +1,4 @@
-"""Passes messages round the nodes for some seconds, and tells how many came and how long they took."""
+"""Forwards messages around a ring of nodes for a given time, and reports their count and median latency."""
 
 import json
 import statistics
@@ -6,8 +6,8 @@ import sys
 import time
 from typing import Any, Dict, List
 
-following = ""
-times_us: List[int] = []
+next_node = ""
+latencies_us: List[int] = []
 
 
 def write(dest: str, body: Dict[str, Any]) -> None:
@@ -19,18 +19,18 @@ for line in sys.stdin:
     message = json.loads(line)
     body = message["body"]
     if body["type"] == "pass":
-        times_us.append((now_ns - body["sent_ns"]) // 1000)
+        latencies_us.append((now_ns - body["sent_ns"]) // 1000)
         if now_ns < body["until_ns"]:
-            write(following, {**body, "sent_ns": time.time_ns()})
+            write(next_node, {**body, "sent_ns": time.time_ns()})
         continue
     reply = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
     if body["type"] == "init":
         nodes = body["node_ids"]
-        following = nodes[(nodes.index(body["node_id"]) + 1) % len(nodes)]
+        next_node = nodes[(nodes.index(body["node_id"]) + 1) % len(nodes)]
     elif body["type"] == "begin":
         for _ in range(body["messages"]):
-            write(following, {"type": "pass", "sent_ns": now_ns, "until_ns": now_ns + body["seconds"] * 10**9})
+            write(next_node, {"type": "pass", "sent_ns": now_ns, "until_ns": now_ns + body["seconds"] * 10**9})
     else:
-        reply.update(count=len(times_us), p50_us=int(statistics.median(times_us or [0])))
-        times_us.clear()
+        reply.update(count=len(latencies_us), p50_us=int(statistics.median(latencies_us or [0])))
+        latencies_us.clear()
     write(message["src"], reply)
