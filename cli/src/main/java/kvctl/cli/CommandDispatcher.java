@@ -127,7 +127,7 @@ public final class CommandDispatcher implements CommandRunner {
             shell.setBaseSettings(base);
             shell.applySettings(
                     outerSettings); // Restore the settings: the outer command continues and may run another nested
-                                    // command.
+            // command.
         }
     }
 

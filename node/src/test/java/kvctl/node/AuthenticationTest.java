@@ -147,7 +147,8 @@ class AuthenticationTest {
     @Test
     void clientWithoutTlsGetsErrorInItsOwnProtocol() throws Exception {
         assertThat(assertForbidden(new Credentials("for data", null)))
-                .hasMessage(cluster.node(1).address() + " refused the hello: n1 accepts only connections with TLS.");
+                .hasMessage(
+                        cluster.node(1).address() + " rejected the handshake: n1 accepts only connections with TLS.");
         for (String request : List.of("GET / HTTP/1.1\r\n\r\n", "*1\r\n$4\r\nPING\r\n")) {
             try (RawClient client = new RawClient(cluster.node(1))) {
                 client.sendBytes(request.getBytes(US_ASCII));
@@ -303,7 +304,8 @@ class AuthenticationTest {
     @Test
     void wrongTokenIsRejected() {
         KvException error = assertForbidden(new Credentials("a guess", certs));
-        assertThat(error).hasMessage(cluster.node(1).address() + " refused the hello: n1 does not know this token.");
+        assertThat(error)
+                .hasMessage(cluster.node(1).address() + " rejected the handshake: n1 does not know this token.");
         assertThat(error.hint().orElseThrow()).contains("--token-file");
         assertThat(assertForbidden(new Credentials("", certs))).hasMessageEndingWith("n1 requires a token.");
     }
@@ -399,7 +401,7 @@ class AuthenticationTest {
     void loopbackNodeIsReportedUnreachableForRemotePeers() {
         assertThat(unreachableReason("127.0.1.1", "198.51.100.2"))
                 .startsWith(
-                        "The host name '127.0.1.1' of n1 means 127.0.1.1 on this machine, so n2 can't reach the node")
+                        "The host name '127.0.1.1' of n1 resolves to 127.0.1.1 on this machine, so n2 can't reach the node")
                 .contains("/etc/hosts")
                 .doesNotContain("\n");
         for (String other : List.of("127.0.0.1", "127.0.0.2", "localhost", "'::1'", "0.0.0.0")) {

@@ -39,7 +39,7 @@ final class BootstrapRecordTest {
         assertThatThrownBy(() -> new BootstrapRecord(data, TOPOLOGY).verify("n1"))
                 .isInstanceOf(NodeException.class)
                 .hasMessageContaining("the record of the votes of n1 is missing: " + data.resolve("promises"))
-                .hasMessageContaining("'kvctl node replace n1' makes the node copy everything")
+                .hasMessageContaining("'kvctl node replace n1' makes the node copy all data")
                 .hasMessageContaining("delete " + data + " and " + data.resolveSibling("origin"));
         Files.delete(data.resolveSibling("origin"));
         assertThatCode(() -> new BootstrapRecord(data, TOPOLOGY).verify("n1")).doesNotThrowAnyException();

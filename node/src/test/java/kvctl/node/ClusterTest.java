@@ -303,7 +303,7 @@ class ClusterTest {
             awaitRoles(ownCluster, 3, "new");
             await().atMost(Duration.ofSeconds(30))
                     .untilAsserted(() -> assertThatThrownBy(() -> shortTimeoutClient.put("a", "2"))
-                            .hasMessageContaining("waits for n1"));
+                            .hasMessageContaining("is waiting for n1"));
             ownCluster.start(1);
             awaitRoles(ownCluster, 2, "wiped");
             awaitRoles(ownCluster, 3, "wiped");

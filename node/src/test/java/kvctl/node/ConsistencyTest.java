@@ -135,7 +135,7 @@ class ConsistencyTest {
             Refused refused = (Refused) get(leader, staleFreshness(100, 0));
             assertThat(refused.code()).isEqualTo(Code.TOO_OLD);
             assertThat(refused.message())
-                    .matches("n\\d got no answer .* may be \\d+ ms old, but at most 100 ms are allowed\\.");
+                    .matches("n\\d got no response .* may be \\d+ ms old, but at most 100 ms are allowed\\.");
         } finally {
             cluster.close();
         }

@@ -256,7 +256,7 @@ class DamagedFilesTest {
             }
             await().atMost(Duration.ofSeconds(30)).until(() -> !cluster.fatalErrors.isEmpty());
         }
-        assertThat(cluster.fatalErrors).singleElement().matches(e -> isActionableError(e, ".xd is damaged near byte "));
+        assertThat(cluster.fatalErrors).singleElement().matches(e -> isActionableError(e, ".xd is corrupt near byte "));
         values.forEach((key, value) ->
                 assertThat(client.get(bytes(key)).value()).as(key).isEqualTo(value));
     }

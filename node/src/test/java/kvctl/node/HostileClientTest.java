@@ -144,7 +144,7 @@ class HostileClientTest {
             assertThat(partialFrame.receive())
                     .isInstanceOfSatisfying(
                             Frame.Failure.class,
-                            failure -> assertThat(failure.message()).contains("begun and not ended"));
+                            failure -> assertThat(failure.message()).contains("a frame remained incomplete"));
             assertThat(partialFrame.readToEnd()).isEmpty();
             // The connection that sent half a frame has timed out. The idle connection is older, but must still be
             // open.
@@ -159,7 +159,7 @@ class HostileClientTest {
     void A6_oversizedFrameIsReported() throws Exception {
         try (RawClient client = connect()) {
             client.sendBytes(new byte[] {1, 0, 0, 1, 0, 0, 0, 0});
-            assertClosedWith(client, "frame of 16777217 bytes; allowed are 1 to 16777216");
+            assertClosedWith(client, "frame of 16777217 bytes; the allowed range is 1 to 16777216");
         }
     }
 

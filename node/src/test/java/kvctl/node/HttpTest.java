@@ -291,7 +291,12 @@ final class HttpTest {
             {"POST", "/set?key=strict", "key=other&value=1", "There is more than one key."},
             {"POST", "/set", "key=strict&value=1&value=2", "There is more than one value."},
             {"POST", "/set", "key=strict&value=1&ack=maybe", "ack must be quorum or leader, not maybe"},
-            {"GET", "/delete?key=strict&value=1", null, "A request that reads or deletes can't have a value"},
+            {
+                "GET",
+                "/delete?key=strict&value=1",
+                null,
+                "A get, delete, incr, expire or persist request can't have a value"
+            },
             {"GET", "/get?key=strict&route=prxy", null, "route must be proxy or redirect, not prxy"}
         };
         for (String[] each : rejected) {

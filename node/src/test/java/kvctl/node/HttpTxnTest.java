@@ -124,12 +124,12 @@ final class HttpTxnTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
             {'then': [                                              | The body is not JSON
-            {}                                                      | has 1 to 1024 conditions or writes, not 0
+            {}                                                      | must have 1 to 1024 conditions or writes, not 0
             {'when': []}                                            | has no field 'when'
             {'if': [{'key': 'a', 'verison': 1}]}                    | if[0] needs a version
             {'if': [{'key': 'a', 'version': 1, 'value': 'x'}]}      | if[0] can't have value here
             {'then': [{'op': 'put', 'key': 'a'}]}                   | then[0] has no value
-            {'then': [{'op': 'put', 'key': 'a', 'value': null}]}    | not a text or a number
+            {'then': [{'op': 'put', 'key': 'a', 'value': null}]}    | not a string or a number
             {'then': [{'op': 'expire', 'key': 'a', 'ttl': 0}]}      | not a time such as
             {'if': [{'key': 'a', 'version': 0}, {'key': 'b', 'version': 0}]} | 'a' is in shard 7 and 'b' in shard 1
             """)
@@ -140,11 +140,11 @@ final class HttpTxnTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
             /set?key=a&value=1&ttl=soon    | 400 ttl must be a time
-            /append?key=a&value=1&ttl=5    | 400 ttl belongs to
+            /append?key=a&value=1&ttl=5    | 400 ttl is only valid for
             /expire?key=a                  | 400 The ttl is missing
             /incr?key=a&by=1.5             | 400 by must be an integer
             /v1/watch                      | 400 A watch needs either
-            /v1/watch?prefix=&after=5      | 400 '5' is no position
+            /v1/watch?prefix=&after=5      | 400 '5' is not a valid position
             /v1/txn                        | 405
             """)
     void invalidUrlIsRejectedWithReason(String path, String expected) throws Exception {

@@ -77,7 +77,7 @@ class InMemoryStorageTest {
         int second = first % 3 + 1;
         await().atMost(Duration.ofSeconds(
                         20)) // Wait until the follower has the data, because a replica that never had any has nothing
-                             // to lose.
+                // to lose.
                 .until(() -> cluster.replica(first, 1).lastApplied()
                         >= cluster.replica(leader, 1).commitIndex());
         cluster.stop(first);

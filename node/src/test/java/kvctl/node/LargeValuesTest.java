@@ -150,7 +150,7 @@ class LargeValuesTest {
             assertThat(readStatus(in)).isEqualTo(bytes("HTTP/1.1 200"));
         }
         await().atMost(Duration.ofMillis(TIMEOUT_MS))
-                .until(() -> Files.readString(node.stdoutFile()).contains("does not read its answers"));
+                .until(() -> Files.readString(node.stdoutFile()).contains("does not read its responses"));
         assertThat(client.get("small")).isEqualTo("1");
     }
 

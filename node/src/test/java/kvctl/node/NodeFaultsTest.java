@@ -130,9 +130,9 @@ class NodeFaultsTest {
         assertRejected(
                 injectRequest("f1", List.of(new Fault.Cut(other, third))),
                 Code.BAD_REQUEST,
-                "does not concern n" + leader);
-        assertRejected(injectRequest("f1", List.of(new Fault.Cut(leader, 4))), Code.BAD_REQUEST, "does not concern");
-        assertRejected(injectRequest("f1", List.of(new Fault.FullDisk(other))), Code.BAD_REQUEST, "does not concern");
+                "does not involve n" + leader);
+        assertRejected(injectRequest("f1", List.of(new Fault.Cut(leader, 4))), Code.BAD_REQUEST, "does not involve");
+        assertRejected(injectRequest("f1", List.of(new Fault.FullDisk(other))), Code.BAD_REQUEST, "does not involve");
         String longText = "x".repeat(Limits.MAX_FAULT_DESCRIPTION_LENGTH + 1);
         assertRejected(new Request.InjectFault("f1", longText, validRules, 0, 1), Code.BAD_REQUEST, "at most 256");
         assertRejected(

@@ -147,7 +147,7 @@ class NodeMainTest {
                 .singleElement()
                 .asString()
                 .startsWith(
-                        "The host name 'localhost' of solo means 127.0.0.1 on this machine, so db2 can't reach the node");
+                        "The host name 'localhost' of solo resolves to 127.0.0.1 on this machine, so db2 can't reach the node");
     }
 
     @Test

@@ -204,7 +204,8 @@ final class RedisPubSubTest {
             assertThat(client.sendAndReadToEnd("eval return 0\r\nEVALSHA 0 0\r\nscript load return\r\n")
                             .lines())
                     .hasSize(3)
-                    .allMatch(line -> line.startsWith("-NOAUTH kvctl runs no scripts") && line.contains("DELEX"));
+                    .allMatch(line ->
+                            line.startsWith("-NOAUTH kvctl does not support scripts") && line.contains("DELEX"));
         }
     }
 
@@ -215,7 +216,7 @@ final class RedisPubSubTest {
             String commands = "psubscribe " + patterns + "\r\nsubscribe fits " + "x".repeat(1025) + "\r\nping\r\n";
             assertThat(client.sendAndReadToEnd(commands).lines())
                     .containsExactly(
-                            "-ERR a node takes 256 different patterns: use fewer, or another node",
+                            "-ERR a node allows at most 256 different patterns: use fewer, or another node",
                             "-ERR a channel has at most 1024 bytes",
                             "+PONG");
         }

@@ -447,7 +447,7 @@ final class RedisTest {
                 Jedis other = connectJedis(RedisProtocol.RESP2)) {
             byte[][] large = Collections.nCopies(3, putRemoteValue(jedis, Limits.MAX_VALUE_BYTES))
                     .toArray(byte[][]::new);
-            assertThatThrownBy(() -> jedis.mget(large)).hasMessageContaining("ask for fewer keys at a time");
+            assertThatThrownBy(() -> jedis.mget(large)).hasMessageContaining("request fewer keys at a time");
             String[] many = IntStream.range(0, 66_000).mapToObj(i -> "{3}" + i).toArray(String[]::new);
             CompletableFuture<Long> counted = CompletableFuture.supplyAsync(() -> jedis.exists(many));
             int pings = 0;

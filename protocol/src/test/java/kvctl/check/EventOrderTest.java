@@ -137,7 +137,7 @@ class EventOrderTest {
         assertThatThrownBy(() -> read(
                         correct.replace("MS", ""),
                         WRITER_EVENTS.replace("\"time\"", "\"when\"").replace("MS", "")))
-                .hasMessageEndingWith("several files can be judged together only if each event has a time");
+                .hasMessageEndingWith("several files can be checked together only if each event has a time");
         assertThatThrownBy(() -> read(correct.replace("MS", ""), "{\"process\": x}"))
                 .isInstanceOfSatisfying(
                         HistoryFormatException.class,

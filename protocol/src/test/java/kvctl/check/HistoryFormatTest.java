@@ -162,7 +162,7 @@ class HistoryFormatTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
                     {:process 0 :type :invoke :f :txn}              | line 1, column 1: :f :txn is not one of :read, :write, :cas, :append, :delete
-                    {:process 0 :type :ok :f :read}                 | line 1, column 1: process 0 has an answer, but made no call
+                    {:process 0 :type :ok :f :read}                 | line 1, column 1: process 0 has a response without a matching call
                     {:process 0 :type :invoke :f :write :value nil} | line 1, column 1: nil can't be written, because it means that the key does not exist: use :delete
                     {:process 0 :type :invoke :f :cas :value 3}     | line 1, column 1: the :value of a :cas must be [old new]
                     {:process 0 :f :read}                           | line 1, column 1: :type is missing or not a keyword
@@ -171,9 +171,9 @@ class HistoryFormatTest {
                     {:process 0 :time 99999999999999999999}         | line 1, column 19: 99999999999999999999 is too large
                     {:process 0 :type}                              | line 1, column 1: the last key of the map has no value
                     {:process "0                                    | line 1, column 11: the string is never closed
-                    ]                                               | line 1, column 1: ']' closes nothing here
+                    ]                                               | line 1, column 1: ']' has no matching opening bracket
                     hello                                           | line 1, column 1: an event must be a map, such as {:type :invoke, ...}
-                    {"proces":1}                                    | line 1, column 2: unknown field 'proces'; allowed are process, kind, key, argument, expectedVersion, expectedValue, startNs, endNs, outcome, value, version, effective, groupId, index
+                    {"proces":1}                                    | line 1, column 2: unknown field 'proces'; allowed fields are process, kind, key, argument, expectedVersion, expectedValue, startNs, endNs, outcome, value, version, effective, groupId, index
                     {"process":1,"process":1}                       | line 1, column 14: the field 'process' occurs twice
                     {"process":1.5}                                 | line 1, column 12: expected a string, an integer, true, false or null, not '1.5'
                     {"process":1 "kind":"get"}                      | line 1, column 14: expected '}' or ',' after a field, not '"'
@@ -197,8 +197,9 @@ class HistoryFormatTest {
         assertThatThrownBy(() -> read(put + "\"endNs\":4}"))
                 .hasMessage("line 1, column 1: the operation ends before " + "it starts");
         assertThatThrownBy(() -> read("\n " + put + "\"endNs\":6,\"effective\":false}"))
-                .hasMessage("line 2, column 2: a put or append that was answered took effect; otherwise its 'outcome' "
-                        + "must be 'failed'");
+                .hasMessage(
+                        "line 2, column 2: a put or append that completed always takes effect; otherwise its 'outcome' "
+                                + "must be 'failed'");
         assertThatThrownBy(() -> read(put + "\"endNs\":6,\"value\":\"x\"}"))
                 .hasMessageContaining("only a get can have a 'value'");
     }
@@ -207,7 +208,7 @@ class HistoryFormatTest {
     void overlappingInvocationsOfOneProcessAreRejected() {
         String call = "{:process 3 :type :invoke :f :read :value nil}\n";
         assertThatThrownBy(() -> read(call + call))
-                .hasMessage("line 2, column 1: process 3 starts a new call before its call in line 1 is answered");
+                .hasMessage("line 2, column 1: process 3 starts a new call before its call in line 1 has completed");
     }
 
     @Test

@@ -195,8 +195,8 @@ class LinearizabilityTest {
         assertThat(verdict.anyStart()).isTrue();
         assertThat(verdict.operations()).containsExactly(b, read);
         assertThat(verdict)
-                .hasToString("VIOLATED: " + verdict.reason() + "; whatever was before, no order explains {" + b + "; "
-                        + read + "}");
+                .hasToString("VIOLATED: " + verdict.reason() + "; whatever the initial value, no order explains {" + b
+                        + "; " + read + "}");
     }
 
     @Test
@@ -206,7 +206,7 @@ class LinearizabilityTest {
         Operation read = Call.get(3, "k", 40).read(50, "a", NOT_TOLD);
         Verdict verdict = check(put, append, read);
         assertThat(verdict.reason())
-                .isEqualTo("the 2 operations on 'k' fit in no order: after the first, this answer is impossible:"
+                .isEqualTo("the 2 operations on 'k' fit in no order: after the first, this response is impossible:"
                         + " p3 get k -> \"a\" [40..50]");
         assertThat(verdict.operations()).containsExactly(append, read);
     }
@@ -234,13 +234,13 @@ class LinearizabilityTest {
     void exhaustedBudgetYieldsUnknownVerdict() {
         History history = new History(
                 new HistoryGenerator(3, 2, ResponseMetadata.PLAIN).generateLinearizable("k", 100, 5_000, 30));
-        assertThat(Linearizability.check(history, 10).reason()).isEqualTo("gave up 'k' after 10 steps");
+        assertThat(Linearizability.check(history, 10).reason()).isEqualTo("gave up on 'k' after 10 steps");
         Budget fewStates = new Budget(1_000_000, 5_000, () -> false);
         assertThat(Linearizability.check(history, fewStates, MinimumLoad.ANY).reason())
-                .matches("gave up 'k' after (1\\d|2\\d) states, about 0 MiB");
+                .matches("gave up on 'k' after (1\\d|2\\d) states, about 0 MiB");
         Verdict late = Linearizability.check(history, new Budget(1_000_000, 1_000_000, () -> true), MinimumLoad.ANY);
         assertThat(late.kind()).isEqualTo(Verdict.Kind.UNKNOWN);
-        assertThat(late.reason()).isEqualTo("gave up 'k', because its time limit had passed");
+        assertThat(late.reason()).isEqualTo("gave up on 'k' because the time limit was reached");
         assertThat(late.counts().undecided()).isEqualTo(1);
     }
 
@@ -255,7 +255,7 @@ class LinearizabilityTest {
         Budget oneMebibyte = new Budget(1_000_000, 1 << 20, () -> false);
         assertThat(Linearizability.check(new History(all), oneMebibyte, MinimumLoad.ANY)
                         .reason())
-                .matches("gave up 'k' after \\d\\d states, about 1 MiB");
+                .matches("gave up on 'k' after \\d\\d states, about 1 MiB");
     }
 
     @Test
@@ -280,7 +280,7 @@ class LinearizabilityTest {
         assertThat(verdictText(history, new MinimumLoad(1, 1, 1, List.of(new MinimumLoad.Span(40, 60)), 1)))
                 .isEqualTo("OK");
         assertThat(verdictText(history, new MinimumLoad(2, 0, 0, List.of(), 0)))
-                .isEqualTo("UNKNOWN: not enough load: 1 answered reads, but at least 2 are needed");
+                .isEqualTo("UNKNOWN: not enough load: 1 completed reads, but at least 2 are needed");
         assertThat(verdictText(history, new MinimumLoad(0, 2, 0, List.of(), 0)))
                 .isEqualTo("UNKNOWN: not enough load: 1 writes that took effect, but at least 2 are needed");
         assertThat(verdictText(history, new MinimumLoad(0, 0, 2, List.of(), 0)))

@@ -40,18 +40,24 @@ class StalenessTest {
         assertThat(Linearizability.check(new History(List.of(a, b, delete, read(3, 900, "a", 1))))
                         .kind())
                 .isEqualTo(Verdict.Kind.VIOLATED);
-        assertViolation(check(500, a, b, read(3, 900, "a", 1)), "a write that is older than the limit");
+        assertViolation(
+                check(500, a, b, read(3, 900, "a", 1)), "a read missed a write that is older than the staleness limit");
     }
 
     @Test
     void stalenessIsMeasuredFromWriteResponseToReadInvocation() {
         assertOk(check(500, a, b, read(3, 530, "a", 1)));
-        assertViolation(check(500, a, b, read(3, 531, "a", 1)), "a write that is older than the limit");
+        assertViolation(
+                check(500, a, b, read(3, 531, "a", 1)), "a read missed a write that is older than the staleness limit");
         assertOk(check(500, a, b, read(3, 900, "ab", 2)));
         assertOk(check(500, a, b, delete, read(3, 549, "ab", 2)));
-        assertViolation(check(500, a, b, delete, read(3, 551, "ab", 2)), "a write that is older than the limit");
+        assertViolation(
+                check(500, a, b, delete, read(3, 551, "ab", 2)),
+                "a read missed a write that is older than the staleness limit");
         assertOk(check(500, a, b, delete, read(3, 900, null, 0)));
-        assertViolation(check(500, a, b, read(3, 900, null, 0)), "a write that is older than the limit");
+        assertViolation(
+                check(500, a, b, read(3, 900, null, 0)),
+                "a read missed a write that is older than the staleness limit");
     }
 
     @Test
@@ -89,7 +95,9 @@ class StalenessTest {
         Operation indeterminate = Call.delete(4, "k", 60 * MS).unknown();
         Operation later = Call.delete(1, "k", 900 * MS).written(910 * MS, 8);
         assertOk(check(500, a, b, indeterminate, read(3, 600, null, 0), later));
-        assertViolation(check(500, a, b, read(3, 600, null, 0), later), "a write that is older than the limit");
+        assertViolation(
+                check(500, a, b, read(3, 600, null, 0), later),
+                "a read missed a write that is older than the staleness limit");
     }
 
     @Test

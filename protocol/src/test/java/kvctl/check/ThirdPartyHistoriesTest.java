@@ -176,8 +176,8 @@ class ThirdPartyHistoriesTest {
     @Test
     void fifthColumnRequiresHeaderLine() {
         assertThatThrownBy(() -> read("0\tinvoke\twrite\tk\t1\n"))
-                .hasMessage("line 1, column 1: there are more columns than process, type, operation and value: name "
-                        + "them in the first line, 'process type f key value' or the like");
+                .hasMessage(
+                        "line 1, column 1: there are more columns than process, type, operation and value: name them in a header line, such as 'process type f key value'");
     }
 
     /**
@@ -196,9 +196,8 @@ class ThirdPartyHistoriesTest {
         assertThat(read("process type f key value\n" + keyed.replace("get k\n", "get k 17\n")))
                 .isEqualTo(read(keyed));
         assertThatThrownBy(() -> read(keyed + "2 invoke get\n"))
-                .hasMessage("line 5, column 1: it is unclear where the key ends if there are only blanks: put tabs "
-                        + "between the columns, or name them in the first line, 'process type f key value' "
-                        + "or the like");
+                .hasMessage(
+                        "line 5, column 1: it is unclear where the key ends if the columns are separated only by spaces: put tabs between them, or name them in a header line, such as 'process type f key value'");
         assertThatThrownBy(() -> read(keyed.replace("get k\n", "get k nil 17\n")))
                 .hasMessageStartingWith("line 3, column 1: it is unclear where the key ends");
     }
@@ -209,10 +208,10 @@ class ThirdPartyHistoriesTest {
      */
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
-            [{0 {1 x a b} 100 {} 200}]                                                            | line 1, column 2: this output of Go does not show where a key ends
-            []porcupine.Operation{porcupine.Operation{ClientId:0, Input:models.KvInput{Op:0x1}}}  | line 1, column 3: this output of Go does not show where a key ends
-            [{"ClientId":0,"Input":{},"Call":1,"Output":{},"Return":2}]                           | line 1, column 2: its input can't be read: expected are Input {Op, Key
-            [{"ClientId":0,"Input":{"Op":0,"Arg1":1},"Call":1,"Output":{},"Return":2}]            | line 1, column 2: its input can't be read: expected are Input {Op, Key
+            [{0 {1 x a b} 100 {} 200}]                                                            | line 1, column 2: this Go output does not show where a key ends
+            []porcupine.Operation{porcupine.Operation{ClientId:0, Input:models.KvInput{Op:0x1}}}  | line 1, column 3: this Go output does not show where a key ends
+            [{"ClientId":0,"Input":{},"Call":1,"Output":{},"Return":2}]                           | line 1, column 2: its input can't be read: expected Input {Op, Key
+            [{"ClientId":0,"Input":{"Op":0,"Arg1":1},"Call":1,"Output":{},"Return":2}]            | line 1, column 2: its input can't be read: expected Input {Op, Key
             [{"ClientId":0,"Input":{"Op":7,"Key":"x"},"Call":1,"Output":{},"Return":2}]           | line 1, column 2: the Op of its Input must be 0 or get, 1 or put, 2 or append, not 7
             [{"ClientId":0,"Input":{"Op":0,"Key":"x"},"Call":3,"Output":{},"Return":2}]           | line 1, column 2: the operation returns before it is called
             """)
@@ -269,7 +268,7 @@ class ThirdPartyHistoriesTest {
             EDN  | ["k" nil] | [\u201ck\u201d nil]          | line 3, column 47: \u201c (U+201C) has no meaning here: type " instead
             EDN  | "1"]}$    | \u201c1\u201d]}              | line 4, column 47: \u201c (U+201C) has no meaning
             EDN  | "         | \u201c                       | line 1, column 48: \u201c (U+201C) has no meaning
-            EDN  | ,         | ,\u00a0                      | line 1, column 13: U+00A0 (no-break space) has no meaning here: type a blank instead
+            EDN  | ,         | ,\u00a0                      | line 1, column 13: U+00A0 (no-break space) has no meaning here: type a space instead
             EDN  | "1"]}$    | 1\u200b]}                    | line 4, column 48: U+200B (zero width space) has no meaning here: delete it
             EDN  | "1"]}$    | \u22121]}                    | line 4, column 47: \u2212 (U+2212) has no meaning here: type - instead
             EDN  | ["k" nil] | ["k\u201d nil]               | line 3, column 49: \u201d (U+201D) does not end a string: type " instead
@@ -277,7 +276,7 @@ class ThirdPartyHistoriesTest {
             JSON | "f"       | \u201cf\u201d                | line 1, column 34: \u201c (U+201C) has no meaning
             JSON | "invoke"  | "invoke\u201d                | line 1, column 31: \u201d (U+201D) does not end a string
             JSON | "key"     | "key\u00a0"                  | line 1, column 52: U+00A0 (no-break space) has no meaning
-            JSON | "ok"      | "ok\u200b"                   | line 2, column 1: :type :ok\u200b is not one of :invoke, :ok, :fail, :info; there is U+200B (zero width space) in it
+            JSON | "ok"      | "ok\u200b"                   | line 2, column 1: :type :ok\u200b is not one of :invoke, :ok, :fail, :info; it contains U+200B (zero width space)
             TABS | 1$        | 1\u00a0                      | line 5, column 14: U+00A0 (no-break space) has no meaning
             TABS | 1$        | 1\u200b                      | line 5, column 14: U+200B (zero width space) has no meaning
             TABS | 1$        | \u201c1\u201d                | line 5, column 13: \u201c (U+201C) has no meaning

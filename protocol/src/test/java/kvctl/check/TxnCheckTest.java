@@ -77,7 +77,7 @@ class TxnCheckTest {
         Verdict exhausted = TxnCheck.check(new TxnHistory(history, EXACT_CLOCKS), Budget.steps(100), MinimumLoad.ANY)
                 .verdict();
         assertThat(exhausted.kind()).isEqualTo(Verdict.Kind.UNKNOWN);
-        assertThat(exhausted.reason()).startsWith("gave up '{t}'");
+        assertThat(exhausted.reason()).startsWith("gave up on '{t}'");
     }
 
     @Test
@@ -148,8 +148,8 @@ class TxnCheckTest {
         assertThat(finding.verdict().key()).isEqualTo("{t}");
         assertThat(finding.verdict().reason())
                 .isEqualTo(
-                        "the 2 answers on '{t}' fit in no order: after 1 of them, a is \"x\" v1 for at least 40 ms more,"
-                                + " and this answer is impossible: p1 if a is missing: put a \"y\" for 100 ms -> v3 [59000000..60000000]");
+                        "the 2 responses on '{t}' fit in no order: after 1 of them, a is \"x\" v1 for at least 40 ms more,"
+                                + " and this response is impossible: p1 if a is missing: put a \"y\" for 100 ms -> v3 [59000000..60000000]");
         assertThat(finding.seen()).containsExactly(first, second);
     }
 

@@ -192,7 +192,7 @@ class SocketClientTest {
                 .build()) {
             KvException e = catchThrowableOfType(KvException.class, () -> other.get("a"));
             assertThat(e.code()).isEqualTo(KvException.Code.WRONG_CLUSTER);
-            assertThat(e).hasMessage(address(1) + " refused the hello: this is cluster toy, not mine.");
+            assertThat(e).hasMessage(address(1) + " rejected the handshake: this is cluster toy, not mine.");
         }
     }
 
@@ -215,7 +215,8 @@ class SocketClientTest {
                 String address = "127.0.0.1:" + rogue.getLocalPort();
                 KvException e = catchThrowableOfType(KvException.class, () -> other.await(other.statusAsync(address)));
                 assertThat(e)
-                        .hasMessage(address + " sent an invalid answer: frame of 1213486160 bytes; allowed are 1 to "
+                        .hasMessage(address
+                                + " sent an invalid response: frame of 1213486160 bytes; the allowed range is 1 to "
                                 + "65536.");
             }
             thread.join();

@@ -59,7 +59,7 @@ class FrameDecoderTest {
         byte[] garbage = "GET / HTTP/1.1\r\n".repeat(7).substring(0, 100).getBytes(StandardCharsets.US_ASCII);
         channel.writeInbound(Unpooled.wrappedBuffer(garbage), Unpooled.wrappedBuffer(garbage));
         assertThat(readOutboundFrame())
-                .isEqualTo(new Frame.Failure("frame of 1195725856 bytes; allowed are 1 to 65536"));
+                .isEqualTo(new Frame.Failure("frame of 1195725856 bytes; the allowed range is 1 to 65536"));
         assertThat(channel.<Object>readOutbound()).isNull();
         assertThat(channel.<Object>readInbound()).isNull();
         assertThat(channel.isOpen()).isFalse();

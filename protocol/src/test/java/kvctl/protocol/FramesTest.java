@@ -169,7 +169,7 @@ class FramesTest {
         Frame tooLong = new Frame.Peer(new BytesReader(new byte[Limits.MAX_FRAME_BYTES]));
         assertThatThrownBy(() -> Frames.write(out, tooLong))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessage("frame of 16777217 bytes; allowed are 1 to 16777216");
+                .hasMessage("frame of 16777217 bytes; the allowed range is 1 to 16777216");
         assertThat(out.size()).isEqualTo(size);
     }
 

@@ -393,14 +393,14 @@ class MembersPaperTest {
     @Test
     void M6_nodeCannotHaveTwoReplicasInOneGroup() {
         Members first = Members.of(List.of(1, 2, 3));
-        assertThatThrownBy(() -> first.withLearner(3, REPLICA_ID)).hasMessage("node 3 is a member already");
+        assertThatThrownBy(() -> first.withLearner(3, REPLICA_ID)).hasMessage("node 3 is already a member");
         assertThatThrownBy(() -> first.transitionTo(first.withoutMember(3).withLearner(3, REPLICA_ID)))
-                .hasMessage("node 3 has to be removed first, and added when that is done");
+                .hasMessage("node 3 must be removed before it can be added again");
         assertThat(first.transitionTo(first.withoutMember(3).withLearner(3, 0)))
                 .as("a voter may be demoted to learner")
                 .hasToString("1,2,3>1,2+3");
-        assertThatThrownBy(() -> first.withPromoted(3)).hasMessage("node 3 is no learner");
-        assertThatThrownBy(() -> first.withoutMember(4)).hasMessage("node 4 is no member");
+        assertThatThrownBy(() -> first.withPromoted(3)).hasMessage("node 3 is not a learner");
+        assertThatThrownBy(() -> first.withoutMember(4)).hasMessage("node 4 is not a member");
         assertThatThrownBy(() -> Members.of(List.of(1)).withoutMember(1)).hasMessage("node 1 is the last voter");
     }
 

@@ -97,7 +97,7 @@ class SnapshotPaperTest {
         }
         harness.runIteration();
         harness.machine.index = harness.savedLogStart().index() - 1;
-        assertThatThrownBy(harness::start).hasMessageContaining("state covers the dropped log");
+        assertThatThrownBy(harness::start).hasMessageContaining("applied state covers all compacted entries");
         harness.machine.index++;
         harness.start();
         assertThat(harness.status().lastApplied())

@@ -284,11 +284,11 @@ class DiskCorruptionTest extends DiskFixture {
         flipBit(dir.resolve("promises"), FileMetadataStore.SLOT_BYTES + 20);
         assertThatThrownBy(() -> open(dir))
                 .isInstanceOf(StorageException.class)
-                .hasMessageContaining("promises is damaged or missing")
+                .hasMessageContaining("promises is corrupt or missing")
                 .hasMessageContaining("'kvctl node replace delhi'")
                 .hasMessageNotContaining("\n");
         Files.delete(copy.resolve("promises"));
-        assertThatThrownBy(() -> open(copy)).hasMessageContaining("promises is damaged or missing");
+        assertThatThrownBy(() -> open(copy)).hasMessageContaining("promises is corrupt or missing");
     }
 
     /**
@@ -312,7 +312,7 @@ class DiskCorruptionTest extends DiskFixture {
                     }
                 })
                 .isInstanceOf(StorageException.class)
-                .hasMessageContaining(dir.resolve("journal") + " is damaged; start the node again");
+                .hasMessageContaining(dir.resolve("journal") + " is corrupt; restart the node");
         storage.close();
         try (Storage reopened = Storage.open(dir, StorageContract.DELHI_IDENTITY, small)) {
             assertThat(reopened.restore(1).recovering()).isTrue();
@@ -340,7 +340,7 @@ class DiskCorruptionTest extends DiskFixture {
         Files.delete(dir.resolve("map.copy"));
         assertThatThrownBy(() -> storage.metadata().get("map"))
                 .isInstanceOf(StorageException.class)
-                .hasMessageContaining(dir.resolve("map") + " is damaged or missing")
+                .hasMessageContaining(dir.resolve("map") + " is corrupt or missing")
                 .hasMessageContaining("'kvctl node replace delhi'");
     }
 
@@ -384,7 +384,7 @@ class DiskCorruptionTest extends DiskFixture {
                     storage.tables(1).table("rows").scan(new byte[0], (key, value) -> true);
                 })
                 .isInstanceOf(StorageException.class)
-                .hasMessageContaining("is damaged near byte 0; 'kvctl cluster repair delhi' makes the node copy")
+                .hasMessageContaining("is corrupt near byte 0; 'kvctl cluster repair delhi' makes the node copy")
                 .hasMessageContaining("move " + dir.resolve("env") + " away (keep it)")
                 .hasMessageNotContaining("\n");
         opened.forEach(Storage::close);
@@ -413,13 +413,13 @@ class DiskCorruptionTest extends DiskFixture {
         int[] rows = {0};
         assertThatThrownBy(() -> reopened.tables(1).table("rows").scan(new byte[0], (key, value) -> ++rows[0] > 0))
                 .isInstanceOf(StorageException.class)
-                .hasMessageContaining(first + " is damaged near byte " + (3 << 20));
+                .hasMessageContaining(first + " is corrupt near byte " + (3 << 20));
         assertThat(rows[0]).isLessThan(100_000);
         assertThatThrownBy(() -> reopened.tables(1)).isInstanceOf(StorageException.class);
         reopened.close();
         assertThatThrownBy(() -> open(dir))
                 .as("the node does not start until the page reads correctly")
-                .hasMessageContaining(first + " is damaged near byte " + (3 << 20));
+                .hasMessageContaining(first + " is corrupt near byte " + (3 << 20));
         flipBit(first, 3 << 20);
         assertThat(open(dir).restore(1).recovering()).isFalse();
     }

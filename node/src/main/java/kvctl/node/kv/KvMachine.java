@@ -447,7 +447,7 @@ public final class KvMachine implements StateMachine {
         return page.hasMore()
                         && page.count
                                 == 0 // Clients continue after the last row of a page, so an unfinished scan without
-                                     // rows cannot be returned as a page.
+                // rows cannot be returned as a page.
                 ? new Response.Counted(0, page.nextKey, shard.version, groupId, lastApplied)
                 : new Response.Page(page.pageRows, page.hasMore(), shard.version, groupId, lastApplied);
     }

@@ -279,7 +279,7 @@ final class PubSub {
 
     private Watch ensureWatchStarted() {
         scheduleWatchClose(); // The client may disconnect before the watch has started, which would leave the watch
-                              // unused.
+        // unused.
         Watch current = watch;
         if (current == null) {
             current = gateway.watchClient().watch(KeyEvent.Scope.MESSAGES, new byte[0], null);

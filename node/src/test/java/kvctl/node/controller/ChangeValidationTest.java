@@ -142,7 +142,7 @@ class ChangeValidationTest {
         Request.Reconfigure tooLong = fixture.newRequest(joinChange("x".repeat(70_000)));
         assertThatThrownBy(() -> Controller.encodeReconfigure(tooLong))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageStartingWith("A change has at most 65536 bytes, not 70");
+                .hasMessageStartingWith("A change can have at most 65536 bytes, not 70");
         Request.Reconfigure plan = new Request.Reconfigure(1, 1, 0, true, joinChange("g3"));
         assertThatThrownBy(() -> Controller.encodeReconfigure(plan)).isInstanceOf(IllegalArgumentException.class);
     }
@@ -153,7 +153,7 @@ class ChangeValidationTest {
             Request.Reconfigure request = fixture.newRequest(change);
             assertThatThrownBy(() -> Controller.encodeReconfigure(request))
                     .isInstanceOf(IllegalArgumentException.class)
-                    .hasMessage("A number of the change is out of its range.");
+                    .hasMessage("A number in the change is out of range.");
         }
         assertThatThrownBy(() -> Controller.encodeShardMoved(4096, 1)).isInstanceOf(IllegalArgumentException.class);
     }

@@ -259,7 +259,7 @@ class ControllerTest {
     void undecodableCommandFailsStateMachine() {
         for (byte[] bytes : List.of(new byte[] {9}, new byte[] {2, 1}, new byte[] {2, 1, 1, 1}, new byte[0])) {
             assertThatThrownBy(() -> new ControllerFixture(8, 2).apply(bytes))
-                    .hasStackTraceContaining("an entry holds no command of this version");
+                    .hasStackTraceContaining("a log entry contains a command that this release cannot decode");
         }
     }
 
@@ -271,12 +271,12 @@ class ControllerTest {
         fixture.restart();
         fixture.corruptRow("configurations", ControllerRows.key(1));
         assertThatThrownBy(() -> fixture.controller().configuration(1))
-                .hasMessageContaining("configuration 1 is damaged");
+                .hasMessageContaining("configuration 1 is corrupt");
         fixture.copyRow("configurations", ControllerRows.key(3), ControllerRows.key(2));
         assertThatThrownBy(() -> fixture.controller().configuration(2))
-                .hasMessageContaining("configuration 2 is damaged");
+                .hasMessageContaining("configuration 2 is corrupt");
         fixture.corruptRow("state", ControllerRows.key(0));
-        assertThatThrownBy(fixture::restart).hasMessageContaining("the state is damaged");
+        assertThatThrownBy(fixture::restart).hasMessageContaining("the state is corrupt");
     }
 
     @Test

@@ -70,13 +70,13 @@ final class MaelstromMessageTest {
             delimiter = '|',
             quoteCharacter = '`',
             value = {
-                "starting up | it is no JSON",
-                "42 | it is no JSON object",
-                "{ | it does not end on its line",
-                "{'dest': 'n2', 'body': {}} | it is no JSON",
-                "{\"body\": {}} | it has no name in \"dest\"",
-                "{\"dest\": \"n2\", \"body\": \"x\"} | it has no object in \"body\"",
-                "{\"dest\": \"n2\", \"body\": {}}{} | more follows on the same line"
+                "starting up | it is not valid JSON",
+                "42 | it is not a JSON object",
+                "{ | the JSON object does not end on the same line",
+                "{'dest': 'n2', 'body': {}} | it is not valid JSON",
+                "{\"body\": {}} | \"dest\" is missing or not a string",
+                "{\"dest\": \"n2\", \"body\": \"x\"} | \"body\" is missing or not an object",
+                "{\"dest\": \"n2\", \"body\": {}}{} | there is more text on the same line"
             })
     void invalidLineIsRejectedWithReason(String line, String reason) {
         assertThatThrownBy(() -> MaelstromMessage.parse(line, "n1")).hasMessage(reason);

@@ -76,7 +76,7 @@ final class ProgramRequestsTest {
         assertThatThrownBy(() -> LinKvCodec.encodeRequest(new Request.Get(new byte[] {-1})))
                 .hasMessageContaining("UTF-8");
         assertThatThrownBy(() -> LinKvCodec.encodeRequest(new Request.Delete(TAG, bytes("k"))))
-                .hasMessageContaining("no 'delete'");
+                .hasMessageContaining("does not support 'delete'");
     }
 
     @Test

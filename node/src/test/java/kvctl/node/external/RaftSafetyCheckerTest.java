@@ -38,7 +38,7 @@ final class RaftSafetyCheckerTest {
         lastStates.clear();
         assertThat(reportState("n1", "follower", 0, ",'vote':null")).isNull();
         assertThat(reportState("n1", "follower", 3, ",'vote':null"))
-                .startsWith("n1 voted for n2 in term 3, and has forgotten that.");
+                .startsWith("n1 voted for n2 in term 3, and has forgotten that vote.");
     }
 
     @Test
@@ -94,7 +94,7 @@ final class RaftSafetyCheckerTest {
                 .as("commit index learned as a follower")
                 .isNull();
         assertThat(reportState("n1", "leader", 2, ",'commit':3" + log))
-                .startsWith("n1, the leader of term 2, has committed entry 3, which is of term 1");
+                .startsWith("n1, the leader of term 2, has committed entry 3, which is from term 1");
         assertThat(reportState("n1", "leader", 2, ",'commit':4" + log)).isNull();
     }
 

@@ -45,7 +45,7 @@ final class CsrfGuardTest {
         }) {
             assertThat(rejectionMessage(HttpMethod.GET, false, "Host", bad))
                     .as(bad)
-                    .contains("is not called");
+                    .contains("does not accept the host name");
         }
     }
 

@@ -76,7 +76,7 @@ class CommandEncodingTest {
             }
         }
         byte[] longDelete = Arrays.copyOf(WriteCommand.encode(WRITES.get(2), SHARD), 100);
-        assertThatThrownBy(() -> WriteCommand.decode(longDelete)).hasMessageContaining("too many");
+        assertThatThrownBy(() -> WriteCommand.decode(longDelete)).hasMessageContaining("trailing bytes");
     }
 
     @Test
@@ -93,7 +93,7 @@ class CommandEncodingTest {
                 assertThat(WriteCommand.encode(command.write(), command.shardId()))
                         .isEqualTo(bytes);
             } catch (IllegalStateException expected) {
-                assertThat(expected).hasMessageStartingWith("an entry holds no command");
+                assertThat(expected).hasMessageStartingWith("cannot decode the command in a log entry");
             }
         }
     }
@@ -107,7 +107,7 @@ class CommandEncodingTest {
                 new Request.Tag(1, 1, 5, 6),
                 new Request.Tag(1, 1, 5, -1))) {
             assertThatThrownBy(() -> WriteCommand.encode(new Request.Delete(tag, bytes("k")), SHARD))
-                    .hasMessageContaining("makes no sense");
+                    .hasMessageContaining("request id is invalid");
         }
     }
 }

@@ -410,7 +410,7 @@ class KvMachineTest {
                         corrupted.get("a");
                         corrupted.apply(put(tag(1, 2), "b{a}", "x"));
                     })
-                    .hasStackTraceContaining("a stored row is damaged");
+                    .hasStackTraceContaining("a stored row is corrupt");
         }
     }
 
@@ -424,7 +424,7 @@ class KvMachineTest {
         otherKey[otherKey.length - 1] = '2';
         replica.inTransaction(() -> table.put(otherKey, found.get(0)[1]));
         assertThat(replica.getString("{a}1")).isEqualTo("value");
-        assertThatThrownBy(() -> replica.get("{a}2")).hasStackTraceContaining("a stored row is damaged");
+        assertThatThrownBy(() -> replica.get("{a}2")).hasStackTraceContaining("a stored row is corrupt");
     }
 
     @Test

@@ -537,7 +537,7 @@ class ShardMigrationTest {
         }
         byte[] entry = KvMachine.encodeInstall(chunk, KvFixture.GROUP);
         entry[entry.length - 1] ^= 1;
-        assertThatThrownBy(() -> target.applyOne(entry)).hasStackTraceContaining("damaged");
+        assertThatThrownBy(() -> target.applyOne(entry)).hasStackTraceContaining("is corrupt");
     }
 
     @Test

@@ -142,14 +142,14 @@ class TxnLimitsTest {
     void restoreWithExcessiveVersionIsRejected() {
         Request.Restore restore = new Request.Restore(KvFixture.tag(2, 1), SHARD, Long.MAX_VALUE, List.of());
         assertThatThrownBy(() -> RestoreCommand.encode(restore, KvFixture.SHARDS, 0))
-                .hasMessageContaining("makes no sense");
+                .hasMessageContaining("its request id or version is invalid");
     }
 
     @Test
     void T5_watchFromFutureVersionIsRejected() {
         applyTxn(Txn.Write.put(KEY, KEY));
         assertThat(((Response.Refused) replica.machine().readEvents(WATCH_ALL, 5000)).message())
-                .contains("has only come to version 1");
+                .contains("is only at version 1");
     }
 
     @Test

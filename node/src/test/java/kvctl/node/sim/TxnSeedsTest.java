@@ -40,7 +40,7 @@ class TxnSeedsTest {
         assertThat(faultFree.violation()).isNull();
         assertThat(faultFree.counters())
                 .allMatch(count -> !count.label().startsWith("watches lost") || count.value() == 0)
-                .anyMatch(count -> count.label().equals("gets at an end") && count.value() > 10);
+                .anyMatch(count -> count.label().equals("gets at expiry") && count.value() > 10);
         assertThat(faultFree.trace()).contains("if lock is missing: put lock", "watch shard 0 after v", "[expire {");
         assertThat(faultFree.formatReport()).contains("kvctl simulate --trace --txn --only none --seed 1");
     }

@@ -30,7 +30,7 @@ final class ProgramTopologyTest {
     @Test
     void storeSettingsAndRemoteHostsAreRejected() {
         assertThatThrownBy(() -> Topology.parse("t.yaml", NODES + "program: ./a\nshards: 4\n"))
-                .hasMessageContaining("'shards' is a setting of kvctl's own store, not of a program.");
+                .hasMessageContaining("'shards' is a setting of the built-in store, not of a program.");
         assertThatThrownBy(() -> Topology.parse("t.yaml", NODES + "  n3: { host: 10.0.0.1 }\nprogram: ./a\n"))
                 .hasMessageContaining("unknown field 'host'");
         assertThatThrownBy(() -> Topology.parse("t.yaml", NODES + "program: { folder: x }\n"))

@@ -30,9 +30,9 @@ final class TcpProgramTopologyTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
-            run: 'a {port}'                                       | {port} needs a program with a port of its own: add 'speaks: resp'
-            run: 'a {peers}', speaks: maelstrom                   | {peers} needs a program with a port of its own
-            run: 'a ${port}', speaks: resp                        | A program that speaks resp needs {port} in its command
+            run: 'a {port}'                                       | {port} needs a program that listens on a port: add 'speaks: resp'
+            run: 'a {peers}', speaks: maelstrom                   | {peers} needs a program that listens on a port
+            run: 'a ${port}', speaks: resp                        | A program that uses resp needs {port} in its command
             run: 'a {port}', speaks: grpc                         | 'speaks' must be
             run: 'a {port}', speaks: resp, get: 'GET /{key}'      | 'get' needs 'speaks: http'.
             run: 'a {port}', speaks: http, get: '/{key}'          | 'get' must be a method and a path with {key}

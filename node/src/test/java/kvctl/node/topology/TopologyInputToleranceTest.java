@@ -37,7 +37,7 @@ class TopologyInputToleranceTest {
         assertThat(catchThrowableOfType(TopologyException.class, () -> Topology.read(file)))
                 .hasMessage("t.yaml:1:9: the byte 0xFC is not UTF-8: save the text as UTF-8.");
         assertThat(catchThrowableOfType(TopologyException.class, () -> Topology.read(dir)))
-                .hasMessage("Can't read " + dir + ": it is a folder.");
+                .hasMessage("Can't read " + dir + ": it is a directory.");
     }
 
     @Test
@@ -171,11 +171,11 @@ class TopologyInputToleranceTest {
         assertThat(errorHeadlines(VALID_YAML.replace("demo", "\u201cdemo\u201d # \u00fc")))
                 .singleElement()
                 .asString()
-                .endsWith("not '\u201cdemo\u201d'. The line has \u201c (U+201C) in it.");
+                .endsWith("not '\u201cdemo\u201d'. The line contains \u201c (U+201C).");
         assertThat(errorHeadlines(VALID_YAML.replace("port: 2", "port\uff1a 2")))
                 .singleElement()
                 .asString()
-                .endsWith("The line has \uff1a (U+FF1A) in it.");
+                .endsWith("The line contains \uff1a (U+FF1A).");
     }
 
     /**
@@ -208,6 +208,6 @@ class TopologyInputToleranceTest {
                 .startsWith("topology.yaml:11:");
         assertThat(errorHeadlines("\u200b" + VALID_YAML))
                 .containsExactly("topology.yaml:1:1: unknown field '\u200bcluster'. Did you mean 'cluster'?"
-                        + " The line has U+200B in it.");
+                        + " The line contains U+200B.");
     }
 }

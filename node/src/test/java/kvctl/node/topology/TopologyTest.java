@@ -206,8 +206,7 @@ class TopologyTest {
                                 + "answer_within, tls, tokens, names, program.",
                         "topology.yaml:5:24: unknown field 'hots'. Did you mean 'host'?",
                         "topology.yaml:6:19: port 7101 of node 'mumbai' is already used by node 'delhi' on 127.0.0.1.",
-                        "topology.yaml:7:3: the names 'Delhi' and 'delhi' differ only in upper and lower case; some"
-                                + " machines can't tell their folders apart.",
+                        "topology.yaml:7:3: the names 'Delhi' and 'delhi' differ only in case; some file systems can't tell their directories apart.",
                         "topology.yaml:7:18: 'port' must be a whole number from 1 to 65535, not 70000.",
                         "topology.yaml:8:3: duplicate field 'mumbai', first in line 6.",
                         "topology.yaml:9:3: 'bad name' is not a valid name: 1 to 63 of A-Z a-z 0-9 . _ - beginning "
@@ -239,7 +238,7 @@ class TopologyTest {
                 .containsExactly(
                         "topology.yaml:1:1: missing field 'cluster'.",
                         "topology.yaml:2:1: 'nodes' has 0 entries; 1 to 128 are allowed.",
-                        "topology.yaml:3:9: 'groups' must have names with settings, such as 'groups: { a: ... }'.");
+                        "topology.yaml:3:9: 'groups' must map names to settings, such as 'groups: { a: ... }'.");
     }
 
     @ParameterizedTest
@@ -297,7 +296,7 @@ class TopologyTest {
         assertThat(topology.warnings())
                 .containsExactly(
                         "Group 'g1' has 2 replicas. It survives no more failures than with 1, but each write needs "
-                                + "one more answer.");
+                                + "one more acknowledgement.");
     }
 
     @Test

@@ -97,9 +97,8 @@ public final class NodeAddCommand implements Callable<Integer> {
     private boolean addLocalNode(LocalMembership cluster, long waitMs) throws IOException {
         cluster.removeLeftoverNode(name); // An earlier removal of a node with this name may have been interrupted.
         if (!wasStarted(cluster)) {
-            cluster
-                    .recordMissingNodes(); // An earlier attempt to add the node may have been interrupted before it was
-                                           // recorded.
+            cluster.recordMissingNodes(); // An earlier attempt to add the node may have been interrupted before it was
+            // recorded.
         }
         Topology.Node node = cluster.findNode(name);
         if (wasStarted(cluster)) {

@@ -126,12 +126,10 @@ final class ReplCompleter implements Completer {
             int at = positional;
             spec.positionalParameters().stream()
                     .filter(each -> each.index().contains(at))
-                    .filter(
-                            each -> at > 0
-                                    || !each.paramLabel()
-                                            .equals(
-                                                    "GROUP NODE")) // The first argument is the name of a new group,
-                                                                   // which cannot be completed.
+                    .filter(each -> at > 0
+                            || !each.paramLabel()
+                                    .equals("GROUP NODE")) // The first argument is the name of a new group,
+                    // which cannot be completed.
                     .findFirst()
                     .ifPresent(each -> addValueCandidates(each, partial, candidates));
         }

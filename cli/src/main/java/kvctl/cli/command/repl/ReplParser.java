@@ -50,9 +50,8 @@ final class ReplParser implements Parser {
             int length = typed.text().length();
             List<Tokenizer.Token> tokens = typed.text()
                             .strip()
-                            .equals(
-                                    "\\") // A lone backslash is the start of a backslash command, not a line
-                                          // continuation.
+                            .equals("\\") // A lone backslash is the start of a backslash command, not a line
+                    // continuation.
                     ? List.of(new Tokenizer.Token("\\", length - 1, length, (char) 0))
                     : typed.parsed().tokens();
             Tokenizer.Token lastToken = tokens.isEmpty() ? null : tokens.get(tokens.size() - 1);

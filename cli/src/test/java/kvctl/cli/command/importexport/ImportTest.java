@@ -397,9 +397,8 @@ final class ImportTest extends FakeNodeTestBase {
     void leaderlessClusterFailsImportWithShardError() throws IOException {
         node.setMode(FakeNode.Mode.LEADERLESS);
         String commandLine = "import '" + writeFile("x", "a 1\nb 2\n") + "' --timeout 300ms";
-        Awaitility
-                .await() // Repeat the command, because one of the client's retries may be in flight when the timeout
-                         // expires, which gives another exit code.
+        Awaitility.await() // Repeat the command, because one of the client's retries may be in flight when the timeout
+                // expires, which gives another exit code.
                 .untilAsserted(() -> assertThat(kv.connectAndRun(commandLine)).isEqualTo(5));
         assertThat(kv.err()).contains(": Shard ").doesNotContain("written");
     }
