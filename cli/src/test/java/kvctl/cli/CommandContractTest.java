@@ -127,11 +127,13 @@ final class CommandContractTest extends FakeNodeTestBase {
         kv.run("put", "my user:1", "x");
         assertThat(kv.run("delete", "my user:*")).isZero();
         assertThat(kv.err())
-                .isEqualTo("Nothing was deleted, there is no key 'my user:*': keys are found by prefix, not by pattern:"
-                        + " kvctl keys 'my user:' lists all that begin with 'my user:'.\n");
+                .isEqualTo(
+                        "Nothing was deleted because there is no key 'my user:*': keys are matched by prefix, not by pattern:"
+                                + " kvctl keys 'my user:' lists all keys that start with 'my user:'.\n");
         assertOutput(0, "key\tversion\nmy user:1\t1\n", "-e", "kvctl scan 'my user:' --keys-only");
         assertThat(kv.run("get", "my user:?")).isEqualTo(3);
-        assertThat(kv.err()).contains("\nhint: keys are found by prefix, not by pattern: kvctl keys 'my user:' lists");
+        assertThat(kv.err())
+                .contains("\nhint: keys are matched by prefix, not by pattern: kvctl keys 'my user:' lists");
         assertThat(kv.run("delete", "*")).isZero();
         assertThat(kv.err()).contains(": kvctl keys lists all");
 
@@ -216,17 +218,17 @@ final class CommandContractTest extends FakeNodeTestBase {
         assertError(2, "Unknown option '--tiemout'. Did you mean '--timeout'?", "get", "a", "--tiemout", "1s");
         assertError(
                 2,
-                "'josn' is not right for --output: it takes auto, table, json, ndjson, csv, tsv or raw.",
+                "'josn' is not valid for --output: it takes auto, table, json, ndjson, csv, tsv or raw.",
                 "get",
                 "a",
                 "-o",
                 "josn");
         assertError(2, "'5y' is not a duration.", "get", "a", "--timeout", "5y");
         assertError(2, "'get' needs KEY.", "get");
-        assertError(2, "Too many words for 'scan': 'b'.", "scan", "a", "b");
+        assertError(2, "Too many arguments for 'scan': 'b'.", "scan", "a", "b");
         assertError(2, "'scan' cannot be written as raw.", "scan", "-o", "raw");
         assertError(2, "'cluster down' cannot be written as raw.", "cluster", "down", "-o", "raw");
-        assertError(2, "'x' is not right for VERSION: it takes a number.", "cas", "a", "x", "v");
+        assertError(2, "'x' is not a valid VERSION: it must be a number.", "cas", "a", "x", "v");
     }
 
     @Test
@@ -336,7 +338,7 @@ final class CommandContractTest extends FakeNodeTestBase {
                 .isEqualTo(13);
         assertThat(kv.err())
                 .isEqualTo(
-                        "-e#2:1:1: The program that reads the output has ended, so the remaining commands were not run.\n");
+                        "-e#2:1:1: The program that reads the output has exited, so the remaining commands were not run.\n");
     }
 
     @Test

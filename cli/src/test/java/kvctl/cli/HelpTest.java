@@ -47,7 +47,7 @@ final class HelpTest {
         assertThat(kv.out()).contains("--timeout=TIME", "-f=FILE", "'kvctl help exit-codes'");
         assertThat(kv.run("help", "break")).isZero();
         assertThat(kv.out())
-                .startsWith("Break: faults on purpose")
+                .startsWith("Break: inject and remove faults")
                 .contains("\n  isolate ")
                 .doesNotContain("put");
         assertThat(kv.run("help", "start")).isZero();

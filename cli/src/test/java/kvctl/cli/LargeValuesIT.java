@@ -86,9 +86,9 @@ class LargeValuesIT extends FakeNodeTestBase {
     @Tag("long")
     @CsvSource(delimiter = '|', textBlock = """
             put k "  | €€€€€\\n | 2000000 | The line is too long
-            put k €  | xxxxxxxx | 3000000 | This word is too long
+            put k €  | xxxxxxxx | 3000000 | This argument is too long
             x        | xxxxxxxx |  500000 | xxx...xxx
-            delete k | ' k k k' | 4000000 | a command can have 250000 words
+            delete k | ' k k k' | 4000000 | a command can have at most 250000 arguments
             """)
     void otherOverlongCommandsAreUsageErrors(String start, String repeated, int count, String error) throws Exception {
         ProcessResult result = runScript(writeScript(start, repeated.translateEscapes(), count, "\n"));

@@ -169,7 +169,8 @@ final class LauncherIT {
         String enterAndDelete = "mkdir " + directory + "; cd " + directory + "; rmdir " + directory + "; ";
         ProcessResult deleted = run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", enterAndDelete + COMMAND + " version");
         assertThat(deleted.err)
-                .endsWith("kvctl: the folder " + directory.replace("'", "") + " is gone; cd to another one\n");
+                .endsWith("kvctl: the directory " + directory.replace("'", "")
+                        + " no longer exists; cd to another one\n");
         String recreate = "mkdir " + directory + "; echo echo found >" + directory + "/x.kv; ";
         assertThat(run(Map.of("KVCTL_JAVA", JAVA), "sh", "-c", enterAndDelete + recreate + COMMAND + " -f x.kv").out)
                 .isEqualTo("found\n");
@@ -226,7 +227,7 @@ final class LauncherIT {
         assertThat(brokenPipe.err).isEqualTo("0\n");
         ProcessResult more = run(env, "sh", "-c", pipeToClosedReader("-e help -e version"));
         assertThat(more.err)
-                .startsWith("-e#2:1:1: The program that reads the output has ended")
+                .startsWith("-e#2:1:1: The program that reads the output has exited")
                 .endsWith("\n13\n");
     }
 

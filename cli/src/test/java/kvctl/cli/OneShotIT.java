@@ -157,7 +157,9 @@ final class OneShotIT {
                     .start()
                     .waitFor();
             assertThat(awaitExit(process)).isEqualTo(130);
-            assertThat(readOutput("err")).contains("To go on from here: kvctl ").endsWith(" watch --from 1 a\n");
+            assertThat(readOutput("err"))
+                    .contains("To resume from here: kvctl ")
+                    .endsWith(" watch --from 1 a\n");
         } finally {
             process.destroyForcibly();
         }

@@ -24,7 +24,7 @@ final class ShellArgumentsTest extends FakeNodeTestBase {
             {"status", "-\u2013no-header"}
         }) {
             assertThat(kv.run(args)).as(args[0]).isEqualTo(2);
-            assertThat(kv.err()).contains(") does not begin an option: write - or --: ", "goes after --: ");
+            assertThat(kv.err()).contains(") does not start an option: use - or --: ", "goes after --: ");
             assertThat(kv.out()).isEmpty();
         }
         kv.run("delete", "\u2014prefix", "prefix");
@@ -68,7 +68,7 @@ final class ShellArgumentsTest extends FakeNodeTestBase {
     void shellGlobExpansionIsExplainedInHint() {
         assertThat(kv.run("keys", "pom.xml", "src")).isEqualTo(2);
         assertThat(kv.err())
-                .isEqualTo("Too many words for 'keys': 'src'.\nhint: a shell puts the names of files in place of *;"
+                .isEqualTo("Too many arguments for 'keys': 'src'.\nhint: the shell expands * to file names;"
                         + " keys are found by prefix: kvctl keys user:\n");
         assertThat(kv.run("keys", "a", "b")).isEqualTo(2);
         assertThat(kv.err()).endsWith("hint: kvctl help keys\n");

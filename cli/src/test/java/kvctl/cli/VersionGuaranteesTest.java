@@ -98,7 +98,7 @@ final class VersionGuaranteesTest {
         kvctl.run("sleep 2s").succeeds();
 
         assertThat(kvctl.run("restore --missing " + backup).err())
-                .contains("No key was restored, but the watches of some shards may have ended.");
+                .contains("No key was restored, but watches on some shards may have been stopped.");
     }
 
     @Test

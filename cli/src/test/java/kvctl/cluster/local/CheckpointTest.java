@@ -197,6 +197,6 @@ final class CheckpointTest {
                 .isEqualTo(1);
         Files.write(file, new byte[0]);
         Files.write(MirroredFile.backupPath(file), new byte[0]);
-        assertThatThrownBy(checkpoint::manifest).hasMessageContaining("Checkpoint 'a' is damaged");
+        assertThatThrownBy(checkpoint::manifest).hasMessageContaining("Checkpoint 'a' is corrupt");
     }
 }

@@ -42,7 +42,7 @@ final class ProgramCommandTest {
         assertThat(runAndDescribeExit("./plain.py"))
                 .isEqualTo("n1 can't run: ./plain.py is not executable.\nhint: chmod +x ./plain.py");
         assertThat(runAndDescribeExit("plain.py")).contains("write ./plain.py");
-        assertThat(runAndDescribeExit("'./crlf.py'")).contains("./crlf.py has Windows line ends.");
+        assertThat(runAndDescribeExit("'./crlf.py'")).contains("./crlf.py has Windows line endings.");
         assertThat(runAndDescribeExit("./odd.py")).contains("names /no/python, which does not exist");
         assertThat(runAndDescribeExit("exit 3"))
                 .endsWith("exit code 3 before it was ready, and wrote nothing to standard error.");
@@ -53,9 +53,9 @@ final class ProgramCommandTest {
         ProgramCommand command = new ProgramCommand("node a.js", workingDir.toString());
         List<String> log = List.of("TypeError: x is undefined", "    at error (a.js:1)", "", "Node.js v20");
         assertThat(command.describeExit("n1", 1, true, log))
-                .isEqualTo("n1 ended with exit code 1. Its last words: TypeError: x is undefined");
+                .isEqualTo("n1 ended with exit code 1. Last error output: TypeError: x is undefined");
         assertThat(command.describeExit("n1", 139, true, List.of("\u001b[2Jbye")))
-                .startsWith("n1 was ended by signal 11.")
+                .startsWith("n1 was killed by signal 11.")
                 .doesNotContain("\u001b");
     }
 

@@ -99,7 +99,7 @@ class ReadinessTrackerTest {
         FaultStatus between = createFault("isolate n1", new Fault.Cut(2, 1), new Fault.Cut(1, 2));
         assertThat(trackerForStarted("n1").findObstacles(List.of(elsewhere, between), false))
                 .containsExactly("no leader can be reached by n1 in g1; active fault: f1 (isolate n1). 'kvctl faults' "
-                        + "lists it, 'kvctl heal' ends it");
+                        + "lists it, 'kvctl heal' removes it");
     }
 
     @Test

@@ -53,7 +53,7 @@ final class LostQuorumsTest {
         assertThat(evaluateRoles("wiped", "wiped", "candidate").describe())
                 .isEqualTo("g1 has lost most of its disks. n3 still has a copy, perhaps without the latest writes.");
         assertThat(evaluateRoles("wiped", "wiped", "forgetful").describe())
-                .startsWith("The data of g1 is lost for good");
+                .startsWith("The data of g1 is permanently lost");
         assertThat(evaluateRoles("wiped", "follower", "candidate").isEmpty()).isTrue();
     }
 }

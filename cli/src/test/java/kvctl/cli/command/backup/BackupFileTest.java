@@ -91,7 +91,7 @@ final class BackupFileTest {
             byte[] corrupted = backup.clone();
             corrupted[offset] ^= (byte) (1 << offset % 8);
             int block = blockIndexAt(endOffsets, offset);
-            String expectedMessage = block < 0 ? "x.backup is not a backup made by kvctl" : "in part " + block;
+            String expectedMessage = block < 0 ? "x.backup is not a backup made by kvctl" : "in block " + block;
             assertThatThrownBy(() -> verifyBackup(corrupted))
                     .as("byte %d", offset)
                     .isInstanceOfSatisfying(
@@ -120,7 +120,7 @@ final class BackupFileTest {
         out.write(BackupBlock.MAGIC);
         out.write(BLOCKS.get(0).toBytes(0));
         out.write(BLOCKS.get(2).toBytes(2));
-        assertThatThrownBy(() -> verifyBackup(out.toByteArray())).hasMessageContaining("damaged in part 1");
+        assertThatThrownBy(() -> verifyBackup(out.toByteArray())).hasMessageContaining("corrupt in block 1");
     }
 
     @Test

@@ -22,7 +22,7 @@ final class VersionCheckTest {
             node.setMode(FakeNode.Mode.OLD_RELEASE);
             kv.env.put("KVCTL_CLUSTER", node.address());
             assertThat(kv.run("backup", file.toString())).isEqualTo(7);
-            assertThat(kv.err()).startsWith("solo runs a release without 'backup'.\nhint: ");
+            assertThat(kv.err()).startsWith("solo runs an older release that does not support 'backup'.\nhint: ");
             assertThat(file).doesNotExist();
             assertThat(kv.run("status", "-o", "json")).isZero();
             assertThat(kv.out()).contains("\"version\":null");

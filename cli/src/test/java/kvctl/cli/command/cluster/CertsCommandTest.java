@@ -76,7 +76,7 @@ final class CertsCommandTest {
         Files.writeString(certsDir.resolve("admin.token"), "leaked\nby hand\n");
         runCerts(7, "--new-tokens", "switch");
         runCerts(7, "--new-tokens", "drop");
-        assertThat(kv.err()).contains("Which token in admin.token is the new one is not known");
+        assertThat(kv.err()).contains("Can't tell which token in admin.token is the new one");
         assertThat(readLines("admin.token")).containsExactly("leaked", "by hand");
 
         Files.writeString(certsDir.resolve("admin.token"), "#alone\n");

@@ -82,9 +82,9 @@ class UpPlanTest {
                                                 + "match the file"),
                         secondCluster -> assertThat(secondCluster.strip())
                                 .isEqualTo("kvctl cluster up --name lab2 -f '" + file
-                                        + "' starts a new, empty cluster beside it"),
+                                        + "' starts a new, empty cluster alongside it"),
                         purge -> assertThat(purge.strip())
-                                .startsWith("kvctl cluster down lab --purge deletes all data of 'lab' " + "for good"));
+                                .startsWith("kvctl cluster down lab --purge deletes all data of 'lab' permanently"));
         first.dir().write("a", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
         assertThat(errorHint(request))
                 .startsWith("it keeps running unchanged: kvctl -c lab status")

@@ -78,7 +78,7 @@ final class TransactionsTest extends FakeNodeTestBase {
         kv.simulateTerminal();
         assertThat(runAndGetOutput("scan")).contains("TTL", "30.0 s");
         assertThat(runAndGetOutput("scan {t}b")).doesNotContain("TTL");
-        assertThat(runAndGetOutput("get {t}a") + kv.err()).isEqualTo("1\nends in 30.0 s\n");
+        assertThat(runAndGetOutput("get {t}a") + kv.err()).isEqualTo("1\nexpires in 30.0 s\n");
     }
 
     @Test
@@ -133,7 +133,7 @@ final class TransactionsTest extends FakeNodeTestBase {
         assertThat(runAndGetError(2, "txn if a = 1")).startsWith("'=' after 'a' is not a test");
         assertThat(runAndGetError(2, "txn if a exists then")).startsWith("After 'then', 'txn' needs a write");
         assertThat(runAndGetError(2, "txn incr a 1.5")).startsWith("'1.5' after 'a' is not an integer");
-        assertThat(runAndGetError(2, "txn put a 1 if a absent")).contains("stand before all its writes");
+        assertThat(runAndGetError(2, "txn put a 1 if a absent")).contains("must come before all its writes");
         assertThat(runAndGetError(2, "txn --ttl 1s put a 1")).contains("directly after the put");
         assertThat(runAndGetError(2, "txn put a 1 delete a --ttl 1s")).contains("directly after the put");
         assertThat(runAndGetOutput("keys")).isEmpty();
@@ -150,8 +150,8 @@ final class TransactionsTest extends FakeNodeTestBase {
                 .contains("\"event\":\"expire\",\"key\":\"{t}b\",\"value\":null")
                 .endsWith("],\"position\":\"3\"}\n");
         assertThat(runAndGetOutput("watch --prefix '' --for 50ms -o ndjson")).isEmpty();
-        assertThat(runAndGetError(2, "watch a -o json")).contains("never ends");
-        assertThat(runAndGetError(2, "watch a --from soon")).contains("is no position");
+        assertThat(runAndGetError(2, "watch a -o json")).contains("never stops");
+        assertThat(runAndGetError(2, "watch a --from soon")).contains("is not a valid position");
         kv.simulateTerminal();
         assertThat(runAndGetOutput("watch --from 1 --prefix '{t}' --count 2"))
                 .isEqualTo("version 2  delete  {t}a\nversion 3  expire  {t}b\n");

@@ -113,7 +113,7 @@ final class ImportTest extends FakeNodeTestBase {
         assertThat(kv.run("import", writeFile("x.csv", "a,New Delhi\n").toString()))
                 .isZero();
         assertThat(kv.err()).isEqualTo("There is no header, so the first line was read as data.\n1 key written.\n");
-        assertRejected("a,New Delhi\n", "1:1: Where does the key end: at a comma or a blank?");
+        assertRejected("a,New Delhi\n", "1:1: Where does the key end: at a comma or a space?");
         assertRejected("a;1,5\n", "1:1: Where does the key end: at a comma or a semicolon?");
         assertRejected("a\n", "1:1: Nothing separates the key from its value here.");
         assertRejected("1,Alice,Delhi\n", "1:1: The line has 3 cells. Which ones are the key and its value?");
@@ -128,7 +128,7 @@ final class ImportTest extends FakeNodeTestBase {
     @Test
     void ambiguousInputIsRejectedUnlessAnOptionResolvesIt() throws IOException {
         assertRejected("a 1\nput b 2\n", "2:1: Is 'put' a command or a key?");
-        assertRejected("a 1\nPORT=8080 now\n", "2:1: Does the key end at the = or at the blank?");
+        assertRejected("a 1\nPORT=8080 now\n", "2:1: Does the key end at the = or at the space?");
         assertRejected("city: Delhi\n", "1:1: Is the colon part of the key?");
         assertRejected("city 'New Delhi'\n", "1:1: Are the quotes part of the value?");
         assertRejected("key,value\na,'x'\n", "2:3: Does ' belong to the text?");
@@ -151,9 +151,9 @@ final class ImportTest extends FakeNodeTestBase {
     /** Text that is copied from slides, emails or terminals often includes bullets, quote markers or prompts. */
     @Test
     void pastedPromptsBulletsAndInvisibleCharactersAreRejected() throws IOException {
-        assertRejected("$ kvctl put a Delhi\n", "1:1: Is '$' the prompt of a terminal, or a key?");
-        assertRejected("a 1\nann@home:~$ kvctl put b 2\n", "2:1: Is 'ann@home:~$' the prompt of a terminal");
-        assertRejected("1. a Delhi\n2. b Agra\n", "1:1: Is '1.' a key, or a mark in front of the line");
+        assertRejected("$ kvctl put a Delhi\n", "1:1: Is '$' a shell prompt or a key?");
+        assertRejected("a 1\nann@home:~$ kvctl put b 2\n", "2:1: Is 'ann@home:~$' a shell prompt");
+        assertRejected("1. a Delhi\n2. b Agra\n", "1:1: Is '1.' a key, or a marker such as a list bullet");
         assertRejected("\u2022 a Delhi\n", "1:1: Is '\u2022' a key");
         assertRejected("> a Delhi\n", "1:1: Is '>' a key");
         assertRejected("# Cities\n\n| city | color |\n|---|---|\n", "3:1: Is this a row of a table?");
@@ -248,7 +248,7 @@ final class ImportTest extends FakeNodeTestBase {
         assertRejected("{\"key\":\"a\",\"value\":null}", "1:12: The value is null, which can't be stored.");
         assertRejected("{\"key\":\"a\",\"value\":x}", "1:20: Expected a value; text needs double quotes.");
         assertRejected("{'key':'a'}", "1:2: Expected text in double quotes, not '.");
-        assertRejected("{\"key\":\"a\",\"value\":\"\\ud800\"}", "1:20: The text has half a character");
+        assertRejected("{\"key\":\"a\",\"value\":\"\\ud800\"}", "1:20: The text has an unpaired surrogate");
         assertRejected("[{\"key\":\"a\",\"value\":\"1\"},", "1:1: The array that begins here is never closed.");
         assertRejected("{\"key\":\"a\",\"value\":\"1", "1:20: The quote that begins here is not closed on its line.");
         Path latin = dir.resolve("latin.csv");
@@ -262,9 +262,9 @@ final class ImportTest extends FakeNodeTestBase {
         Files.write(gzip, compressed.toByteArray());
         assertRejected(gzip, "1:1: This file is compressed: unpack it first, with gunzip.");
         assertThat(kv.run("import", dir.resolve("none").toString())).isEqualTo(2);
-        assertThat(kv.err()).isEqualTo("Cannot read " + dir.resolve("none") + ": there is no such file or folder.\n");
+        assertThat(kv.err()).isEqualTo("Cannot read " + dir.resolve("none") + ": no such file or directory.\n");
         assertThat(kv.run("import", dir.toString())).isEqualTo(2);
-        assertThat(kv.err()).isEqualTo("Cannot read " + dir + ": it is a folder.\n");
+        assertThat(kv.err()).isEqualTo("Cannot read " + dir + ": it is a directory.\n");
         kv.run("keys");
         assertThat(kv.out()).isEmpty();
     }
@@ -286,14 +286,14 @@ final class ImportTest extends FakeNodeTestBase {
                 .isZero();
         assertThat(kv.err()).isEqualTo("""
                 Only key and value were read, not 'age'.
-                Key 'a' is in line 2 and again in line 4: if a key occurs several times, its last value counts.
+                Key 'a' is in line 2 and again in line 4: if a key occurs several times, its last value wins.
                 3 keys written.
                 """);
         kv.run("get", "a");
         assertThat(kv.out()).isEqualTo("3");
         assertThat(kv.run("import", writeFile("x", "key,value\nc ,1\n d,2\n").toString()))
                 .isZero();
-        assertThat(kv.err()).isEqualTo("The blanks around the key in line 2 are part of it.\n2 keys written.\n");
+        assertThat(kv.err()).isEqualTo("The spaces around the key in line 2 are part of it.\n2 keys written.\n");
         assertThat(kv.run("import", writeFile("x", "").toString())).isZero();
         assertThat(kv.err()).isEqualTo("0 keys written.\n");
     }

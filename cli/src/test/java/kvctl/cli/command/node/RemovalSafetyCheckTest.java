@@ -177,7 +177,7 @@ final class RemovalSafetyCheckTest {
         assertThat(twoOfThree.findRestartBlocker(1, Set.of(3), false)).isNull();
         assertThat(twoOfThree.findRestartBlocker(1, Set.of(3), true))
                 .isEqualTo(new RemovalSafetyCheck.BlockingNode(
-                        3, "without n1 as well, no majority has what g1 keeps in memory"));
+                        3, "if n1 stops too, no majority holds the data that g1 keeps in memory"));
         assertThat(threeNodeCheck(UNRESPONSIVE, UNRESPONSIVE).findRestartBlocker(2, Set.of(1, 3), true))
                 .as("the group has no majority with or without this node")
                 .isNull();

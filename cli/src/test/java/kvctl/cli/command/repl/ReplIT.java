@@ -212,7 +212,7 @@ final class ReplIT {
         clearScreen();
         Path script = home.resolve("crash.kv");
         terminal.typeLine("record on " + script);
-        terminal.awaitText("record off ends it");
+        terminal.awaitText("record off stops it");
         terminal.typeLine("put rec:1 one");
         terminal.typeLine("get rec:2");
         terminal.typeLine("ptu rec:1 two");
@@ -255,7 +255,7 @@ final class ReplIT {
         terminal.typeLine(BuildArtifacts.COMMAND.toString());
         awaitDumbTerminalPrompt();
         terminal.typeLine("\\watch status");
-        terminal.awaitText("Ctrl-C ends it");
+        terminal.awaitText("Ctrl-C to stop");
         terminal.pressKey("C-c");
         // Waits for the prompt, because text typed earlier is echoed by the terminal and does not appear after the
         // prompt.

@@ -67,7 +67,7 @@ final class ReplTest {
         assertThat(output.substring(0, output.indexOf("1/1 s4/4> ")).lines().count())
                 .isLessThanOrEqualTo(3);
         assertThat(output)
-                .contains("Type ? for help, 'help prompt' for the next line,")
+                .contains("Type ? for help, 'help prompt' to explain the prompt,")
                 .contains(node.address() + " 1/1 s4/4> ");
     }
 
@@ -235,8 +235,8 @@ final class ReplTest {
                 "delete --prefix a --yes",
                 "record");
         assertThat(output)
-                .contains("Recording is on already: " + script + " has 0 lines.", "on: " + script + " has 5 lines\n")
-                .contains("recorded 5 lines; to run them again, on a fresh cluster: kvctl -f " + script);
+                .contains("Recording is already on: " + script + " has 0 lines.", "on: " + script + " has 5 lines\n")
+                .contains("recorded 5 lines; to replay on a fresh cluster: kvctl -f " + script);
         assertThat(Files.readString(script).lines().skip(2))
                 .containsExactly(
                         "# A key and its end",
@@ -250,9 +250,9 @@ final class ReplTest {
         TestConsole kv = new TestConsole();
         kv.env.put("KVCTL_CLUSTER", node.address());
         assertThat(kv.run("-f", script.toString())).as(kv.err()).isZero();
-        assertThat(typeLines("record on " + script)).contains("The file " + script + " exists already.");
+        assertThat(typeLines("record on " + script)).contains("The file " + script + " already exists.");
         assertThat(kv.run("record", "on")).isEqualTo(2);
-        assertThat(kv.err()).contains("'record' works at the prompt, where it writes down what you type.");
+        assertThat(kv.err()).contains("'record' works only in the REPL, where it records what you type.");
     }
 
     @Test

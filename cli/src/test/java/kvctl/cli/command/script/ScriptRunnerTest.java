@@ -207,7 +207,7 @@ final class ScriptRunnerTest extends FakeNodeTestBase {
                 .isZero();
         assertThat(kv.out()).isEqualTo("b\na\n");
         assertThat(kv.run("-e", "scan \\| exit 3", "-e", "put c z")).isEqualTo(3);
-        assertThat(kv.err()).isEqualTo("-e#1:1:1: 'exit 3' ended with exit code 3.\n");
+        assertThat(kv.err()).isEqualTo("-e#1:1:1: 'exit 3' exited with code 3.\n");
         assertThat(kv.run("get", "c")).isEqualTo(3);
     }
 
@@ -227,7 +227,7 @@ final class ScriptRunnerTest extends FakeNodeTestBase {
     void scriptOnStdinCannotAlsoReadValueFromStdin() {
         kv.setInput("put a -\n");
         assertThat(kv.run()).isEqualTo(2);
-        assertThat(kv.err()).contains("Standard input already holds the commands");
+        assertThat(kv.err()).contains("Standard input is already used for the commands");
     }
 
     @Test

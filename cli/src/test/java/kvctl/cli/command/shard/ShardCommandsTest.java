@@ -97,7 +97,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         assertThat(lastReconfigureRequest().change()).isEqualTo(new Change.Move(1, "g2"));
         assertThat(lastReconfigureRequest().expectedNumber()).isEqualTo(3);
         assertError(2, "There is no shard 4; shards are 0 to 3.", "move", "4", "g2");
-        assertError(2, "'x' is not right for SHARD: it takes a number.", "move", "x", "g2");
+        assertError(2, "'x' is not valid for SHARD: it takes a number.", "move", "x", "g2");
         assertError(2, "'move' needs GROUP.", "move", "1");
     }
 
@@ -397,10 +397,10 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         assertOutput(0, "ok  each group copies at most 512 KiB/s\n", "migrate", "throttle", "512k");
         assertOutput(0, "ok  moves run at full speed\n", "migrate", "throttle", "off");
         kv.simulatePipes();
-        assertError(2, "'kvctl migrate' needs a command after it.", "migrate");
+        assertError(2, "'kvctl migrate' needs a subcommand.", "migrate");
         assertError(2, "Unknown command 'halt'.", "migrate", "halt");
         assertThat(kv.err()).contains("hint: kvctl help migrate");
-        assertError(2, "Too many words for 'shards': '3'.", "shards", "3");
+        assertError(2, "Too many arguments for 'shards': '3'.", "shards", "3");
         assertThat(kv.err()).contains("hint: kvctl help shards");
         assertThat(kv.run("migrate", "throttle", "--help")).isZero();
         assertThat(kv.out()).contains("Examples:", "kvctl migrate throttle off");

@@ -154,10 +154,10 @@ final class DoctorCommandTest {
     void reportsCertificateThatExpiresFirst() {
         certificateExpiry = new Tls.Ends(NOW_MS + 20 * DAY_MS, DISTANT_EXPIRY.authorityMs());
         assertThat(warningsAndProblems())
-                .containsExactly("warning certificates: The certificate of n1 ends on 2027-02-04, in 20 days.");
+                .containsExactly("warning certificates: The certificate of n1 expires on 2027-02-04, in 20 days.");
         certificateExpiry = new Tls.Ends(DISTANT_EXPIRY.certificateMs(), NOW_MS - DAY_MS);
         assertThat(warningsAndProblems())
-                .containsExactly("problem certificates: The authority of n1 ended on 2027-01-14.");
+                .containsExactly("problem certificates: The certificate authority of n1 expired on 2027-01-14.");
     }
 
     @Test
@@ -168,7 +168,7 @@ final class DoctorCommandTest {
         assertThat(warningsAndProblems())
                 .containsExactly(
                         "warning versions: The nodes run different builds: 0.1.0 on n1; " + BUILD + " on n2, n3.",
-                        "warning faults: Faults that were made on purpose are active: f1.",
+                        "warning faults: Injected faults are active: f1.",
                         "warning backup: The last backup is 3 d 0 h old.");
     }
 
@@ -185,8 +185,7 @@ final class DoctorCommandTest {
     @Test
     void warnsAboutNodeWithoutHealthReport() {
         sendsHealthReport = false;
-        assertThat(warningsAndProblems())
-                .contains("warning nodes: n1 tells nothing of its machine, so most checks leave it out.");
+        assertThat(warningsAndProblems()).contains("warning nodes: n1 sent no health report, so most checks skip it.");
     }
 
     @Test

@@ -41,7 +41,7 @@ final class FaultToleranceTest {
         assertThat(cut.quorum().tolerableFailures()).isEqualTo(-1);
         assertThat(FaultTolerance.describe(List.of(cut)))
                 .containsExactly("g1 has no majority, so writes wait; active fault: f1 (partition n1 n2 n3). "
-                        + "'kvctl faults' lists it, 'kvctl heal' ends it.");
+                        + "'kvctl faults' lists it, 'kvctl heal' removes it.");
         assertThat(FaultTolerance.describe(List.of(toleranceWithFaults(new Fault.Cut(1, 2), new Fault.Cut(1, 3)))))
                 .as("n2 and n3 can elect one of them")
                 .containsExactly("g1 has no leader: writes wait until one is elected.");

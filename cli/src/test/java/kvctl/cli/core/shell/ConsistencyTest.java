@@ -70,7 +70,7 @@ final class ConsistencyTest extends FakeNodeTestBase {
                 .endsWith(",\"index\":3,\"ack\":\"leader\",\"node\":\"solo\",\"term\":3,\"may_be_lost\":true}\n");
         kv.simulateTerminal();
         String lost =
-                "ok  on the disk of solo alone (index %d): it is lost if another node takes over before it has a copy\n";
+                "ok  on the disk of solo alone (index %d): it is lost if another node takes over before it is replicated\n";
         assertSucceeds(lost.formatted(4), "", "append", "a", "2", "--ack", "leader");
         assertSucceeds(lost.formatted(5), "", "delete", "a", "--ack", "leader");
         assertSucceeds("ok  version 6\n", "", "put", "a", "2", "--ack", "quorum");
@@ -88,14 +88,15 @@ final class ConsistencyTest extends FakeNodeTestBase {
         assertSucceeds("ok  version 3\n", "", "put", "a", "3", "--if-version", "2");
         assertSucceeds("ok  version 4\n", "", "delete", "a", "--must-exist");
         kv.env.put("KVCTL_READ", "fresh");
-        assertUsageError("'fresh' is not a way to read.", "hint: linearizable, lease, stale", "get", "a");
+        assertUsageError("'fresh' is not a read consistency level.", "hint: linearizable, lease, stale", "get", "a");
     }
 
     @Test
     void invalidConsistencyOptionsAreExplained() {
-        assertUsageError("'fresh' is not a way to read.", "stale:500ms", "get", "a", "--read", "fresh");
-        assertUsageError("'stale:5y' is not a way to read.", "stale:500ms", "get", "a", "--read", "stale:5y");
-        assertUsageError("'stale:0' is not a way to read.", "stale:500ms", "get", "a", "--read", "stale:0");
+        assertUsageError("'fresh' is not a read consistency level.", "stale:500ms", "get", "a", "--read", "fresh");
+        assertUsageError(
+                "'stale:5y' is not a read consistency level.", "stale:500ms", "get", "a", "--read", "stale:5y");
+        assertUsageError("'stale:0' is not a read consistency level.", "stale:500ms", "get", "a", "--read", "stale:0");
         assertUsageError("There is no node 'n9'.", "leader-of:KEY", "get", "a", "--from", "n9");
         assertUsageError(
                 "A write is acknowledged by the quorum or by the leader, not by 'me'.",
@@ -166,7 +167,7 @@ final class ConsistencyTest extends FakeNodeTestBase {
         Path page = dir.resolve("page.html");
         assertThat(kv.run("check", history.toString(), "--read", "stale:500ms", "--report", page.toString()))
                 .isEqualTo(11);
-        assertThat(kv.out()).contains("a write that is older than the limit is missing in what was read");
-        assertThat(Files.readString(page)).contains("older than promised");
+        assertThat(kv.out()).contains("a read missed a write that is older than the staleness limit");
+        assertThat(Files.readString(page)).contains("staleness guarantee violated");
     }
 }

@@ -36,8 +36,8 @@ final class TokenizerTest {
         assertSyntaxError("put k \"a\\q\"", 8, "unknown escape \\q");
         assertSyntaxError("put k \"\\xg1\"", 7, "\\x needs 2 hex digits");
         assertSyntaxError("put k \"\\u12\"", 7, "\\u needs 4 hex digits");
-        assertSyntaxError("put k \"\\ud83d\"", 7, "half a character");
-        assertSyntaxError("put k \"\\ude00\"", 7, "half a character");
+        assertSyntaxError("put k \"\\ud83d\"", 7, "unpaired surrogate");
+        assertSyntaxError("put k \"\\ude00\"", 7, "unpaired surrogate");
         assertSyntaxError("put k 'a'b", 9, "a space is missing after the closing quote");
     }
 
@@ -181,7 +181,7 @@ final class TokenizerTest {
         assertSyntaxError("put city \u201cNew Delhi\u201d", 9, "\u201c (U+201C) is not a quote here: write ' or \"");
         assertSyntaxError("put city \u2018Delhi\u2019", 9, "(U+2018)");
         assertSyntaxError("scan --from=\u201ea b\u201c", 12, "(U+201E)");
-        assertSyntaxError("scan \u2014limit 5", 5, "\u2014 (U+2014) does not begin an option: write - or --");
+        assertSyntaxError("scan \u2014limit 5", 5, "\u2014 (U+2014) does not start an option: use - or --");
         assertSyntaxError("scan -\u2013limit 5", 6, "(U+2013)");
         assertSyntaxError("put city Del\u200bhi", 12, "an invisible U+200B is here");
         assertSyntaxError("put path \u202aC:\\data", 9, "U+202A");

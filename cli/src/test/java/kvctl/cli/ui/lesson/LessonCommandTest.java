@@ -25,7 +25,7 @@ final class LessonCommandTest {
             assertThat(kv.run("lesson", "move", "--auto")).isEqualTo(7);
             assertThat(kv.out()).isEmpty();
             assertThat(kv.err())
-                    .isEqualTo("This lesson moves a shard, but moves are paused.\nhint: kvctl migrate resume\n");
+                    .isEqualTo("This lesson moves a shard, but migrations are paused.\nhint: kvctl migrate resume\n");
         }
     }
 

@@ -78,9 +78,9 @@ class ExplainTest {
                         0.750 ms  n1  confirms that it saved it, too    ####
                         0.000 ms  n2  commits it: a majority has it
                         0.300 ms  n2  applies it                        ##
-                        0.020 ms  n2  answers
+                        0.020 ms  n2  responds
                         4.000 ms  total
-                        0.700 ms  n3  confirms that it saved it, too (time since the answer)""");
+                        0.700 ms  n3  confirms that it saved it, too (time since the response)""");
     }
 
     private static NodePollResult createPollResult(

@@ -136,6 +136,6 @@ class MessageTimelineTest {
         assertThat(kv.err()).contains("needs --messages");
         Files.delete(programHostDir);
         assertThat(kv.run("timeline", "--messages")).isEqualTo(2);
-        assertThat(kv.err()).contains("Only a cluster of programs").hasLineCount(1);
+        assertThat(kv.err()).contains("Only a cluster of external programs").hasLineCount(1);
     }
 }

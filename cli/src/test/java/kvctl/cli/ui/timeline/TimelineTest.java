@@ -75,7 +75,7 @@ class TimelineTest {
                         12:00:00.000  fault f1: isolate n1
                         12:00:00.205                        got no heartbeat for
                                                             204 ms
-                        12:00:00.205                        stands for election
+                        12:00:00.205                        starts an election
                                                             in term 4
                         12:00:00.205                                              votes for n2
                         12:00:00.206                        leads in term 4
@@ -106,7 +106,7 @@ class TimelineTest {
             kv.env.put("KVCTL_CLUSTER", node.address());
             assertThat(kv.run("timeline")).isZero();
             assertThat(kv.out()).isEqualTo("time\tnode\tgroup\tevent\tterm\tpeer\ttext\n");
-            assertThat(kv.err()).isEqualTo("solo runs an older release, which does not remember events.\n");
+            assertThat(kv.err()).isEqualTo("solo runs an older release, which does not record events.\n");
             assertThat(kv.run("timeline", "g7")).isEqualTo(2);
             assertThat(kv.run("timeline", "--follow", "-o", "json")).isEqualTo(2);
         }

@@ -117,7 +117,7 @@ class TopRendererTest {
         setNodeState(3, "killed");
         addEvent(1, "remark", 1, "delhi wrote no message.");
         assertThat(renderText(80, 24))
-                .contains("g1  2 of 3 nodes run and reach each other; the program tells no roles\n")
+                .contains("g1  2 of 3 nodes are running and connected; the program does not report roles\n")
                 .contains("g1: delhi wrote no message.")
                 .doesNotContain("leader", "writes", "untold");
     }
@@ -143,7 +143,7 @@ class TopRendererTest {
                 > mumbai   up       follower t4   follower t1
                   chennai  up       follower t4   follower t1
 
-                12:00:00  g1: delhi stands for election in term 4
+                12:00:00  g1: delhi starts an election in term 4
                 12:00:02  g1: delhi leads in term 4
 
 

@@ -77,7 +77,7 @@ class WebUiServerTest {
         assertThat(fetchResponse("GET", path + "picture.js", "")).contains("text/javascript");
         assertThat(fetchResponse("GET", path + "../picture.js", "")).startsWith("HTTP/1.1 404");
         assertThat(fetchResponse("GET", path + "nothing", "")).startsWith("HTTP/1.1 404");
-        assertThat(fetchResponse("GET", "/", "")).startsWith("HTTP/1.1 403").contains("lacks its secret");
+        assertThat(fetchResponse("GET", "/", "")).startsWith("HTTP/1.1 403").contains("is missing its secret");
         assertThat(fetchResponse("POST", "/" + "0".repeat(24) + "/run", "put a 1"))
                 .startsWith("HTTP/1.1 403");
     }

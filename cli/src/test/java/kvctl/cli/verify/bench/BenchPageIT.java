@@ -46,7 +46,7 @@ final class BenchPageIT {
             String html = browser.renderedHtml(page);
 
             assertThat(html)
-                    .contains("data-drawn=\"3 marks\"", "<svg", "Answers per second", "<td>kill n1", "<td>1.20 s")
+                    .contains("data-drawn=\"3 marks\"", "<svg", "Responses per second", "<td>kill n1", "<td>1.20 s")
                     .contains("&lt;/script&gt;", "{{data}}\\x00")
                     .doesNotContain("data-taken", "<img");
             browser.saveScreenshot(page, "bench-light", "light", 1440);

@@ -74,7 +74,7 @@ final class BenchPlanTest {
             delimiter = '|',
             value = {
                 "--clients 0          | --clients must be from 1 to 16384, not 0.",
-                "--clients many       | 'many' is not right for --clients: it takes a number.",
+                "--clients many       | 'many' is not valid for --clients: it takes a number.",
                 "--connections 65     | --connections must be from 1 to 64, not 65.",
                 "--clients 1025 --connections 1 | --clients 1025 is too many for --connections 1: one connection "
                         + "carries 1024.",
@@ -91,12 +91,12 @@ final class BenchPlanTest {
                 "--fill --ycsb A      | --fill can't be combined with --ycsb or --dist.",
                 "--keys many          | 'many' is not a valid value for --keys: use a number, or random.",
                 "--keys 99999999999   | --keys must be from 1 to 1000000, not 99999999999.",
-                "--keys random --fill | --keys random makes its own keys, but --fill needs a number of them.",
-                "--keys random --ycsb A | --keys random makes its own keys, but --ycsb needs a number of them.",
+                "--keys random --fill | --keys random generates its own keys, but --fill needs a key count.",
+                "--keys random --ycsb A | --keys random generates its own keys, but --ycsb needs a key count.",
                 "--keys random --mix 100/0 | --keys random reads only what the bench has written, but --mix 100/0 "
                         + "writes nothing.",
                 "--rate 0             | --rate must be from 1 to 1000000, not 0.",
-                "--rate fast          | 'fast' is not right for --rate: it takes a number.",
+                "--rate fast          | 'fast' is not valid for --rate: it takes a number.",
                 "--ycsb G             | 'G' is not valid for --ycsb: use A, B, C, D, E or F.",
                 "--ycsb A --mix 1/99  | Give either --ycsb or --mix: a YCSB workload has its own mix.",
                 "--dist normal        | 'normal' is not valid for --dist: use zipf, latest or uniform.",

@@ -91,11 +91,11 @@ final class CompareCommandTest {
         Files.writeString(dir.resolve("error"), "{\"schema\":\"kvctl/error/1\",\"message\":\"No cluster.\"}");
         Files.writeString(dir.resolve("two"), OLD_RESULT + "\n" + OLD_RESULT);
         assertRejected("There is no file %s.", "missing");
-        assertRejected("Cannot read %s: it is a folder.", "");
+        assertRejected("Cannot read %s: it is a directory.", "");
         assertRejected("%s is empty.", "empty");
         assertRejected("%s is not a JSON result of 'bench'.", "table");
         assertRejected("%s is not a JSON result of 'bench'.", "half");
-        assertRejected("%s is not a result of 'bench': it says 'kvctl/check/1'.", "check");
+        assertRejected("%s is not a result of 'bench': its schema is 'kvctl/check/1'.", "check");
         assertRejected("%s contains no result, but an error: No cluster.", "error");
         assertRejected("%s contains more than one result.", "two");
         err.reset();

@@ -117,7 +117,7 @@ final class CheckFileTest {
         assertThat(kv.run("check", "run", "--for", "1s", "--report", report.toString()))
                 .isEqualTo(2);
         assertThat(kv.err())
-                .startsWith("Cannot write " + report + ": there is no folder " + report.getParent() + ".\n");
+                .startsWith("Cannot write " + report + ": there is no directory " + report.getParent() + ".\n");
         assertThat(kv.run("check", "run", "--for", "1s", "--history", report.toString()))
                 .isEqualTo(2);
     }
@@ -147,13 +147,13 @@ final class CheckFileTest {
                 .isEqualTo(2);
         assertThat(kv.err()).isEqualTo("There is no file " + dir.resolve("none") + ".\n");
         assertThat(kv.run("check", reader.toString(), dir.toString())).isEqualTo(2);
-        assertThat(kv.err()).isEqualTo("Cannot read " + dir + ": it is a folder.\n");
+        assertThat(kv.err()).isEqualTo("Cannot read " + dir + ": it is a directory.\n");
     }
 
     @Test
     void rejectsDirectoryAndCompressedFileWithClearErrors() throws Exception {
         assertThat(kv.run("check", dir.toString())).isEqualTo(2);
-        assertThat(kv.err()).isEqualTo("Cannot read " + dir + ": it is a folder.\n");
+        assertThat(kv.err()).isEqualTo("Cannot read " + dir + ": it is a directory.\n");
         Path compressed = dir.resolve("history.edn.gz");
         try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(compressed))) {
             out.write(HISTORY_STARTING_AT_ZERO.getBytes(StandardCharsets.UTF_8));

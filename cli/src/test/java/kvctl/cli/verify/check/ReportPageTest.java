@@ -33,7 +33,7 @@ final class ReportPageTest {
         String staticHtml = page.substring(0, page.indexOf("<script"));
         assertThat(staticHtml)
                 .contains("<h1>seed 42</h1>", "✗ not linearizable", "the later version was written before")
-                .contains("4 operations on <code>account:7</code> from 11.400000 s on, 13.000 ms long")
+                .contains("4 operations on <code>account:7</code>, starting at 11.400000 s and lasting 13.000 ms")
                 .contains("<td>cas v127 &quot;balance=900&quot;<td>done, v128")
                 .contains("<tr class=\"stuck\"><td>✗<td>p6")
                 .contains("fault: isolate n1", "two leaders of g1 at once: n1 of term 3 and n2 of term 4")
@@ -109,8 +109,8 @@ final class ReportPageTest {
         String page = ReportPage.render(verdict, history, timeline, "");
 
         assertThat(page.getBytes(UTF_8)).hasSizeLessThan(ReportPage.MAX_BYTES);
-        assertThat(page).contains("operations on the key itself", "nearest to the failing window are here");
-        assertThat(page).contains("Of 50,000 faults only the first");
+        assertThat(page).contains("operations on the key itself", "nearest to the failing window are included");
+        assertThat(page).contains("Out of 50,000 faults, only the first");
         assertThat(extractJsonData(page)).contains("nobody wrote this");
     }
 
@@ -126,7 +126,7 @@ final class ReportPageTest {
         String page = ReportPage.render(Linearizability.check(history), history, null, "");
 
         assertThat(page.getBytes(UTF_8)).hasSizeBetween(2_000_000, ReportPage.MAX_BYTES);
-        assertThat(page).contains("Of 12 keys 1 are here");
+        assertThat(page).contains("Out of 12 keys, 1 are included");
     }
 
     @Test
@@ -142,7 +142,7 @@ final class ReportPageTest {
         assertThat(page.getBytes(UTF_8)).hasSizeBetween(1_500_000, ReportPage.MAX_BYTES);
         assertThat(page)
                 .contains("✓ linearizable")
-                .containsPattern("Of 100,000 operations on &#39;k&#39; one in \\d is here");
+                .containsPattern("Of 100,000 operations on &#39;k&#39;, one in \\d is included");
     }
 
     @Test
@@ -180,7 +180,7 @@ final class ReportPageTest {
         assertThat(HtmlText.formatValue("a\u202eb\ud800", 100)).isEqualTo("a\\u{202e}b\\u{d800}");
         assertThat(HtmlText.formatValue("x".repeat(1_000) + "end", 100))
                 .hasSizeLessThan(105)
-                .contains("…[1,003 characters in all]…")
+                .contains("…[1,003 characters total]…")
                 .endsWith("end");
     }
 
