@@ -86,7 +86,7 @@ final class BackupIT {
         bytes[bytes.length / 2] ^= 1;
         Path corrupt = Files.write(temp.resolve("damaged.backup"), bytes);
         assertThat(kvctl.run("restore", corrupt.toString()).fails(8).err())
-                .startsWith(corrupt + " is damaged in part ")
+                .startsWith(corrupt + " is corrupt in block ")
                 .contains("Nothing was restored.");
         assertThat(kvctl.run("scan", "--count").succeeds().out()).isEqualTo("0\n");
 

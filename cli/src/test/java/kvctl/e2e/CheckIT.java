@@ -87,7 +87,7 @@ final class CheckIT {
         Files.writeString(history, corruptFirstRead(Files.readString(history)));
         Kvctl.CommandResult checked = kvctl.run("check", history.toString(), "--report", report.toString())
                 .fails(11);
-        assertThat(checked.out()).contains("\nviolated\t", "this answer is impossible: p");
+        assertThat(checked.out()).contains("\nviolated\t", "this response is impossible: p");
         assertThat(checked.err()).contains("-> \"never written ");
         assertThat(Files.readString(report)).contains("not linearizable");
         assertThat(kvctl.run("check", "run", "--txn", "--read", "stale")
@@ -141,7 +141,7 @@ final class CheckIT {
                 """.formatted(report));
         Kvctl.CommandResult result = kvctl.run("-f", script.toString()).succeeds();
         assertThat(result.out()).contains(" operations, ").contains("\nok\t");
-        assertThat(result.err()).contains("faults made, all healed").contains("The report is in " + report);
+        assertThat(result.err()).contains("faults injected, all healed").contains("The report is in " + report);
         assertThat(Files.readString(report))
                 .as("the report lists manually injected faults")
                 .contains("[\"isolate n3 ")

@@ -116,7 +116,7 @@ final class ClusterIT {
 
         kvctl.run("kill", "n3").succeeds();
         assertThat(kvctl.run("restart", "n2").fails(9).err())
-                .startsWith("n3 is not running: without n2 as well, no majority has what ")
+                .startsWith("n3 is not running: if n2 stops too, no majority holds the data that ")
                 .endsWith(" keeps in memory. n2 was not restarted.\nhint: kvctl start n3\n");
         kvctl.run("-e", "start n3 --wait 0", "-e", "restart n2").succeeds();
         assertThat(kvctl.run("get", "a").succeeds().out()).isEqualTo("1");
@@ -175,7 +175,7 @@ final class ClusterIT {
         kvctl.run("put", "a", "first").succeeds();
         assertThat(kvctl.run(prependArgs(second, "cluster", "up", "-d", "--wait", "1ms"))
                         .err())
-                .contains("Cluster 'two' is not ready after 1 ms: ", " All its nodes were stopped again.\nhint: ");
+                .contains("Cluster 'two' is not ready after 1 ms: ", " All its nodes were stopped.\nhint: ");
         assertThat(kvctl.run("get", "a").succeeds().out()).isEqualTo("first");
 
         assertThat(kvctl.run("cluster", "up", "two", "-d", Kvctl.FAST_STARTUP_ARG)
@@ -269,7 +269,7 @@ final class ClusterIT {
         kvctl.run("put", "k", "v", "--timeout", "20s").succeeds();
         kvctl.run("start", "n2").succeeds();
         await().atMost(20, SECONDS)
-                .until(() -> launcher.readStderr().contains("n2 runs again (pid " + processes.pid("n2") + ")"));
+                .until(() -> launcher.readStderr().contains("n2 is running again (pid " + processes.pid("n2") + ")"));
 
         // A node that was started by another command also stops with the original launcher.
         long second = processes.pid("n2");

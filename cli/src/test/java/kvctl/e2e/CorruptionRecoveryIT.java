@@ -43,7 +43,7 @@ final class CorruptionRecoveryIT {
         kvctl.awaitApplied("demo", "n3");
         kvctl.run("stop", "n3").succeeds();
         flipBit(newestXodusFile(data.resolve("env")), 0);
-        assertThat(runSuggestedRepair("is damaged near byte 0")).isEqualTo("cluster repair n3");
+        assertThat(runSuggestedRepair("is corrupt near byte 0")).isEqualTo("cluster repair n3");
 
         kvctl.run("stop", "n3").succeeds();
         Files.delete(data.resolve("promises"));
@@ -95,7 +95,7 @@ final class CorruptionRecoveryIT {
         assertThat(kvctl.run("node", "replace", "n1", "--timeout", "2s")
                         .fails(9)
                         .err())
-                .contains("n1 can't be spared");
+                .contains("n1 is still needed");
 
         List<String> suggested = kvctl.run("status")
                 .succeeds()

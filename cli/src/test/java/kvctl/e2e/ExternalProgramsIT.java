@@ -56,19 +56,21 @@ final class ExternalProgramsIT {
     @Test
     void startFailuresReportCauseAndDoNotBlockNextStart() throws Exception {
         assertThat(startExpectingFailure(FAULTY_PROGRAM + " buffered", "8s"))
-                .contains("its output is buffered and came only at its end");
+                .contains("its output is buffered and appeared only when it exited");
         assertThat(startExpectingFailure(FAULTY_PROGRAM + " indented", "60s"))
-                .contains("Line 1 of n1's output is no message, as it does not end on its line: '{'.");
-        assertThat(startExpectingFailure(FAULTY_PROGRAM + " long", "60s")).contains("is no message, as it is no JSON:");
+                .contains(
+                        "Line 1 of n1's output is not a valid message, because the JSON object does not end on the same line: '{'.");
+        assertThat(startExpectingFailure(FAULTY_PROGRAM + " long", "60s"))
+                .contains("is not a valid message, because it is not valid JSON:");
         assertThat(startExpectingFailure(FAULTY_PROGRAM + " endless", "60s"))
-                .contains("is no message, as it has more than 16 MiB:");
+                .contains("is not a valid message, because it is longer than 16 MiB:");
         assertThat(startExpectingFailure("python3 -c 'import nothing'", "60s"))
-                .contains("exit code 1 before it was ready. Its last words: ModuleNotFoundError");
+                .contains("exit code 1 before it was ready. Last error output: ModuleNotFoundError");
         assertThat(programHostDir().runningProcess()).isEmpty();
 
         assertThat(kvctl.startCluster("--program", FAULTY_PROGRAM, "--nodes", "2")
                         .err())
-                .contains("It can do whatever you can");
+                .contains("It runs with your privileges");
         assertThat(kvctl.run("check", "echo").succeeds().out()).contains("\nok\t200");
     }
 
@@ -98,12 +100,14 @@ final class ExternalProgramsIT {
                 .contains("--request-id doesn't apply");
         assertThat(programHostDir().nextCheckNumber(7) + 1)
                 .isEqualTo(programHostDir().nextCheckNumber(7));
-        assertMistakeReported("print", "Line 3 of n1's output is no message, as it is no JSON: 'got a request'.");
+        assertMistakeReported(
+                "print",
+                "Line 3 of n1's output is not a valid message, because it is not valid JSON: 'got a request'.");
         assertMistakeReported("dest", "n1 sent 'gossip' to 'n9', but there is no such node");
         assertMistakeReported("reply", "in reply to 4711, but c1 has sent no request");
-        assertMistakeReported("crash", "n1 ended with exit code 1. Its last words: KeyError: 'no handler'");
+        assertMistakeReported("crash", "n1 ended with exit code 1. Last error output: KeyError: 'no handler'");
         assertThat(kvctl.run("cluster", "logs", "n1").succeeds().out()).contains("Traceback", "ended with exit code 1");
-        assertThat(kvctl.run("get", "a").fails(4).err()).contains("Its last words: KeyError");
+        assertThat(kvctl.run("get", "a").fails(4).err()).contains("Last error output: KeyError");
 
         kvctl.run("start", "n1").succeeds();
         assertMistakeReported("flush", "If it has replied, its output is buffered");
@@ -149,7 +153,7 @@ final class ExternalProgramsIT {
         assertThat(deliveryOutcomes("clog n1>n2", 1)).containsExactly(Outcome.HELD);
         assertThat(deliveryOutcomes("kill n2", 1)).containsExactly(Outcome.UNHEARD);
 
-        assertThat(kvctl.run("delete", "a").fails(2).err()).contains("lin-kv has no 'delete'");
+        assertThat(kvctl.run("delete", "a").fails(2).err()).contains("lin-kv does not support 'delete'");
         assertThat(kvctl.run("disk", "n1", "full").fails(2).err()).contains("'disk' needs kvctl's own nodes");
         assertThat(kvctl.run("--keep-going", "-e", "incr a", "-e", "watch a", "-e", "cas a 1 2 --ttl 1s")
                         .fails(2)

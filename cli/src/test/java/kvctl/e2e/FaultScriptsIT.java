@@ -58,7 +58,7 @@ final class FaultScriptsIT {
         assumeThat(canMountUnprivileged()).as("unshare --map-root-user --mount").isTrue();
         Kvctl.CommandResult result =
                 kvctl.runScript(FaultScript.DIRECTORY.resolve("full-disk.sh")).succeeds();
-        assertThat(result.out()).contains("\n2000\n", "\tfull\t", "== There is room again\n3\n");
+        assertThat(result.out()).contains("\n2000\n", "\tfull\t", "== The disk has free space again\n3\n");
         assertThat(result.err()).contains("the disk of n", "is nearly full");
     }
 

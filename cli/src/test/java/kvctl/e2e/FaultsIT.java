@@ -131,7 +131,7 @@ final class FaultsIT {
         assertThat(put.code())
                 .as("a deposed leader may have accepted the write")
                 .isIn(5, 6);
-        assertThat(put.err()).contains("f2 (cut all", "'kvctl heal' ends ");
+        assertThat(put.err()).contains("f2 (cut all", "'kvctl heal' removes ");
     }
 
     /** Waits until the active fault differs from {@code before}, and returns it as a script. */

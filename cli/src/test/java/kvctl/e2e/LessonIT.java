@@ -151,7 +151,7 @@ final class LessonIT {
             teacher.run("-e", "slow", "-e", "cut n1-n2", "-e", "pause n3").succeeds();
             String output = teacher.run("-f", LECTURE.toString()).succeeds().out();
             assertThat(output)
-                    .startsWith("The cluster is not ready for a lesson: n3 does not respond. It is set right");
+                    .startsWith("The cluster is not ready for a lesson: n3 does not respond. Repairing it first");
             assertThat(output)
                     .doesNotContainPattern(UNRESOLVED_PLACEHOLDER)
                     .doesNotContain("Not quite")

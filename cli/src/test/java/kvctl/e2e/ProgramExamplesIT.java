@@ -98,9 +98,9 @@ final class ProgramExamplesIT {
     @CsvSource(
             delimiter = '|',
             value = {
-                "1 | isolate | before any of its own | append",
-                "2 | kill    | and has forgotten that | The last messages of",
-                "3 | isolate | this answer is impossible | in_reply_to"
+                "1 | isolate | before any entry of its own term | append",
+                "2 | kill    | and has forgotten that vote | The last messages of",
+                "3 | isolate | this response is impossible | in_reply_to"
             })
     void eachDeliberateBugIsDetectedWithinOneMinute(
             String mistake, String nemesis, String expectedReason, String expectedDetail) throws Exception {

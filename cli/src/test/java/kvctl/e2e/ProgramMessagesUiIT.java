@@ -91,7 +91,7 @@ final class ProgramMessagesUiIT {
                         "--wait",
                         "60s")
                 .succeeds();
-        assertThat(kvctl.run("log", "-o", "table").succeeds().out()).contains("tells no roles and no logs");
+        assertThat(kvctl.run("log", "-o", "table").succeeds().out()).contains("reports no roles and no logs");
         ui = kvctl.start("ui", "--share", "127.0.0.1");
         await().atMost(TIMEOUT).until(() -> Files.readAllLines(ui.out()).size() == 2);
         List<String> addresses = Files.readAllLines(ui.out());
@@ -104,7 +104,7 @@ final class ProgramMessagesUiIT {
                 + ".includes('<i>gossip')).observe(document.body, {childList: true, subtree: true})");
         kvctl.run("put", "key", "<i>secret").succeeds();
         page.awaitValue("window.flown", "true");
-        page.awaitValue(STATUS_TEXT, "a rule of Raft was broken");
+        page.awaitValue(STATUS_TEXT, "a Raft rule was violated");
         page.awaitValue(textContentsExpression("#remark span") + ".join().includes('<i>secret')", "true");
         String time = page.evaluate(textContentsExpression("#remark b"));
 

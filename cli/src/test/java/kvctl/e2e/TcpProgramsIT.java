@@ -60,7 +60,7 @@ final class TcpProgramsIT {
             runOk("delete", "city");
             kvctl.run("get", "city").fails(ExitCode.NOT_FOUND.code());
         });
-        assertThat(kvctl.run("cas", "city", "a", "b").err()).contains("RESP has no 'cas'");
+        assertThat(kvctl.run("cas", "city", "a", "b").err()).contains("RESP does not support 'cas'");
         assertThat(kvctl.run("drop", "all", "5%").err()).contains("'drop' needs messages");
         assertThat(runOk("nemesis", "run", "--faults", "all", "--for", "2m", "--plan"))
                 .contains("clog", "leader(g1)")
@@ -100,7 +100,8 @@ final class TcpProgramsIT {
         awaitLogContains("n2", "n2 COPY /kv/a%20b%2F%C3%BC");
         runOk("delete", "a b/ü");
         kvctl.run("get", "a b/ü").fails(ExitCode.NOT_FOUND.code());
-        assertThat(kvctl.run("append", "a", "1").err()).contains("HTTP has no 'append': only get, put, delete.");
+        assertThat(kvctl.run("append", "a", "1").err())
+                .contains("HTTP does not support 'append': only get, put, delete.");
 
         assertPutOutcomeUnknown("fails");
         assertThat(readNodeLog("n1").lines())
@@ -132,9 +133,9 @@ final class TcpProgramsIT {
     @Test
     void errorNamesExpectedPortIfProgramDoesNotListen() throws Exception {
         assertThat(startExpectingFailure("exec sleep 600 # {port}", "300ms"))
-                .contains("n1 accepts no connection after 300 ms. It must listen on 127.0.0.1, port ");
+                .contains("n1 is not accepting connections after 300 ms. It must listen on 127.0.0.1, port ");
         assertThat(kvctl.run("cluster", "up", "--program", "a {port}").fails(2).err())
-                .isEqualTo("{port} needs a program with a port of its own: add '--speaks resp' or '--speaks http'.\n");
+                .isEqualTo("{port} needs a program that listens on a port: add '--speaks resp' or '--speaks http'.\n");
     }
 
     /** The test program never accepts a connection, so its open port exposes nothing while it runs. */
@@ -144,7 +145,7 @@ final class TcpProgramsIT {
         String program = "python3 -c 'import socket, time; s = socket.create_server((\"\", 0)); time.sleep(600)'";
         assertThat(startExpectingFailure(program + " {port}", "60s"))
                 .containsPattern(
-                        "n1 was ended, because other machines could reach its port \\d+. It must bind to 127.0.0.1.");
+                        "n1 was stopped, because other machines could reach its port \\d+. It must bind to 127.0.0.1.");
     }
 
     private String startExpectingFailure(String command, String wait) throws Exception {

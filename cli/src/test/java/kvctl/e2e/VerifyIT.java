@@ -103,7 +103,7 @@ final class VerifyIT {
                 .contains("\nReElection\traft\tfail\t")
                 // The second message appears if the leader was elected between two polls.
                 .containsPattern("one leader among |leader within ");
-        assertThat(result.err()).contains("isolate n", "repeat what failed: kvctl verify raft/ReElection");
+        assertThat(result.err()).contains("isolate n", "rerun the failed cases: kvctl verify raft/ReElection");
         assertThat(captureState()).isEqualTo(initialState);
     }
 

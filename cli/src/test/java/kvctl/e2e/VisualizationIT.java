@@ -117,7 +117,7 @@ final class VisualizationIT {
     private static void assertLessonSurvivesClickAndReportsFailure(BrowserPage page) {
         String message = "document.querySelector('#lesson p').textContent.trim()";
         page.click("document.getElementById('lessons')");
-        page.click(buttonExpression("#menu", "A lost answer"));
+        page.click(buttonExpression("#menu", "A lost response"));
         page.click(buttonExpression("#choices", "Next"));
         page.click("document.getElementById('slow')");
         awaitCommandDone(page, "slow");
