@@ -3,7 +3,7 @@
 ARG JRE=eclipse-temurin:17-jre
 FROM ${JRE}
 COPY kvctl /usr/local/bin/kvctl
-# Where a node finds its files. Commands in the same container use the same certificates and tokens.
+# The locations of the node's files. Commands in the same container use the same certificates and tokens.
 ENV KVCTL_TOPOLOGY=/etc/kvctl/topology.yaml \
     KVCTL_DATA=/data \
     KVCTL_LISTEN=0.0.0.0 \

@@ -2,30 +2,30 @@
 #
 # Create certificates and tokens in certs/, once:
 #   kvctl cluster certs -f topology.yaml
-# Start the cluster; this folder must contain the kvctl command:
+# Start the cluster; this directory must contain the kvctl command:
 #   docker compose up -d --build
 # Store a key:
 #   kvctl -c localhost:7101 --tls certs --token-file certs/data.token put city Delhi
 # Stop the cluster; add --volumes to delete its data, too:
 #   docker compose down
 #
-# Containers and volumes belong to this name, whatever the folder is called.
+# The project name. Containers and volumes are named after it, not after the directory.
 name: "demo"
 
 x-node: &node
   image: kvctl-demo
-  pull_policy: never                          # the first service builds the image for all
+  pull_policy: never                          # the first service builds the shared image
   restart: unless-stopped
   stop_grace_period: 15s
   read_only: true
-  tmpfs: ["/tmp:exec"]                        # Java unpacks native libraries there
+  tmpfs: ["/tmp:exec"]                        # the JVM extracts native libraries there
   cap_drop: [ALL]
   cap_add: [DAC_OVERRIDE]                     # to read secrets that only their owner may read
   security_opt: ["no-new-privileges:true"]
   logging:
     driver: json-file
     options: { max-size: 10m, max-file: "3" }
-  healthcheck:                                # kvctl starts a second Java, so it is only for images without curl
+  healthcheck:                                # prefers curl, because kvctl would start a second JVM
     test: >-
       if command -v curl >/dev/null;
       then curl -fsS --noproxy localhost --cacert /run/secrets/ca.pem https://$$KVCTL_CLUSTER/readyz;

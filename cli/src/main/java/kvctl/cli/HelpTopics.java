@@ -9,14 +9,14 @@ import kvctl.cli.core.shell.Shell;
  */
 final class HelpTopics {
     static final Map<String, String> GLOSSARY_TERMS = Map.of(
-            "node", "one server process of a cluster, with a data directory of its own",
-            "shard", "a part of the keys; a key always belongs to the same shard",
+            "node", "one server process of a cluster, with its own data directory",
+            "shard", "a subset of the keys; a key always belongs to the same shard",
             "group", "the nodes that store copies of the same shards and agree on every write",
             "replica", "a node's copy of the data of one group",
             "leader", "the replica that accepts the writes of its group and sends them to the others, the followers",
             "majority", "more than half of a group's replicas: two of three, three of five. Also called a quorum",
-            "term", "the time of one leader. Each election begins a new term with a higher number",
-            "controller", "the group that knows which group has which shard, and which nodes there are");
+            "term", "a period with at most one leader. Each election starts a new term with a higher number",
+            "controller", "the group that stores the list of nodes and the assignment of shards to groups");
 
     private static final String PROMPT_LEGEND = """
             demo 4/5 s8/8 !1>   in the cluster demo, 4 of 5 nodes are up, 8 of 8 shards

@@ -154,7 +154,7 @@ final class CommandContractTest extends FakeNodeTestBase {
     @Test
     void versionConflictExitsWithCode7() {
         assertOutput(0, "", "cas", "a", "0", "x");
-        assertError(7, "Key 'a' exists already, with version 1; nothing was changed.", "cas", "a", "0", "y");
+        assertError(7, "Key 'a' already exists, with version 1; nothing was changed.", "cas", "a", "0", "y");
         assertError(7, "Key 'a' has version 1, not 5; nothing was changed.", "put", "a", "y", "--if-version", "5");
         assertError(
                 7, "Key 'b' does not exist, so it does not have version 2; nothing was changed.", "cas", "b", "2", "y");

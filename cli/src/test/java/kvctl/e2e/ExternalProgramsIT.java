@@ -105,8 +105,8 @@ final class ExternalProgramsIT {
                 "Line 3 of n1's output is not a valid message, because it is not valid JSON: 'got a request'.");
         assertMistakeReported("dest", "n1 sent 'gossip' to 'n9', but there is no such node");
         assertMistakeReported("reply", "in reply to 4711, but c1 has sent no request");
-        assertMistakeReported("crash", "n1 ended with exit code 1. Last error output: KeyError: 'no handler'");
-        assertThat(kvctl.run("cluster", "logs", "n1").succeeds().out()).contains("Traceback", "ended with exit code 1");
+        assertMistakeReported("crash", "n1 exited with code 1. Last error output: KeyError: 'no handler'");
+        assertThat(kvctl.run("cluster", "logs", "n1").succeeds().out()).contains("Traceback", "exited with code 1");
         assertThat(kvctl.run("get", "a").fails(4).err()).contains("Last error output: KeyError");
 
         kvctl.run("start", "n1").succeeds();
@@ -131,7 +131,7 @@ final class ExternalProgramsIT {
                 "start n1",
                 "-e",
                 "check stop");
-        assertThat(result.out()).containsPattern("\nunknown\t.*n1 ended with exit code 1");
+        assertThat(result.out()).containsPattern("\nunknown\t.*n1 exited with code 1");
         assertThat(result.err()).contains("copy.py has changed since the nodes were started");
     }
 

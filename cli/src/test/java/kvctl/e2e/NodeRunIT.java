@@ -78,7 +78,7 @@ final class NodeRunIT {
             stopped.process().destroy();
             Kvctl.CommandResult result = stopped.awaitExit().succeeds();
             assertThat(result.out())
-                    .contains("ready: n" + leader + " listens at 127.0.0.1:")
+                    .contains("ready: n" + leader + " is listening on 127.0.0.1:")
                     .contains("stopped");
             assertThat(result.err()).isEmpty();
             client.put("k", "2");

@@ -199,7 +199,7 @@ public final class Node {
         loop.start(name + "-loop");
         peers.start();
         LOG.info(
-                "ready: {} listens at {}, process {}",
+                "ready: {} is listening on {}, process {}",
                 name,
                 config.bindNode().address(),
                 ProcessHandle.current().pid());
@@ -232,7 +232,7 @@ public final class Node {
         String line = "the certificate is valid until " + Tls.Ends.day(expiry.certificateMs())
                 + ", its authority until " + Tls.Ends.day(expiry.authorityMs());
         if (expiry.isSoon(System.currentTimeMillis())) {
-            LOG.warn("{}: 'kvctl help cluster certs' says how to renew them", line);
+            LOG.warn("{}: 'kvctl help cluster certs' explains how to renew them", line);
         } else {
             LOG.info("{}", line);
         }

@@ -211,7 +211,7 @@ final class GatewayTimeoutTest {
                     http.send(HttpRequest.newBuilder(uri).build(), HttpResponse.BodyHandlers.ofString());
             assertThat(read.statusCode()).isEqualTo(503);
             assertThat(read.headers().firstValue("retry-after")).contains("1");
-            assertThat(read.body()).contains("has no quorum: 1 of 3 replicas answer");
+            assertThat(read.body()).contains("has no quorum: 1 of 3 replicas respond");
         });
     }
 

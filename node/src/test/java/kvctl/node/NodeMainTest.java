@@ -91,7 +91,7 @@ class NodeMainTest {
                     .isIn(0, 143);
             assertThat(node.stdoutFile())
                     .content()
-                    .contains("ready: solo listens at 127.0.0.1:" + port)
+                    .contains("ready: solo is listening on 127.0.0.1:" + port)
                     .contains(exit == 0 ? "stopped" : "did not stop in time");
             node = NodeProcess.start(topology, "solo", data);
             assertThat(client.get("a")).isEqualTo("2");

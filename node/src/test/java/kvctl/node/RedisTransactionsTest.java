@@ -126,8 +126,7 @@ final class RedisTransactionsTest {
                         runPipeline(
                                 "mset {l}a leader {l}b reload, lcs {l}a {l}b, lcs {l}a {l}none len, lcs {l}a {l}b idx minmatchlen 2"))
                 .isEqualTo("+OK ead :0 *4 matches *1 *2 *2 :2 :3 *2 :4 :5 len :3");
-        assertThat(runPipeline("setrange {l}a 2000 x, lcs {l}a {l}a"))
-                .contains("-ERR the product of the two lengths for LCS");
+        assertThat(runPipeline("setrange {l}a 2000 x, lcs {l}a {l}a")).contains("-ERR values are too long for LCS");
     }
 
     @Test

@@ -114,7 +114,7 @@ public record Operation(
     @Override
     public String toString() {
         StringBuilder out =
-                new StringBuilder(process() == History.INITIAL_STATE_PROCESS ? "at first" : "p" + process());
+                new StringBuilder(process() == History.INITIAL_STATE_PROCESS ? "initially" : "p" + process());
         out.append(' ').append(kind().name().toLowerCase(Locale.ROOT));
         out.append(' ').append(key());
         if (kind() == Kind.CAS) {

@@ -53,7 +53,7 @@ final class TxnJson {
 
     private TxnHistory.Clocks parseClocks() throws HistoryFormatException {
         if (requireNonNegativeInt("txnHistory") != 1) {
-            throw error("this history was written by a later release of kvctl");
+            throw error("this history was written by a newer release of kvctl");
         }
         List<TxnHistory.Jump> jumps = new ArrayList<>();
         for (List<?> jump : parseTuples("jumps", List.of(Long.class, Long.class, Long.class))) {

@@ -124,14 +124,14 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
                     case VERSION_IS_NOT -> number == 0 ? " exists" : " is not v" + number;
                     case VALUE_IS -> " is \"" + text(condition.value()) + "\"";
                     case VALUE_IS_NOT -> " is not \"" + text(condition.value()) + "\"";
-                    case TTL_BELOW -> number == Long.MAX_VALUE ? " has an end" : " has under " + number + " ms left";
+                    case TTL_BELOW -> number == Long.MAX_VALUE ? " has a TTL" : " has under " + number + " ms left";
                     case TTL_ABOVE -> " has over " + number + " ms left";
                 };
     }
 
     private static String text(Txn.Write write) {
         String value = " \"" + text(write.value()) + "\"";
-        String ttlText = write.number() == Txn.KEEP_TTL ? " with its old end" : " for " + write.number() + " ms";
+        String ttlText = write.number() == Txn.KEEP_TTL ? " keeping its TTL" : " for " + write.number() + " ms";
         return write.action().name().toLowerCase(Locale.ROOT) + " " + stripTag(text(write.key()))
                 + switch (write.action()) {
                     case PUT -> write.number() == 0 ? value : value + ttlText;

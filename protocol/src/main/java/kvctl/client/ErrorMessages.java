@@ -42,7 +42,7 @@ final class ErrorMessages {
     }
 
     static KvException interruptedError() {
-        String message = "Interrupted while waiting for an answer; a write may still be applied.";
+        String message = "Interrupted while waiting for a response; a write may still be applied.";
         return new KvException(KvException.Code.UNKNOWN, KvException.Outcome.UNKNOWN, message, null, null);
     }
 
@@ -59,7 +59,7 @@ final class ErrorMessages {
     private static String credentialsHint(String problem) {
         return problem.contains(Tls.EXPIRED)
                 ? "renew the nodes' certificates with kvctl cluster certs --days 365, and restart the nodes with --at-once"
-                : "the user who started the cluster has its token and certificates: --token-file FILE, --tls FOLDER";
+                : "the user who started the cluster has its token and certificates: --token-file FILE, --tls DIR";
     }
 
     static KvException rejectionError(Call call, NodeLink node, Response.Refused refused) {
@@ -104,7 +104,7 @@ final class ErrorMessages {
 
     static KvException clientClosedError(Call call) {
         return errorFor(
-                call, KvException.Code.CLOSED, "The client was closed before " + describeCall(call) + " was answered.");
+                call, KvException.Code.CLOSED, "The client was closed before " + describeCall(call) + " completed.");
     }
 
     static KvException queueTimeoutError(Call call) {
@@ -156,7 +156,7 @@ final class ErrorMessages {
         if (call.groupId == Call.NO_GROUP) {
             return KvException.notApplied(
                     KvException.Code.UNREACHABLE,
-                    "No node answered" + (call.key == null ? "" : " " + describeCall(call)) + ". "
+                    "No node responded" + (call.key == null ? "" : " to " + describeCall(call)) + ". "
                             + formatWaitTime(call, nowMs));
         }
         if (connections.group(call.groupId) == null) {
@@ -181,8 +181,8 @@ final class ErrorMessages {
                 KvException.Outcome.NOT_APPLIED,
                 prefix + rejection + ". " + formatWaitTime(call, nowMs),
                 call.isPinnedToNode()
-                        ? "another node may answer: leave out --from"
-                        : "allow an older answer with --read stale:TIME, or leave out --read",
+                        ? "another node may respond: leave out --from"
+                        : "allow older data with --read stale:TIME, or leave out --read",
                 null);
     }
 
@@ -219,7 +219,7 @@ final class ErrorMessages {
         return new KvException(
                 KvException.Code.NO_LEADER,
                 KvException.Outcome.NOT_APPLIED,
-                describeTarget(call) + detail + " (last answer: " + call.lastRejection + "). "
+                describeTarget(call) + detail + " (last response: " + call.lastRejection + "). "
                         + formatWaitTime(call, nowMs),
                 isMigrating ? "kvctl migrations" : "kvctl shards",
                 null);
@@ -341,7 +341,7 @@ final class ErrorMessages {
             return KvException.notApplied(
                     KvException.Code.NO_QUORUM,
                     subject + " has no quorum: " + (replicas.size() - down.size()) + " of " + replicas.size()
-                            + " replicas answer (" + up + describeNodeProblems(down) + "). " + waited);
+                            + " replicas respond (" + up + describeNodeProblems(down) + "). " + waited);
         }
         if (call.lastRejectionCode == Response.Code.BUSY) {
             return KvException.notApplied(
@@ -356,10 +356,10 @@ final class ErrorMessages {
                     describeCall(call) + " timed out after " + formatSeconds(nowMs - call.startedMs) + ": " + name
                             + " did not respond.");
         }
-        String last = call.lastRejection == null ? "" : " (last answer: " + call.lastRejection + ")";
+        String last = call.lastRejection == null ? "" : " (last response: " + call.lastRejection + ")";
         return KvException.notApplied(
                 KvException.Code.NO_LEADER,
-                subject + " has no leader: " + responding.size() + " of " + replicas.size() + " replicas answer" + last
+                subject + " has no leader: " + responding.size() + " of " + replicas.size() + " replicas respond" + last
                         + ". " + waited);
     }
 

@@ -289,7 +289,7 @@ final class SocketLink implements Transport.Link {
         } else if (connected) {
             closeAndNotify(Transport.Closed.LOST, "lost the connection (" + cause.getMessage() + ")");
         } else {
-            closeAndNotify(Transport.Closed.LOST, "can't be connected to (" + cause.getMessage() + ")");
+            closeAndNotify(Transport.Closed.LOST, "is unreachable (" + cause.getMessage() + ")");
         }
     }
 

@@ -122,7 +122,7 @@ class ThirdPartyHistoriesTest {
     @Test
     void violationReportShowsInitialValue() throws IOException {
         History history = read("0\tinvoke\tread\tnil\n0\tok\tread\tnil\n").from("0");
-        assertThat(Linearizability.check(history).toString()).contains("{at first put register \"0\" -> done");
+        assertThat(Linearizability.check(history).toString()).contains("{initially put register \"0\" -> done");
     }
 
     /**

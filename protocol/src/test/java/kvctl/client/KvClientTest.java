@@ -166,7 +166,7 @@ class KvClientTest {
         assertThat(e.code()).isEqualTo(Code.NO_LEADER);
         assertThat(e.outcome()).isEqualTo(Outcome.NOT_APPLIED);
         assertThat(e.getMessage())
-                .matches("Shard \\d has no leader: 3 of 3 replicas answer \\(last answer: n\\d: not the leader\\)\\."
+                .matches("Shard \\d has no leader: 3 of 3 replicas respond \\(last response: n\\d: not the leader\\)\\."
                         + " Waited 2\\.0 s\\.");
     }
 
@@ -196,8 +196,9 @@ class KvClientTest {
         assertThat(e.code()).isEqualTo(Code.NO_QUORUM);
         assertThat(e.outcome()).isEqualTo(Outcome.NOT_APPLIED);
         assertThat(e.getMessage())
-                .matches("Shard \\d has no quorum: 1 of 3 replicas answer \\(n2 up; n1, n3 refused the connection\\)\\."
-                        + " Waited 2\\.0 s\\.");
+                .matches(
+                        "Shard \\d has no quorum: 1 of 3 replicas respond \\(n2 up; n1, n3 refused the connection\\)\\."
+                                + " Waited 2\\.0 s\\.");
     }
 
     @Test

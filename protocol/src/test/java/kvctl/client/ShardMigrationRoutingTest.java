@@ -199,7 +199,7 @@ class ShardMigrationRoutingTest {
         assertThat(e.code()).isEqualTo(Code.NO_LEADER);
         assertThat(e.outcome()).isEqualTo(Outcome.NOT_APPLIED);
         assertThat(e.getMessage())
-                .matches("Shard " + shard + " is moving from g1 to g2 \\(last answer: n\\d: shard " + shard
+                .matches("Shard " + shard + " is moving from g1 to g2 \\(last response: n\\d: shard " + shard
                         + " is not here\\)\\. Waited 2\\.0 s\\.");
         assertThat(e.hint()).contains("kvctl migrations");
         assertThat(net.sentRequests - before).isLessThan(21 * 100); // Each call retries at intervals of up to 50 ms.
@@ -327,7 +327,7 @@ class ShardMigrationRoutingTest {
         assertThat(plan.code()).as("a plan changes nothing").isEqualTo(Code.TIMED_OUT);
         cluster.addGroup(0, 0, 1, 2, 3);
         assertThat(net.awaitFailure(client.reconfigureAsync(new Change.Leave(List.of("g2")), 0, false)))
-                .hasMessageStartingWith("The controller has no leader: 3 of 3 replicas answer");
+                .hasMessageStartingWith("The controller has no leader: 3 of 3 replicas respond");
     }
 
     @Test

@@ -429,8 +429,8 @@ public final class ChaosInjector {
     private Fault createSlowDiskFault() {
         int nodeId = pickVictim();
         long meanUs = random.nextBoolean() ? SLOW_DISK_LATENCY_US : faults.longMs() * 200L;
-        String text =
-                "disk of " + formatNodeNames(List.of(nodeId)) + " slow, a save takes some " + meanUs / 1000 + " ms";
+        String text = "disk of " + formatNodeNames(List.of(nodeId)) + " is slow: a write takes about " + meanUs / 1000
+                + " ms";
         return Fault.of(Fault.Kind.SLOW_DISK, text, Fault.randomDuration(faults.longMs() * 2 / 3), on -> {
             on.setDiskLatency(nodeId, meanUs);
             return () -> on.setDiskLatency(nodeId, 0);
@@ -447,7 +447,7 @@ public final class ChaosInjector {
             case 0 -> createLinkCutFault(Fault.Kind.PARTITION, sides, net -> net.partition(List.of(left, right)));
             case 1 -> {
                 List<List<Integer>> sets = List.of(left, withBridgeNode(left.get(0), right));
-                String bridge = sides + ", " + formatNodeNames(left.subList(0, 1)) + " reaches both";
+                String bridge = sides + ", " + formatNodeNames(left.subList(0, 1)) + " reaches both sides";
                 yield createLinkCutFault(Fault.Kind.BRIDGE, bridge, net -> net.partition(sets));
             }
             case 2 -> {

@@ -45,7 +45,7 @@ final class GroupChaosTarget implements ChaosInjector.Target {
 
     @Override
     public Fault createRollbackFault(int nodeId, RandomGenerator rng) {
-        String text = "S" + nodeId + " comes back with an older disk";
+        String text = "S" + nodeId + " restarts with a rolled-back disk";
         return new Fault(
                 Fault.Kind.ROLLBACK,
                 text,
@@ -96,7 +96,7 @@ final class GroupChaosTarget implements ChaosInjector.Target {
             return null;
         }
         int to = 1 + rng.nextInt(cluster.nodeIds().size());
-        return Fault.withoutRepair(Fault.Kind.ASKED, "S" + leader + " is to hand over to S" + to, on -> {
+        return Fault.withoutRepair(Fault.Kind.ASKED, "transfer leadership from S" + leader + " to S" + to, on -> {
             ((GroupChaosTarget) on).cluster.transferLeadership(leader, to);
             return Fault.NO_REPAIR;
         });

@@ -81,12 +81,12 @@ public record LinkFaults(
     String describe(Fault.Kind kind) {
         String prefix = ChaosInjector.formatPercent(probabilityOf(kind)) + " of all messages ";
         return switch (kind) {
-            case DELAY -> "messages are some " + delayMeanUs / 1000 + " ms on their way";
+            case DELAY -> "messages take about " + delayMeanUs / 1000 + " ms";
             case DROP -> prefix + "are lost";
-            case DUPLICATE -> prefix + "arrive twice";
-            case REORDER -> prefix + "may overtake others";
-            case LATE -> prefix + "are late by 0.2 to 2.2 s";
-            case REPLAY -> "behind " + prefix + "an old one arrives again";
+            case DUPLICATE -> prefix + "are duplicated";
+            case REORDER -> prefix + "may be reordered";
+            case LATE -> prefix + "are delayed by 0.2 to 2.2 s";
+            case REPLAY -> prefix + "are followed by a replay of an old one";
             default -> kind.cliName();
         };
     }

@@ -76,7 +76,7 @@ final class MembershipFuzzer {
         int first = randomNodeId();
         int second = random.nextBoolean() ? randomNodeId() : first;
         int times = 1 + random.nextInt(2);
-        String text = "members: " + (first == second ? "S" + first : "S" + first + ", S" + second) + " in or out";
+        String text = "members: add or remove " + (first == second ? "S" + first : "S" + first + ", S" + second);
         return Fault.withoutRepair(Fault.Kind.ASKED, text, on -> {
             for (SimNode node : cluster.nodes()) {
                 for (int i = 0; i < times && node.isUp(); i++) {
@@ -107,14 +107,17 @@ final class MembershipFuzzer {
                 return () -> on.network().healAll();
             };
             Fault.Step isolateStep = new Fault.Step(cut, Fault.randomDuration(MEAN_ISOLATION_MS));
-            return new Fault(Fault.Kind.ISOLATE, "isolate S" + leader + " in a change", List.of(change, isolateStep));
+            return new Fault(
+                    Fault.Kind.ISOLATE,
+                    "isolate S" + leader + " during a membership change",
+                    List.of(change, isolateStep));
         }
         Fault.Action kill = on -> {
             cluster.simulation().schedule(random.nextInt(MAX_KILL_DELAY_US), () -> crashAndRestart(leader));
             return Fault.NO_REPAIR;
         };
         Fault.Step killStep = new Fault.Step(kill, rng -> 0);
-        return new Fault(Fault.Kind.KILL, "kill S" + leader + " in a change", List.of(change, killStep));
+        return new Fault(Fault.Kind.KILL, "kill S" + leader + " during a membership change", List.of(change, killStep));
     }
 
     private void crashAndRestart(int nodeId) {
@@ -159,14 +162,16 @@ final class MembershipFuzzer {
                                                 .filter(cluster::isReplicaIntact)
                                                 .count()
                                 <= next.voters().size()) {
-                            throw new IllegalArgumentException("too few of " + next + " remember anything");
+                            throw new IllegalArgumentException("too few of " + next + " still have their data");
                         }
                         return next;
                     },
                     new MembershipChangeCallback(node),
                     node.nowMs());
         } catch (IllegalArgumentException e) {
-            cluster.simulation().trace().addComment(cluster.simulation().nowUs(), () -> "no change: " + e.getMessage());
+            cluster.simulation()
+                    .trace()
+                    .addComment(cluster.simulation().nowUs(), () -> "membership change skipped: " + e.getMessage());
         }
     }
 
@@ -229,7 +234,7 @@ final class MembershipFuzzer {
         if (next.equals(members)
                 || risks.contains(MembershipRisk.NEW_VOTER_LAGGING)
                 || risks.contains(MembershipRisk.QUORUM_UNRESPONSIVE)) {
-            throw new IllegalArgumentException("nobody has caught up yet");
+            throw new IllegalArgumentException("no node has caught up yet");
         }
         return next;
     }

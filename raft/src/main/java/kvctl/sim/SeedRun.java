@@ -134,7 +134,7 @@ public final class SeedRun {
         cluster.nodes().forEach(node -> node.disk().failNthWrite(0));
         injector.stopAndHeal();
         clientsStopped = true;
-        simulation.trace().addComment(simulation.nowUs(), () -> "everything heals");
+        simulation.trace().addComment(simulation.nowUs(), () -> "all faults are healed");
         cluster.awaitLeader(LEADER_ELECTION_LIMIT_MS);
         if (membershipFuzzer != null) {
             membershipFuzzer.restoreAllVoters(CONVERGENCE_LIMIT_MS);

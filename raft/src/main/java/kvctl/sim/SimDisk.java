@@ -348,7 +348,7 @@ public final class SimDisk implements Store {
         if (rolledBack && outcome == CrashOutcome.ROLLED_BACK_UNDETECTED) {
             latestHardStates.clear();
         }
-        return "write on its way: " + inFlight + (rolledBack ? ", disk rolled back" : "");
+        return "write in flight: " + inFlight + (rolledBack ? ", disk rolled back" : "");
     }
 
     private void wipe() {

@@ -55,7 +55,7 @@ public final class KvctlHome {
         }
         String ownershipHint = error instanceof AccessDeniedException ? chownHint(home, file) : null;
         return ownershipHint == null
-                ? "KVCTL_HOME=FOLDER stores clusters and history in another directory"
+                ? "KVCTL_HOME=DIR stores clusters and history in another directory"
                 : ownershipHint;
     }
 

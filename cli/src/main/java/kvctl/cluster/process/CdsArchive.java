@@ -312,7 +312,7 @@ public final class CdsArchive {
         if (process.exitValue() != 0) {
             List<String> lastLines = new LogTail(temp.resolve("out")).readLastLines(1);
             throw new IOException(
-                    lastLines.isEmpty() ? "java ended with exit code " + process.exitValue() : lastLines.get(0));
+                    lastLines.isEmpty() ? "java exited with code " + process.exitValue() : lastLines.get(0));
         }
     }
 

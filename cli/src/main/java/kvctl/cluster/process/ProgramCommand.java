@@ -136,7 +136,7 @@ public record ProgramCommand(String line, String workingDir) {
         }
         String outcome = code > SIGNAL_EXIT_BASE
                 ? "was killed by signal " + (code - SIGNAL_EXIT_BASE)
-                : "ended with exit code " + code;
+                : "exited with code " + code;
         List<String> lines = log.stream().filter(each -> !each.isBlank()).toList();
         String errorLine = lines.stream()
                 .filter(ERROR_LINE.asPredicate())

@@ -45,7 +45,7 @@ class KvctlHomeTest {
         try {
             assertThat(KvctlHome.resolve(Map.of())).isEqualTo(Path.of("/.local/state/kvctl"));
             assertThat(KvctlHome.hintForError(KvctlHome.resolve(Map.of()), new AccessDeniedException("/.local")))
-                    .startsWith("KVCTL_HOME=FOLDER");
+                    .startsWith("KVCTL_HOME=DIR");
         } finally {
             System.setProperty("user.home", originalHome);
         }

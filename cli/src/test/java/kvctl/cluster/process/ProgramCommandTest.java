@@ -53,7 +53,7 @@ final class ProgramCommandTest {
         ProgramCommand command = new ProgramCommand("node a.js", workingDir.toString());
         List<String> log = List.of("TypeError: x is undefined", "    at error (a.js:1)", "", "Node.js v20");
         assertThat(command.describeExit("n1", 1, true, log))
-                .isEqualTo("n1 ended with exit code 1. Last error output: TypeError: x is undefined");
+                .isEqualTo("n1 exited with code 1. Last error output: TypeError: x is undefined");
         assertThat(command.describeExit("n1", 139, true, List.of("\u001b[2Jbye")))
                 .startsWith("n1 was killed by signal 11.")
                 .doesNotContain("\u001b");

@@ -109,8 +109,8 @@ public final class FaultRequestHandler {
                         .formatted(fault.text(String::valueOf).split(" ", 2)[0], nodeName);
             }
             if (!faults.usesByteStreams() && fault instanceof Fault.Throttle) {
-                return "'throttle' needs a program with a port of its own, which " + nodeName
-                        + " is not: use delay or clog.";
+                return "'throttle' needs a program with a port, but " + nodeName
+                        + " does not run one: use delay or clog.";
             }
             boolean hasValidNodes =
                     !(fault instanceof Fault.OfLink link) || isValidNodeId(link.from()) && isValidNodeId(link.to());

@@ -116,7 +116,7 @@ final class AdminRoutes {
                     && shards.join() instanceof Response.ShardsReply shardsReply)) {
                 return HttpReply.textLine(
                         HttpResponseStatus.SERVICE_UNAVAILABLE,
-                        gateway.localNode().name() + " is too busy to answer.");
+                        gateway.localNode().name() + " is too busy to respond.");
             }
             Runtime runtime = Runtime.getRuntime();
             PrometheusFormatter.MetricsSnapshot snapshot = new PrometheusFormatter.MetricsSnapshot(

@@ -26,7 +26,7 @@ final class HomePage {
             <body class="home" data-node="%5$d">
             <header><h1>%1$s <small>of cluster %2$s</small></h1><nav id="tabs" aria-label="groups and shards"></nav>
             <output id="state"></output><output id="ago"></output>
-            <button id="pause" type="button" title="Freezes the picture, not the cluster (space bar)"><i aria-hidden="true"></i><span>Pause</span></button></header>
+            <button id="pause" type="button" title="Pauses the display, not the cluster (space bar)"><i aria-hidden="true"></i><span>Pause</span></button></header>
             <main><svg id="drawing" viewBox="0 58 1280 618" aria-label="the cluster as %1$s sees it"></svg>
             <p id="trouble" role="alert" hidden></p></main>
             <section>

@@ -97,7 +97,7 @@ final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Tra
                         closeKind = refused ? Transport.Closed.REFUSED : Transport.Closed.LOST;
                         closeReason = refused
                                 ? "refused the connection"
-                                : "can't be connected to (" + done.cause().getMessage() + ")";
+                                : "is unreachable (" + done.cause().getMessage() + ")";
                         transport.execute(this::notifyClosed);
                     }
                 });

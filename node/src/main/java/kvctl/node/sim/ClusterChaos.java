@@ -130,11 +130,11 @@ final class ClusterChaos implements ChaosInjector.Target {
         boolean drops = chaos.registerPermanentFault(
                 Fault.Kind.CLIENT_DROP,
                 swarm.clientLoss() > 0,
-                "clients: a request or answer in %.0f breaks their connection".formatted(1 / swarm.clientLoss()));
+                "clients: 1 in %.0f requests and responses breaks the connection".formatted(1 / swarm.clientLoss()));
         boolean delays = chaos.registerPermanentFault(
                 Fault.Kind.CLIENT_DELAY,
                 swarm.clientDelayMs() >= MIN_CLIENT_DELAY_FAULT_MS,
-                "clients: requests and answers are some " + swarm.clientDelayMs() + " ms on their way");
+                "clients: requests and responses take about " + swarm.clientDelayMs() + " ms");
         boolean normalDelay = swarm.clientDelayMs() < MIN_CLIENT_DELAY_FAULT_MS;
         long meanUs = (delays || normalDelay ? swarm.clientDelayMs() * 1000L : 0) + 200;
         LinkFaults links = new LinkFaults(100, meanUs, drops ? swarm.clientLoss() : 0, 0, 0, 0, 0);
@@ -267,7 +267,7 @@ final class ClusterChaos implements ChaosInjector.Target {
         int number = random.nextInt(cluster.clients().size());
         List<Integer> order = chaos.shuffledNodeIds();
         Set<Integer> from = new TreeSet<>(order.subList(0, 1 + random.nextInt(order.size())));
-        String text = "client " + number + " is cut from " + chaos.formatNodeNames(List.copyOf(from));
+        String text = "client " + number + " is cut off from " + chaos.formatNodeNames(List.copyOf(from));
         return Fault.of(Fault.Kind.CLIENT_CUT, text, Fault.randomDuration(CLIENT_PARTITION_MS), target -> {
             SimTransport client = clusterOf(target).clients().get(number).transport();
             client.partitionFrom(from);
@@ -318,7 +318,7 @@ final class ClusterChaos implements ChaosInjector.Target {
             return null;
         }
         int commits = 1 + rng.nextInt(10);
-        String text = "kill %s, and its disk comes back %d commits older".formatted(nodeName(nodeId), commits);
+        String text = "kill %s and roll its disk back by %d commits".formatted(nodeName(nodeId), commits);
         Fault.Step part = ChaosInjector.downtimeStep(nodeId, target -> {
             boolean allowed = ((ClusterChaos) target).canRollBack(nodeId);
             if (allowed) {
@@ -397,7 +397,7 @@ final class ClusterChaos implements ChaosInjector.Target {
         ShardMap.Group group = randomGroup(rng);
         int to = group.nodeIds().get(rng.nextInt(group.nodeIds().size()));
         return adminRequestFault(
-                group.name() + " is to be led by " + nodeName(to),
+                "transfer leadership of " + group.name() + " to " + nodeName(to),
                 target -> target.trackOperation(
                         Operation.TRANSFER, target.adminClients.get(0).kv().transferAsync(group.groupId(), to)));
     }

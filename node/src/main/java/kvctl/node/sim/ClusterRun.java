@@ -203,7 +203,7 @@ public final class ClusterRun {
             txnWorkload.stop();
         }
         chaos.stopAndHeal();
-        simulation.trace().addComment(simulation.nowUs(), () -> "everything heals");
+        simulation.trace().addComment(simulation.nowUs(), () -> "all faults are healed");
         if (txnWorkload == null) {
             cluster.awaitQuiescenceAndVerify(CONVERGENCE_TIMEOUT_MS);
         } else {

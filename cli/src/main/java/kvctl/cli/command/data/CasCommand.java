@@ -70,7 +70,7 @@ public final class CasCommand implements Callable<Integer> {
      * A hidden option that is accepted only so that the error message can explain why a CAS always needs a quorum
      * acknowledgement.
      */
-    @Option(names = "--ack", paramLabel = "WHO", hidden = true)
+    @Option(names = "--ack", paramLabel = "MODE", hidden = true)
     private String ack;
 
     public CasCommand(Shell shell) {
@@ -160,6 +160,6 @@ public final class CasCommand implements Callable<Integer> {
         if (actual == 0) {
             return "does not exist, so it does not have version " + expected;
         }
-        return expected == 0 ? "exists already, with version " + actual : "has version " + actual + ", not " + expected;
+        return expected == 0 ? "already exists, with version " + actual : "has version " + actual + ", not " + expected;
     }
 }

@@ -196,7 +196,7 @@ public final class WatchCommand implements Callable<Integer> {
     private void reportOutage(Optional<KvException> outage) {
         if (outage.isPresent() && !outageReported) {
             String summary =
-                    outage.get().code() == KvException.Code.UNREACHABLE ? "No node answers" : "The watch is stalled";
+                    outage.get().code() == KvException.Code.UNREACHABLE ? "No node responds" : "The watch is stalled";
             shell.printInfo(summary + "; retrying. " + outage.get().getMessage());
         } else if (outage.isEmpty() && outageReported) {
             shell.printInfo("The watch has resumed.");

@@ -50,7 +50,7 @@ final class HostAssigner {
             String other = nodeByAddress.put(address, node.name());
             if (other != null) {
                 throw UserException.usage(
-                        other + " and " + node.name() + " would both listen at " + node.address() + ".",
+                        other + " and " + node.name() + " would both listen on " + node.address() + ".",
                         "give one of them another port: --hosts " + node.name() + "=HOST:PORT");
             }
         }

@@ -27,7 +27,7 @@ final class KubernetesExporter {
               labels: { app: %2$s }
             spec:
               clusterIP: None
-              publishNotReadyAddresses: true              # nodes become ready by finding each other
+              publishNotReadyAddresses: true              # nodes must find each other to become ready
               selector: { app: %2$s }
               ports:
                 - { name: kvctl, port: %3$d, targetPort: kvctl }
@@ -49,7 +49,7 @@ final class KubernetesExporter {
             spec:
               serviceName: %2$s
               replicas: %4$d
-              podManagementPolicy: Parallel               # others have to be there before one is ready
+              podManagementPolicy: Parallel               # a pod is ready only once its peers are running
               selector:
                 matchLabels: { app: %2$s }
               template:
@@ -87,7 +87,7 @@ final class KubernetesExporter {
                       startupProbe:
                         httpGet: { path: /healthz, port: kvctl, scheme: HTTPS }
                         periodSeconds: 2
-                        failureThreshold: 1800            # an hour: a node reads its data before it listens
+                        failureThreshold: 1800            # an hour: a node loads its data before it listens
                       livenessProbe:
                         httpGet: { path: /healthz, port: kvctl, scheme: HTTPS }
                         timeoutSeconds: 5
@@ -115,7 +115,7 @@ final class KubernetesExporter {
                       secret:
                         secretName: %2$s-secrets
                         defaultMode: 288                  # 0440
-                        items:                            # a folder for each pod, whose container sees no other
+                        items:                            # one directory per pod; each mounts only its own
             %8$s
               volumeClaimTemplates:
                 - metadata: { name: data }
@@ -131,7 +131,7 @@ final class KubernetesExporter {
             kind: Kustomization
             resources: [kvctl.yaml]
             images:
-              - { name: kvctl, newName: kvctl, newTag: "%2$s" }   # the image that was built of this folder, where you keep it
+              - { name: kvctl, newName: kvctl, newTag: "%2$s" }   # built from this directory; add your registry
             configMapGenerator:
               - name: %1$s-topology
                 files: [topology.yaml]

@@ -18,8 +18,8 @@ final class SystemdExporter {
      */
     private static final String UNIT_TEMPLATE = """
             # A node of cluster '%1$s', written by 'kvctl topology export --format systemd'. On each machine with a node, put
-            # the kvctl command into /usr/local/bin, and this file and topology.yaml into /etc/kvctl. Of certs/, copy only the
-            # five files that LoadCredential names below: a machine needs no key but that of its own node. Then run, with the
+            # the kvctl command into /usr/local/bin, and this file and topology.yaml into /etc/kvctl. From certs/, copy only the
+            # five files that LoadCredential names below: a machine needs only its own node's key. Then run, with the
             # name of the node on that machine:
             #
             #   systemctl link /etc/kvctl/kvctl@.service

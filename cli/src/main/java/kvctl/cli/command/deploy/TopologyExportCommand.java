@@ -74,7 +74,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
     @Option(
             names = "--format",
             required = true,
-            paramLabel = "PLACE",
+            paramLabel = "PLATFORM",
             description = "The target platform: compose, k8s or systemd.")
     private Platform platform;
 
@@ -111,7 +111,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         if (!hosts.isEmpty() && platform != Platform.SYSTEMD) {
-            throw UserException.usage("--hosts is for --format systemd: containers get host names of their own.", null);
+            throw UserException.usage("--hosts is for --format systemd: containers get their own host names.", null);
         }
         Topology topology = loadTopology();
         if (topology.program() != null) {

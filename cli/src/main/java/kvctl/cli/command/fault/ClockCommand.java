@@ -39,7 +39,7 @@ public final class ClockCommand implements Callable<Integer> {
 
     @Parameters(
             index = "1",
-            paramLabel = "WHAT",
+            paramLabel = "CHANGE",
             completionCandidates = KindCandidates.class,
             description = "+TIME, back TIME, or rate FACTOR.")
     private String kind;
@@ -80,7 +80,7 @@ public final class ClockCommand implements Callable<Integer> {
             return id -> new Fault.ClockRate(id, permille);
         }
         throw UserException.usage(
-                "Say how to change the clock: +TIME, back TIME or rate FACTOR.", "kvctl clock n1 +5s");
+                "Specify how to change the clock: +TIME, back TIME or rate FACTOR.", "kvctl clock n1 +5s");
     }
 
     private int parseRatePermille() {

@@ -39,7 +39,7 @@ public final class DiskCommand implements Callable<Integer> {
 
     @Parameters(
             index = "1",
-            paramLabel = "WHAT",
+            paramLabel = "FAULT",
             completionCandidates = KindCandidates.class,
             description = "slow, full or error.")
     private String kind;

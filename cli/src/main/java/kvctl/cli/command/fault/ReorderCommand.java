@@ -27,7 +27,7 @@ public final class ReorderCommand implements Callable<Integer> {
 
     @Parameters(
             arity = "1..*",
-            paramLabel = "LINK CHANCE",
+            paramLabel = "LINK PERCENT",
             description = "The links, as for 'cut', followed by the percentage of messages to hold back, such as 20%%.")
     private List<String> args;
 

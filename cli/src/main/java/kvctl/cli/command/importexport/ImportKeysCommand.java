@@ -39,8 +39,9 @@ import picocli.CommandLine.Parameters;
         header = "Import keys and values from a file.",
         description = "%nReads CSV, TSV and JSON as 'export' and spreadsheets write them, Markdown tables, .env and"
                 + " .properties files, and lines with a key, a space and a value. A header must name the columns"
-                + " key and value; a table without a header may have only these two columns. The whole file is"
-                + " checked first: if any line is invalid, nothing is written. It is safe to import a file again. A"
+                + " key and value; a table without a header may have only these two columns. A regular file is"
+                + " checked first: if any line is invalid, nothing is written. Standard input and pipes are imported"
+                + " as they are read, up to the first invalid line. It is safe to import a file again. A"
                 + " column or field ttl_ms sets a TTL: the key expires that many milliseconds after the import.",
         footer = {
             "  Import a table:",
@@ -68,7 +69,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
 
     @Option(
             names = "--format",
-            paramLabel = "FORM",
+            paramLabel = "TYPE",
             completionCandidates = FormatCandidates.class,
             description =
                     "lines, env, properties, or csv, tsv or json exactly as 'scan -o' writes them. Needed only if the "

@@ -110,7 +110,7 @@ final class LogsCommand implements Callable<Integer> {
         Format format = shell.settings().format();
         if (!isPlainText() && format != Format.NDJSON) {
             throw UserException.usage(
-                    "'logs --follow' never ends, so it cannot be written as " + format.optionValue() + ".",
+                    "'logs --follow' never stops, so it can't be written as " + format.optionValue() + ".",
                     "-o ndjson");
         }
         printLines(initialLines);

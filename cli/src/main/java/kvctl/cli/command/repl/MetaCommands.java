@@ -43,7 +43,7 @@ public final class MetaCommands {
         HELP_TEXTS.put("\\watch", "[TIME] COMMAND  Repeat a command every second, or every TIME.");
         HELP_TEXTS.put("\\timing", "[on|off]  Show latency, shard, node and log index of results.");
         HELP_TEXTS.put("\\format", "[FORMAT]  Choose the format of results, such as json.");
-        HELP_TEXTS.put("\\x", "[on|off]  Show each cell of a table on a line of its own.");
+        HELP_TEXTS.put("\\x", "[on|off]  Show each cell of a table on its own line.");
         HELP_TEXTS.put("\\o", "[FILE]  Write results to a file; without FILE to the terminal.");
         HELP_TEXTS.put("\\i", "FILE  Run the commands in a file.");
         HELP_TEXTS.put("\\e", "Edit the last command in $EDITOR, then run it.");

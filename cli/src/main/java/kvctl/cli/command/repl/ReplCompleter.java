@@ -78,7 +78,7 @@ final class ReplCompleter implements Completer {
             }
         } else if (tokens.size() == 3 && name.equals("\\set")) {
             addValueCandidates(
-                    tokens.get(1).equals("read") ? "LEVEL" : tokens.get(1).equals("ack") ? "WHO" : "",
+                    tokens.get(1).equals("read") ? "LEVEL" : tokens.get(1).equals("ack") ? "MODE" : "",
                     partial,
                     candidates);
         }
@@ -183,7 +183,7 @@ final class ReplCompleter implements Completer {
                 addLeaderCandidates("", partial, candidates);
             }
             case "GROUP NODE" -> addNodeCandidates(candidates);
-            case "SIDE", "LINK", "LINK TIME", "LINK CHANCE" -> addLinkEndpointCandidates(partial, candidates);
+            case "SIDE", "LINK", "LINK TIME", "LINK PERCENT" -> addLinkEndpointCandidates(partial, candidates);
             case "ID" -> {
                 ClusterView view = poller.latest().view();
                 addLiteralCandidates(
@@ -195,7 +195,7 @@ final class ReplCompleter implements Completer {
             case "FORMAT" -> addFormatCandidates(candidates);
             case "WHEN" -> addLiteralCandidates(candidates, "auto", "always", "never");
             case "LEVEL" -> addLiteralCandidates(candidates, Consistency.READ_LEVELS.toArray(String[]::new));
-            case "WHO" -> addLiteralCandidates(candidates, Consistency.ACK_MODES.toArray(String[]::new));
+            case "MODE" -> addLiteralCandidates(candidates, Consistency.ACK_MODES.toArray(String[]::new));
             case "SHELL" -> addLiteralCandidates(candidates, "bash", "zsh", "fish");
             case "STATE" -> {
                 addLiteralCandidates(candidates, "healthy", "migrated");

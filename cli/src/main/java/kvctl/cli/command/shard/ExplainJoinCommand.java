@@ -149,7 +149,7 @@ final class ExplainJoinCommand implements Callable<Integer> {
             List<String> lines = List.of(
                     ReconfigurationRunner.formatShardCount(moves.size()) + " moved in " + Durations.format(elapsedMs())
                             + ", " + unmoved + " stayed.",
-                    "The old group serves a shard until the new one has copied it. From then on it answers \"moved\",",
+                    "The old group serves a shard until the new one has copied it. Then it responds with \"moved\",",
                     "and clients go to the new group.");
             lines.forEach(shell.console()::println);
             shell.console().flush();

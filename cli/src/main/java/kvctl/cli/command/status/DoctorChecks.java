@@ -326,8 +326,9 @@ final class DoctorChecks {
             NodeStatus.Store store = node.status().store();
             minFreeBytes = Math.min(minFreeBytes, store.freeBytes());
             String free = SizeText.format(store.freeBytes());
-            String advice = (store.lasts() ? "Free or enlarge its disk" : "Give it more memory in the topology")
-                    + ", or delete keys.";
+            String advice =
+                    (store.lasts() ? "Free up space on its disk or enlarge it" : "Give it more memory in the topology")
+                            + ", or delete keys.";
             if (store.isFull()) {
                 addFinding(
                         PROBLEM,

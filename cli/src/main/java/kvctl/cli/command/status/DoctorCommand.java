@@ -39,7 +39,7 @@ import picocli.CommandLine.Command;
  */
 @Command(
         name = "doctor",
-        header = "Check a cluster and its machines, and say what to do about each finding.",
+        header = "Check a cluster and its machines, and suggest a fix for each finding.",
         description = "%nIt checks the nodes, their groups and links, the owner and permissions of directories,"
                 + " free space, open files, clocks, certificates, versions, active faults and the age of"
                 + " the last backup. It changes nothing.%n%nA finding is ok, a warning (the cluster works,"

@@ -65,7 +65,7 @@ public final class EventFormatter {
             case "stands" -> "starts an election in term " + event.term();
             case "votes" -> "votes for " + peer;
             case "refuses" -> "refuses to vote for " + peer;
-            case "leads" -> event.term() == 0 ? "leads" : "leads in term " + event.term();
+            case "leads" -> event.term() == 0 ? "leads" : "is leader in term " + event.term();
             case "follows" -> "follows " + peer;
             case "hands-over" -> "hands leadership to " + peer;
             case "shards" -> "took over " + (event.value() == 1 ? "shard " : "shards ") + event.text();

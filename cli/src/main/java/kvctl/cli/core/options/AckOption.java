@@ -11,7 +11,7 @@ import picocli.CommandLine.Option;
 public final class AckOption {
     @Option(
             names = "--ack",
-            paramLabel = "WHO",
+            paramLabel = "MODE",
             description = "When to acknowledge the write. quorum: once a majority has it on disk. leader: once"
                     + " the leader has it, so it may still be lost (KVCTL_ACK).")
     private String mode;

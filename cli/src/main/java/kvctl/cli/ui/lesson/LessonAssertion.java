@@ -28,14 +28,14 @@ final class LessonAssertion {
 
     /** Maps the regular expression of each supported assertion to its check. Lists of nodes are comma-separated. */
     private static final Map<String, BiPredicate<LessonAssertion, Matcher>> CHECKS_BY_PATTERN = Map.ofEntries(
-            Map.entry("no node leads", (state, match) -> state.logs.leader() == null),
+            Map.entry("there is no leader", (state, match) -> state.logs.leader() == null),
             Map.entry(
-                    "another node than (\\S+) leads",
+                    "a node other than (\\S+) is leader",
                     (state, match) ->
                             state.logs.leader() != null && !match.group(1).equals(Voice.leader(state.replicas))),
             Map.entry("(\\S+) is replaced as the leader", (state, match) -> state.isReplacedAsLeader(match.group(1))),
             Map.entry(
-                    "(\\S+) leads no more",
+                    "(\\S+) is not leader",
                     (state, match) -> state.allReplicasMatch(match.group(1), replica -> !replica.is(Role.LEADER))),
             Map.entry(
                     "(\\S+) voted for (\\S+)",
@@ -55,16 +55,14 @@ final class LessonAssertion {
                             match.group(1),
                             replica -> state.logs.lastCommittedIndex(replica)
                                     == replica.lastIndex() - Long.parseLong(match.group(2)))),
-            Map.entry(
-                    "the log of the leader begins behind that of (\\S+)",
-                    (state, match) -> state.needsSnapshot(match.group(1))),
-            Map.entry("kvctl finds nothing wrong", (state, match) -> !state.hasProgramWarnings),
+            Map.entry("(\\S+) needs a snapshot", (state, match) -> state.needsSnapshot(match.group(1))),
+            Map.entry("kvctl finds no problem", (state, match) -> !state.hasProgramWarnings),
             Map.entry("all logs are equal", (state, match) -> state.areAllLogsEqual()),
             Map.entry(
-                    "a majority holds (\\S+)",
+                    "a majority has (\\S+)",
                     (state, match) -> state.countReplicasWithWrite(match.group(1)) >= state.group.majority()),
             Map.entry(
-                    "(\\S+) holds no (\\S+)",
+                    "(\\S+) does not have (\\S+)",
                     (state, match) -> state.allReplicasMatch(
                             match.group(1),
                             replica -> state.texts.textAt(replica, replica.lastIndex()) != null

@@ -71,7 +71,7 @@ final class LessonFixture {
         }
         for (String node : findDownNodes()) {
             if (!expectedDownNodes.contains(node)) {
-                view.showWaitingFor(node + " is back, which the lesson needs");
+                view.showWaitingFor(node + " is running again");
                 // The node is either paused or killed, so try both resume and start.
                 cluster.run("resume " + node, RunMode.QUIET);
                 cluster.run("start " + node, RunMode.QUIET);

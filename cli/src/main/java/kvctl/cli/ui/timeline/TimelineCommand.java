@@ -102,7 +102,8 @@ public final class TimelineCommand implements Callable<Integer> {
             throw UserException.usage("-n must be 1 or more, not " + count + ".", null);
         }
         if (follow && shell.settings().format() == Format.JSON) {
-            throw UserException.usage("'timeline --follow' never ends, so it can't be one JSON document.", "-o ndjson");
+            throw UserException.usage(
+                    "'timeline --follow' never stops, so it can't be one JSON document.", "-o ndjson");
         }
         messages.validate(follow);
         if (messages.showMessages) {
@@ -235,7 +236,7 @@ public final class TimelineCommand implements Callable<Integer> {
                 ? " runs an older release, which does not record events."
                 : pollResult.diagnostics() != null
                         ? ""
-                        : pollResult.isTimedOut() ? " does not respond." : " is down, and its events are gone.";
+                        : pollResult.isTimedOut() ? " does not respond." : " is down, and its events are lost.";
         if (!problem.equals(reportedProblems.put(node.nodeId(), problem)) && !problem.isEmpty()) {
             shell.printInfo(node.name() + problem);
         }

@@ -26,7 +26,7 @@ import picocli.CommandLine.Option;
         name = "ui",
         header = "Watch the cluster live in your browser, and click to break it.",
         description = "%nPrints the address of the web UI: open it in a browser on this machine. Clicks there"
-                + " run commands with your rights, so keep the address secret. The web UI runs until you"
+                + " run commands with your privileges, so keep the address secret. The web UI runs until you"
                 + " press Ctrl-C or, in the interactive shell, until you exit the shell.",
         footer = {
             "  Print the address of the web UI:",

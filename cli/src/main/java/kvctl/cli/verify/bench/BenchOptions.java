@@ -57,7 +57,7 @@ final class BenchOptions {
 
     @Option(
             names = "--dist",
-            paramLabel = "WHICH",
+            paramLabel = "DIST",
             description = "Which keys are requested most: uniform (all equally; the default), latest (the newest; the "
                     + "default of --ycsb D), or zipf (a few random ones: zipfian 0.99, scrambled; the "
                     + "default of the other --ycsb workloads).")

@@ -118,7 +118,7 @@ final class Nemesis implements AutoCloseable {
         } catch (InterruptedException e) {
             throw new UserException(
                     ExitCode.INTERRUPTED,
-                    "Interrupted while removing the faults: some faults may still be in force.",
+                    "Interrupted while removing the faults: some faults may still be active.",
                     "kvctl resume all; kvctl heal; kvctl start all",
                     e);
         }

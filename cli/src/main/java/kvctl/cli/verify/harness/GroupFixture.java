@@ -194,7 +194,8 @@ public final class GroupFixture {
                         + Durations.format(limitMs),
                 describeRoles());
         context.assertWithinLimit("leader", ms, limitMs);
-        context.logStep("%s leads in term %d%s", found[0], term[0], ms < 200 ? "" : " after " + Durations.format(ms));
+        context.logStep(
+                "%s is leader in term %d%s", found[0], term[0], ms < 200 ? "" : " after " + Durations.format(ms));
         return found[0];
     }
 

@@ -42,7 +42,7 @@ final class TransactionsTest extends FakeNodeTestBase {
         node.advanceClock(10_500);
         assertThat(runAndGetOutput("ttl a")).isEqualTo("20\n");
         assertThat(runAndGetOutput("ttl a -o json")).contains("\"ttl_ms\":19500,");
-        assertThat(runAndGetError(7, "cas b 0 x --ttl 1s")).startsWith("Key 'b' exists already, with version ");
+        assertThat(runAndGetError(7, "cas b 0 x --ttl 1s")).startsWith("Key 'b' already exists, with version ");
         runAndGetOutput("ttl b 40d");
         assertThat(runAndGetOutput("persist c -o json")).contains("\"changed\":true");
         assertThat(runAndGetOutput("persist c -o json")).contains("\"changed\":false");
@@ -115,7 +115,7 @@ final class TransactionsTest extends FakeNodeTestBase {
         runAndGetOutput("put {t}a 1");
         for (String[] each : new String[][] {
             {"{t}a version 9", "Key '{t}a' has version 1, not 9"},
-            {"{t}a absent", "Key '{t}a' exists already, with version 1"},
+            {"{t}a absent", "Key '{t}a' already exists, with version 1"},
             {"{t}a is 2", "Key '{t}a' does not hold '2'"},
             {"{t}a is-not 1", "Key '{t}a' holds '1'"},
             {"{t}a exists and {t}b exists", "Key '{t}b' does not exist"}

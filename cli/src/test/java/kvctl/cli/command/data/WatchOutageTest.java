@@ -36,7 +36,7 @@ final class WatchOutageTest {
         cluster.later(1000, () -> cluster.kill(ALL_NODES));
         SimulatedShell.CommandResult result =
                 kvctl.run("watch --timeout 2s --prefix '' --for 20s").exitsWith(4);
-        assertThat(result.err()).containsOnlyOnce("No node answers").contains("watch --from 0.0.");
+        assertThat(result.err()).containsOnlyOnce("No node responds").contains("watch --from 0.0.");
     }
 
     @Test
@@ -74,7 +74,7 @@ final class WatchOutageTest {
         SimulatedShell.CommandResult result =
                 kvctl.run("watch --timeout 2s city --count 1").succeeds();
         assertThat(result.out()).contains("Delhi");
-        assertThat(result.err()).containsSubsequence("No node answers", "The watch has resumed.");
+        assertThat(result.err()).containsSubsequence("No node responds", "The watch has resumed.");
     }
 
     private void schedulePut(long delayMs) {

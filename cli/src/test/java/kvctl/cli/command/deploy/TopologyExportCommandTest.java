@@ -119,7 +119,7 @@ class TopologyExportCommandTest {
             systemd                                   | --hosts n1=HOST,n2=HOST,n3=HOST
             systemd --hosts n1=a,n3=c                 | --hosts n1=a:7101,n2=HOST,n3=c:7103
             systemd --hosts n1=a,n2=b,n3=localhost    | The host of n3 is localhost
-            systemd --hosts n1=a:1,n2=A:1,n3=c        | n1 and n2 would both listen at A:1.
+            systemd --hosts n1=a:1,n2=A:1,n3=c        | n1 and n2 would both listen on A:1.
             systemd --hosts n1=a,n1=b                 | --hosts names n1 twice.
             systemd --hosts n4=a                      | Cluster 'demo' has no node 'n4'.
             systemd --hosts a,b,c                     | NODE=HOST or NODE=HOST:PORT, not 'a'.

@@ -78,7 +78,7 @@ class TimelineTest {
                         12:00:00.205                        starts an election
                                                             in term 4
                         12:00:00.205                                              votes for n2
-                        12:00:00.206                        leads in term 4
+                        12:00:00.206                        is leader in term 4
                         12:00:00.300  steps down: it can't
                                       reach a majority
                         12:00:00.900  healed f1: isolate n1
@@ -95,9 +95,9 @@ class TimelineTest {
 
     @Test
     void programWarningDoesNotRepeatNodeName() {
-        addEvent(2, 5, "remark", 0, 0, "n2 ended with exit code 1.");
-        assertThat(renderTimeline(60)).isEqualTo("12:00:00.005  n2 ended with exit code 1.");
-        assertThat(renderTimeline(80)).endsWith("\n12:00:00.005  n2 ended with exit code 1.");
+        addEvent(2, 5, "remark", 0, 0, "n2 exited with code 1.");
+        assertThat(renderTimeline(60)).isEqualTo("12:00:00.005  n2 exited with code 1.");
+        assertThat(renderTimeline(80)).endsWith("\n12:00:00.005  n2 exited with code 1.");
     }
 
     @Test

@@ -144,7 +144,7 @@ class TopRendererTest {
                   chennai  up       follower t4   follower t1
 
                 12:00:00  g1: delhi starts an election in term 4
-                12:00:02  g1: delhi leads in term 4
+                12:00:02  g1: delhi is leader in term 4
 
 
 

@@ -64,7 +64,7 @@ final class SecondInterruptTest {
                 Thread.currentThread().interrupt();
                 assertThatThrownBy(nemesis::close)
                         .isInstanceOf(UserException.class)
-                        .hasMessageContaining("may still be in force");
+                        .hasMessageContaining("may still be active");
                 nemesis.close();
             }
         }

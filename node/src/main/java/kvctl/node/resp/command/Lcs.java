@@ -34,7 +34,7 @@ final class Lcs {
         long cells = (long) first.length * second.length;
         if (cells > MAX_TABLE_CELLS) {
             throw new RedisCommandException(
-                    "ERR the product of the two lengths for LCS can be " + MAX_TABLE_CELLS + " at most");
+                    "ERR values are too long for LCS: the product of their lengths can't exceed " + MAX_TABLE_CELLS);
         }
         txn.chargeWork(Long.BYTES * (int) cells); // Computing a table cell costs more than copying a byte.
         this.first = first;
