@@ -172,7 +172,7 @@ public final class Node {
                 .withHostMetrics(new HostMetrics(dataDirectory, tls, backgroundExecutor, peers::linkStates))
                 .withPeerActivityListener(peers::recordPeerActivity);
         Gateway gateway =
-                new Gateway(self, server, core, peers::isConnected, networkThreads.next(), backgroundExecutor);
+                Gateway.create(self, server, core, peers::isConnected, networkThreads.next(), backgroundExecutor);
         server.setGateway(
                 gateway, http -> HttpInitializer.addHandlers(http, gateway), new RespDispatcher(gateway)::initPipeline);
         NodeLoop.Outputs links = new NodeLoop.Outputs(peers::flush, server::flush, server.metrics());

@@ -13,6 +13,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import kvctl.node.net.Gateway;
 import kvctl.node.net.HostMetrics;
+import kvctl.node.net.NodeMonitor;
 import kvctl.protocol.Build;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Request;
@@ -71,12 +72,13 @@ final class AdminRoutes {
     static CompletableFuture<HttpReply> route(HttpRequest request, Gateway gateway) throws HttpException {
         String path = pathOf(request);
         CompletableFuture<HttpReply> response = switch (path) {
-            case "/" -> fetchStatus(gateway).thenApply(status -> HomePage.render(gateway, status));
+            case "/" -> fetchStatus(gateway).thenApply(status -> HomePage.render(gateway.cluster(), status));
             case "/healthz" -> CompletableFuture.completedFuture(HttpReply.textLine(HttpResponseStatus.OK, "ok"));
             case "/readyz" -> fetchStatus(gateway).thenApply(AdminRoutes::readinessResponse);
             case "/metrics" -> serveMetrics(gateway);
             case "/v1/status" -> fetchStatus(gateway).thenApply(AdminRoutes::jsonResponse);
-            case "/v1/config" -> CompletableFuture.completedFuture(jsonResponse(gateway.shardMap()));
+            case "/v1/config" ->
+                CompletableFuture.completedFuture(jsonResponse(gateway.cluster().shardMap()));
             case "/v1/events", "/v1/watch" -> throw KeyRequest.methodNotAllowed(request.method(), "GET");
             case "/v1/txn" -> throw KeyRequest.methodNotAllowed(request.method(), "POST");
             default -> serveAsset(path);
@@ -102,37 +104,44 @@ final class AdminRoutes {
     }
 
     private static CompletableFuture<NodeStatus> fetchStatus(Gateway gateway) {
-        return gateway.client().statusAsync(gateway.localNode().id());
+        return gateway.clients()
+                .shared()
+                .statusAsync(gateway.cluster().localNode().id());
     }
 
     private static CompletableFuture<HttpReply> serveMetrics(Gateway gateway) {
-        ShardMap map = gateway.shardMap();
+        NodeMonitor monitor = gateway.monitor();
+        ShardMap map = gateway.cluster().shardMap();
         CompletableFuture<List<NodeStatus>> peerStatuses = fetchPeerStatuses(gateway, map);
-        CompletableFuture<HostMetrics.ResourceUsage> usage = gateway.readResourceUsage();
-        CompletableFuture<Response> shards = gateway.queryLocalNode(new Request.GetShards());
-        CompletableFuture<Response> status = gateway.queryLocalNode(new Request.GetStatus());
+        CompletableFuture<HostMetrics.ResourceUsage> usage = monitor.readResourceUsage();
+        CompletableFuture<Response> shards = monitor.queryLocalNode(new Request.GetShards());
+        CompletableFuture<Response> status = monitor.queryLocalNode(new Request.GetStatus());
         return CompletableFuture.allOf(peerStatuses, usage, shards, status).thenApply(done -> {
             if (!(status.join() instanceof Response.StatusReply statusReply
                     && shards.join() instanceof Response.ShardsReply shardsReply)) {
                 return HttpReply.textLine(
                         HttpResponseStatus.SERVICE_UNAVAILABLE,
-                        gateway.localNode().name() + " is too busy to respond.");
+                        gateway.cluster().localNode().name() + " is too busy to respond.");
             }
             Runtime runtime = Runtime.getRuntime();
             PrometheusFormatter.MetricsSnapshot snapshot = new PrometheusFormatter.MetricsSnapshot(
                     statusReply.status(),
                     shardsReply.shards(),
-                    gateway.metrics(),
-                    gateway.queuedRequestCount(),
-                    gateway.unreadResponseBytes(),
-                    new TreeMap<>(Map.of("kvctl", gateway.nativeConnectionCount(), "other", gateway.connectionCount())),
+                    monitor.metrics(),
+                    monitor.queuedRequestCount(),
+                    monitor.unreadResponseBytes(),
+                    new TreeMap<>(Map.of(
+                            "kvctl",
+                            monitor.nativeConnectionCount(),
+                            "other",
+                            gateway.connections().count())),
                     runtime.totalMemory() - runtime.freeMemory(),
                     new PrometheusFormatter.PeerInfo(
-                            map, peerStatuses.join(), gateway.hostMetrics().peerLinks()),
+                            map, peerStatuses.join(), monitor.hostMetrics().peerLinks()),
                     new PrometheusFormatter.HostInfo(
                             usage.join(),
-                            gateway.hostMetrics().lastBackupMs(),
-                            gateway.hostMetrics().certificateExpiry(),
+                            monitor.hostMetrics().lastBackupMs(),
+                            monitor.hostMetrics().certificateExpiry(),
                             Build.CURRENT));
             return HttpReply.of(
                     HttpResponseStatus.OK,
@@ -146,14 +155,16 @@ final class AdminRoutes {
      * {@code kvctl status} bases its assessment on the same data.
      */
     private static CompletableFuture<List<NodeStatus>> fetchPeerStatuses(Gateway gateway, ShardMap map) {
-        int selfId = gateway.localNode().id();
+        int selfId = gateway.cluster().localNode().id();
         List<CompletableFuture<NodeStatus>> queries = map.groups().stream()
                 .filter(group -> group.nodeIds().contains(selfId))
                 .flatMap(group -> group.nodeIds().stream())
                 .distinct()
-                .filter(id -> id != selfId && gateway.isReachable(id))
-                .map(id ->
-                        gateway.client().statusAsync(id, PEER_STATUS_TIMEOUT_MS).exceptionally(failure -> null))
+                .filter(id -> id != selfId && gateway.cluster().isReachable(id))
+                .map(id -> gateway.clients()
+                        .shared()
+                        .statusAsync(id, PEER_STATUS_TIMEOUT_MS)
+                        .exceptionally(failure -> null))
                 .toList();
         return CompletableFuture.allOf(queries.toArray(CompletableFuture<?>[]::new))
                 .thenApply(done -> queries.stream()

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpResponseStatus;
-import kvctl.node.net.Gateway;
+import kvctl.node.net.ClusterView;
 import kvctl.protocol.NodeStatus;
 
 /**
@@ -46,7 +46,7 @@ final class HomePage {
     /**
      * Renders the home page. Names need no HTML escaping, because a topology does not allow special characters in them.
      */
-    static HttpReply render(Gateway gateway, NodeStatus status) {
+    static HttpReply render(ClusterView cluster, NodeStatus status) {
         StringBuilder rows = new StringBuilder();
         for (NodeStatus.Replica replica : status.replicas()) {
             rows.append("<tr><td>%s<td>%s<td>%s<td>%d<td>%d<td>%d"
@@ -55,17 +55,17 @@ final class HomePage {
                             replica.role(),
                             replica.leaderId() == 0
                                     ? "none"
-                                    : gateway.shardMap().nodeName(replica.leaderId()),
+                                    : cluster.shardMap().nodeName(replica.leaderId()),
                             replica.term(),
                             replica.lastApplied(),
                             replica.keys()));
         }
         String html = TEMPLATE.formatted(
                 status.name(),
-                gateway.topology().cluster(),
+                cluster.topology().cluster(),
                 rows,
-                gateway.localNode().address(),
-                gateway.localNode().id());
+                cluster.localNode().address(),
+                cluster.localNode().id());
         return HttpReply.of(HttpResponseStatus.OK, "text/html; charset=utf-8", html.getBytes(UTF_8))
                 .withHeader(HttpHeaderNames.CONTENT_SECURITY_POLICY, SECURITY_POLICY);
     }

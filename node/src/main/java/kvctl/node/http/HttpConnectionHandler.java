@@ -32,6 +32,7 @@ import kvctl.client.KvException;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.loop.RealClock;
 import kvctl.node.net.ChunkedContent;
+import kvctl.node.net.ConnectionRegistry;
 import kvctl.node.net.Gateway;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Shards;
@@ -172,14 +173,14 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             boolean isTxn = AdminRoutes.isTxnRequest(head);
             KeyRequest keyRequest = isTxn || AdminRoutes.isWatchRequest(head) ? null : KeyRequest.parse(head);
             // A DNS rebinding attacker has no token, so any host name is accepted with a valid token.
-            boolean hasToken = gateway.access().isKnownToken(parseBearerToken(head));
+            boolean hasToken = gateway.cluster().access().isKnownToken(parseBearerToken(head));
             CsrfGuard.check(
                     head,
                     isTls(),
                     host -> hasToken || isNodeHost(host),
                     isTxn || keyRequest != null && keyRequest.isWrite());
             checkLimitAndToken(head);
-            gateway.markAuthenticated(ctx.channel());
+            gateway.connections().markAuthenticated(ctx.channel());
             if (AdminRoutes.isStatusStream(head) || AdminRoutes.isWatchRequest(head)) {
                 startEventStream(head);
             } else if (isTxn) {
@@ -209,9 +210,9 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     private void startEventStream(HttpRequest head) throws HttpException {
-        if (!gateway.tryAcquireWatcherSlot(ctx.channel())) {
-            throw HttpException.serviceUnavailable(
-                    "Too many clients are watching " + gateway.localNode().name() + ".");
+        if (!gateway.connections().tryAcquireWatcherSlot(ctx.channel())) {
+            throw HttpException.serviceUnavailable("Too many clients are watching "
+                    + gateway.cluster().localNode().name() + ".");
         }
         if (AdminRoutes.isStatusStream(head)) {
             streaming = true;
@@ -234,11 +235,12 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     private void executeTxn(String id) {
         try {
             TxnRequest txnRequest = TxnRequest.parse(body.bytes(), id, System.currentTimeMillis());
-            KvClient client = gateway.clientForRequest(ctx.channel(), RealClock.nowMs() - body.reservationWaitMs());
+            KvClient client = gateway.clients().forRequest(ctx.channel(), RealClock.nowMs() - body.reservationWaitMs());
             client.txnAsync(txnRequest.txn(), txnRequest.id())
                     .whenComplete((result, failure) -> respond(
                             failure == null
-                                    ? txnRequest.toReply(result, gateway.shardMap())
+                                    ? txnRequest.toReply(
+                                            result, gateway.cluster().shardMap())
                                     : HttpException.of(KvClient.failure(failure), id != null)
                                             .toReply(true)));
         } catch (HttpException error) {
@@ -252,10 +254,10 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
      * connection over the limit.
      */
     private void serveHealthCheck(HttpRequest head) throws HttpException {
-        boolean isAuthorized = gateway.access().roleOf(parseBearerToken(head)) != AccessPolicy.Role.NOBODY;
-        boolean keepOpen = isAuthorized && !gateway.isOverConnectionLimit();
+        boolean isAuthorized = gateway.cluster().access().roleOf(parseBearerToken(head)) != AccessPolicy.Role.NOBODY;
+        boolean keepOpen = isAuthorized && !gateway.connections().isOverLimit();
         if (keepOpen) {
-            gateway.markAuthenticated(ctx.channel());
+            gateway.connections().markAuthenticated(ctx.channel());
         }
         AdminRoutes.route(head, gateway)
                 .exceptionally(
@@ -276,18 +278,18 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
     }
 
     private boolean isNodeHost(String host) {
-        return gateway.topology().service().names().contains(host)
-                || gateway.shardMap().nodes().stream()
+        return gateway.cluster().topology().service().names().contains(host)
+                || gateway.cluster().shardMap().nodes().stream()
                         .anyMatch(each -> each.host().equalsIgnoreCase(host));
     }
 
     private void checkLimitAndToken(HttpRequest head) throws HttpException {
-        if (gateway.isOverConnectionLimit()) {
-            throw HttpException.serviceUnavailable(gateway.localNode().name() + " has too many connections.")
+        if (gateway.connections().isOverLimit()) {
+            throw HttpException.serviceUnavailable(gateway.cluster().localNode().name() + " has too many connections.")
                     .withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
         }
         String token = parseBearerToken(head);
-        if (gateway.access().roleOf(token) == AccessPolicy.Role.NOBODY) {
+        if (gateway.cluster().access().roleOf(token) == AccessPolicy.Role.NOBODY) {
             throw new HttpException(
                             HttpResponseStatus.UNAUTHORIZED,
                             token.isEmpty() ? MISSING_TOKEN_MESSAGE : "The token is wrong.")
@@ -318,20 +320,21 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         if (keyRequest == null) {
             return;
         }
-        ShardMap map = gateway.shardMap();
+        ShardMap map = gateway.cluster().shardMap();
         int shardId = Shards.forKey(keyRequest.key(), map.shardGroups().length);
         // During a migration, it is unknown which of the two groups serves the shard.
         boolean isMigrating = map.movingTo()[shardId] != ShardMap.NO_GROUP;
         boolean mayRedirect = keyRequest.allowsRedirect()
                 && (keyRequest.parameters().containsKey("route")
-                        || CsrfGuard.usesAdvertisedAddress(request, gateway.localNode()));
+                        || CsrfGuard.usesAdvertisedAddress(
+                                request, gateway.cluster().localNode()));
         CompletableFuture<Integer> leader =
-                !mayRedirect || isMigrating || KeyHandler.isLocalStaleRead(keyRequest, gateway)
+                !mayRedirect || isMigrating || KeyHandler.isLocalStaleRead(keyRequest, gateway.cluster())
                         ? CompletableFuture.completedFuture(0)
-                        : gateway.findLeader(map.shardGroups()[shardId]);
+                        : gateway.leaders().findLeader(map.shardGroups()[shardId]);
         leader.thenAccept(id -> {
-            if (id != 0 && id != gateway.localNode().id()) {
-                String leaderAddress = gateway.nodeById(id).address();
+            if (id != 0 && id != gateway.cluster().localNode().id()) {
+                String leaderAddress = gateway.cluster().nodeById(id).address();
                 respond(HttpReply.textLine(HttpResponseStatus.TEMPORARY_REDIRECT, "Ask " + leaderAddress + ".")
                         .withHeader(
                                 HttpHeaderNames.LOCATION,
@@ -366,20 +369,20 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         if (keyRequest == null) {
             return;
         }
-        if (!keyRequest.isWrite() && gateway.isResponseBudgetExceeded()) {
+        if (!keyRequest.isWrite() && gateway.memory().isResponseBudgetExceeded()) {
             respond(HttpException.serviceUnavailable("Too many responses are waiting to be read.")
                     .toReply(acceptsJson()));
             return;
         }
         long receivedAtMs = RealClock.nowMs() - (body == null ? 0 : body.reservationWaitMs());
-        KeyHandler.execute(keyRequest, gateway.clientForRequest(ctx.channel(), receivedAtMs), gateway)
+        KeyHandler.execute(keyRequest, gateway.clients().forRequest(ctx.channel(), receivedAtMs), gateway.cluster())
                 .whenComplete((result, failure) -> {
                     try {
                         if (failure != null) {
                             throw HttpException.of(KvClient.failure(failure), keyRequest.id() != null);
                         }
                         respond(KeyHandler.toReply(
-                                keyRequest, result, gateway.shardMap(), acceptsJson(), request.headers()));
+                                keyRequest, result, gateway.cluster().shardMap(), acceptsJson(), request.headers()));
                     } catch (HttpException error) {
                         respond(error.toReply(acceptsJson()));
                     }
@@ -399,7 +402,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
                 onComplete.run();
             }
         };
-        body = new RequestBody(gateway, length);
+        body = new RequestBody(gateway.memory(), length);
         body.reserveMemory(this::rejectForLackOfMemory, this::onBodyReadTimeout, () -> {
             if (!ctx.channel().isActive()) {
                 body.close();
@@ -501,10 +504,10 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             return ctx.writeAndFlush(response);
         }
         int retainedBytes = largeBody.value().length;
-        gateway.adjustQueuedResponseBytes(retainedBytes);
+        gateway.memory().adjustQueuedResponseBytes(retainedBytes);
         ctx.write(response);
         return ctx.writeAndFlush(largeBody.appendTo(new ChunkedContent()))
-                .addListener(done -> gateway.adjustQueuedResponseBytes(-retainedBytes));
+                .addListener(done -> gateway.memory().adjustQueuedResponseBytes(-retainedBytes));
     }
 
     private void finishRequest() {
@@ -520,9 +523,9 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             if (!isClientWaiting) {
                 ctx.close();
             }
-        } else if (event instanceof ChannelInputShutdownEvent || event == Gateway.DRAIN_EVENT) {
-            halfClosed |= event != Gateway.DRAIN_EVENT;
-            draining |= event == Gateway.DRAIN_EVENT;
+        } else if (event instanceof ChannelInputShutdownEvent || event == ConnectionRegistry.DRAIN_EVENT) {
+            halfClosed |= event != ConnectionRegistry.DRAIN_EVENT;
+            draining |= event == ConnectionRegistry.DRAIN_EVENT;
             if (streaming) {
                 ctx.close();
             } else {

@@ -15,7 +15,7 @@ import kvctl.client.Reads;
 import kvctl.client.RequestId;
 import kvctl.client.Result;
 import kvctl.node.http.KeyRequest.Operation;
-import kvctl.node.net.Gateway;
+import kvctl.node.net.ClusterView;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.Op;
 import kvctl.protocol.ShardMap;
@@ -32,13 +32,13 @@ final class KeyHandler {
      *
      * @param defaultClient a client with the topology's default read and acknowledgement modes
      */
-    static CompletableFuture<Result> execute(KeyRequest request, KvClient defaultClient, Gateway gateway) {
+    static CompletableFuture<Result> execute(KeyRequest request, KvClient defaultClient, ClusterView cluster) {
         KvClient client = defaultClient;
-        if (isLocalStaleRead(request, gateway)) {
+        if (isLocalStaleRead(request, cluster)) {
             Reads stale = request.consistency().reads() == null
                     ? Reads.STALE
                     : request.consistency().reads();
-            client = client.with(stale.from(gateway.localNode().id()));
+            client = client.with(stale.from(cluster.localNode().id()));
         } else if (request.consistency().reads() != null) {
             client = client.with(request.consistency().reads());
         }
@@ -119,10 +119,10 @@ final class KeyHandler {
      * Returns whether the request is a stale read, which any replica may serve, and this node has a replica of the
      * key's shard.
      */
-    static boolean isLocalStaleRead(KeyRequest request, Gateway gateway) {
+    static boolean isLocalStaleRead(KeyRequest request, ClusterView cluster) {
         Reads reads = request.consistency().reads();
-        Freshness.Level level = reads == null ? gateway.topology().service().read() : reads.level();
-        return !request.isWrite() && level == Freshness.Level.STALE && gateway.hasLocalReplica(request.key());
+        Freshness.Level level = reads == null ? cluster.topology().service().read() : reads.level();
+        return !request.isWrite() && level == Freshness.Level.STALE && cluster.hasLocalReplica(request.key());
     }
 
     /**

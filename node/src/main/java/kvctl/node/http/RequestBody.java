@@ -4,7 +4,7 @@ import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
 import java.util.concurrent.Future;
 import kvctl.node.loop.RealClock;
-import kvctl.node.net.Gateway;
+import kvctl.node.net.MemoryLimiter;
 import kvctl.protocol.Limits;
 
 /**
@@ -17,7 +17,7 @@ public final class RequestBody {
     /** Bodies up to this size need no memory reservation. */
     private static final int MAX_UNRESERVED_BYTES = 16 << 10;
 
-    private final Gateway gateway;
+    private final MemoryLimiter memory;
     private final long declaredLength;
     private final int reservationBytes;
     private byte[] bytes;
@@ -32,8 +32,8 @@ public final class RequestBody {
      *
      * @param length the declared content length, at most {@link #MAX_BYTES}, or -1 if it is not known in advance
      */
-    RequestBody(Gateway gateway, long length) {
-        this.gateway = gateway;
+    RequestBody(MemoryLimiter memory, long length) {
+        this.memory = memory;
         this.declaredLength = length;
         this.reservationBytes = length < 0 ? MAX_BYTES : length <= MAX_UNRESERVED_BYTES ? 0 : (int) length;
         this.bytes = new byte[(int) Math.min(MAX_UNRESERVED_BYTES, Math.max(0, length))];
@@ -55,10 +55,10 @@ public final class RequestBody {
         Runnable onGranted = () -> {
             hasReservation = true;
             reservationWaitMs = RealClock.nowMs() - startMs;
-            readTimeout = gateway.scheduleReadTimeout(onReadTimeout);
+            readTimeout = memory.scheduleReadTimeout(onReadTimeout);
             task.run();
         };
-        gateway.reserveMemory(reservationBytes, onGranted, onRejected);
+        memory.reserve(reservationBytes, onGranted, onRejected);
     }
 
     /**
@@ -98,7 +98,7 @@ public final class RequestBody {
         if (hasReservation) {
             hasReservation = false;
             readTimeout.cancel(false);
-            gateway.releaseMemory(reservationBytes);
+            memory.release(reservationBytes);
         }
     }
 }

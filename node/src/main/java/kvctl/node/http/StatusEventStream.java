@@ -60,10 +60,15 @@ final class StatusEventStream {
             return;
         }
         pollInFlight = true;
-        Replicas.entryTexts(gateway.client(), gateway.localNode().id(), RECENT_ENTRY_COUNT, REQUEST_TIMEOUT_MS)
+        Replicas.entryTexts(
+                        gateway.clients().shared(),
+                        gateway.cluster().localNode().id(),
+                        RECENT_ENTRY_COUNT,
+                        REQUEST_TIMEOUT_MS)
                 .thenAccept(this::sendUpdates);
-        gateway.client()
-                .sightAsync(gateway.localNode().id(), lastEventNumber, REQUEST_TIMEOUT_MS)
+        gateway.clients()
+                .shared()
+                .sightAsync(gateway.cluster().localNode().id(), lastEventNumber, REQUEST_TIMEOUT_MS)
                 .whenComplete((diagnostics, failure) -> {
                     pollInFlight = false;
                     if (diagnostics != null) {
@@ -80,13 +85,13 @@ final class StatusEventStream {
     }
 
     private void sendUpdates(NodeSight diagnostics) {
-        ShardMap map = gateway.shardMap();
+        ShardMap map = gateway.cluster().shardMap();
         if (lastSentMap == null || lastSentMap.revision() != map.revision()) {
             lastSentMap = map;
             sendEvent("map", map);
         }
         List<FaultInfo> activeFaults =
-                gateway.activeFaults().stream().map(FaultInfo::of).toList();
+                gateway.monitor().activeFaults().stream().map(FaultInfo::of).toList();
         if (!activeFaults.equals(lastSentFaults)) {
             lastSentFaults = activeFaults;
             sendEvent("faults", lastSentFaults);

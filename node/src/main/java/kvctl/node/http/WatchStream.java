@@ -49,9 +49,10 @@ final class WatchStream {
         byte[] watched =
                 parameters.getOrDefault("key", parameters.get("prefix")).getBytes(ISO_8859_1);
         this.ctx = ctx;
-        this.watch = gateway.watchClient()
+        this.watch = gateway.clients()
+                .forWatches()
                 .watch(scope, watched, request.headers().get("Last-Event-ID", parameters.get("after")));
-        this.account = gateway.eventBudget().openAccount(ctx.channel());
+        this.account = gateway.memory().eventBudget().openAccount(ctx.channel());
         watch.internEvents(event -> account.reserveShared(event, 0));
         ctx.channel().closeFuture().addListener(done -> watch.close());
     }

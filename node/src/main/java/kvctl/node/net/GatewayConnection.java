@@ -32,7 +32,8 @@ final class GatewayConnection extends IdleStateHandler {
      */
     private static final long MAX_HALF_CLOSE_DELAY_MS = 250;
 
-    private final Gateway gateway;
+    private final ConnectionRegistry registry;
+    private final MemoryLimiter memory;
 
     private final CompletableFuture<Void> drained = new CompletableFuture<>();
     private ChannelHandlerContext ctx;
@@ -66,9 +67,10 @@ final class GatewayConnection extends IdleStateHandler {
      * @param idleTimeoutMs how long the client may send nothing before the protocol handler is notified
      * @param writeStallTimeoutMs the longest time that writes may make no progress before the connection is closed
      */
-    GatewayConnection(Gateway gateway, long idleTimeoutMs, long writeStallTimeoutMs) {
+    GatewayConnection(ConnectionRegistry registry, MemoryLimiter memory, long idleTimeoutMs, long writeStallTimeoutMs) {
         super(true, idleTimeoutMs, writeStallTimeoutMs / 2, 0, TimeUnit.MILLISECONDS);
-        this.gateway = gateway;
+        this.registry = registry;
+        this.memory = memory;
     }
 
     @Override
@@ -76,8 +78,8 @@ final class GatewayConnection extends IdleStateHandler {
         super.handlerAdded(ctx);
         this.ctx = ctx;
         ctx.channel().config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
-        gateway.connections().add(ctx.channel());
-        if (gateway.isDraining()) {
+        registry.channels().add(ctx.channel());
+        if (registry.isDraining()) {
             draining = true;
             ctx.close(); // The port is still open, but only for clients of the native protocol.
         }
@@ -95,7 +97,7 @@ final class GatewayConnection extends IdleStateHandler {
     CompletableFuture<Void> drain() {
         if (!draining) {
             draining = true;
-            ctx.fireUserEventTriggered(Gateway.DRAIN_EVENT);
+            ctx.fireUserEventTriggered(ConnectionRegistry.DRAIN_EVENT);
         }
         return drained;
     }
@@ -170,13 +172,13 @@ final class GatewayConnection extends IdleStateHandler {
     public void write(ChannelHandlerContext ctx, Object message, ChannelPromise promise) throws Exception {
         if (message instanceof ByteBuf bytes) {
             int size = bytes.readableBytes();
-            gateway.adjustQueuedResponseBytes(size);
+            memory.adjustQueuedResponseBytes(size);
             if (pendingWrites++ == 0) {
                 lastProgressMs = RealClock.nowMs();
                 unsentBytes = Long.MAX_VALUE;
             }
             super.write(ctx, message, promise.unvoid().addListener(done -> {
-                gateway.adjustQueuedResponseBytes(-size);
+                memory.adjustQueuedResponseBytes(-size);
                 pendingWrites--;
                 lastProgressMs = RealClock.nowMs();
             }));

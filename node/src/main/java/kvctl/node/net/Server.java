@@ -242,6 +242,7 @@ public final class Server {
         connections.forEach(each -> byStallMs.put(each.stalledMs(nowMs), each.channel()));
         if (gateway != null) {
             gateway.connections()
+                    .channels()
                     .forEach(each -> byStallMs.put(
                             each.pipeline().get(GatewayConnection.class).stalledMs(nowMs), each));
         }
@@ -273,7 +274,11 @@ public final class Server {
             return;
         }
         pipeline.addLast(
-                new GatewayConnection(gateway, idleTimeoutMs(), WRITE_STALL_TIMEOUT_FACTOR * frameTimeoutMs),
+                new GatewayConnection(
+                        gateway.connections(),
+                        gateway.memory(),
+                        idleTimeoutMs(),
+                        WRITE_STALL_TIMEOUT_FACTOR * frameTimeoutMs),
                 new ChunkedWriter());
         initializer.accept(pipeline);
     }
@@ -462,7 +467,7 @@ public final class Server {
      * {@code timeoutMs}. The node must keep serving requests until then.
      */
     public void drainGatewayConnections(long timeoutMs) {
-        gateway.drain(timeoutMs);
+        gateway.connections().drain(timeoutMs);
     }
 
     /** Closes all connections. Data that has already been written is still delivered to clients that are reading. */

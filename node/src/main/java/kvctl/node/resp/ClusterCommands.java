@@ -8,7 +8,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
-import kvctl.node.net.Gateway;
+import kvctl.node.net.ClusterView;
+import kvctl.node.net.LeaderLocator;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 import kvctl.node.resp.command.RespWriter;
@@ -21,7 +22,8 @@ import kvctl.protocol.Shards;
  * and replicas.
  */
 final class ClusterCommands {
-    private final Gateway gateway;
+    private final ClusterView cluster;
+    private final LeaderLocator leaderLocator;
 
     /**
      * The result of looking up the leaders of all groups that own shards.
@@ -32,8 +34,9 @@ final class ClusterCommands {
      */
     private record LeaderLookup(SlotMap slotMap, Set<Integer> leaderless) {}
 
-    ClusterCommands(Gateway gateway) {
-        this.gateway = gateway;
+    ClusterCommands(ClusterView cluster, LeaderLocator leaderLocator) {
+        this.cluster = cluster;
+        this.leaderLocator = leaderLocator;
     }
 
     CompletableFuture<Reply> run(RespSession session, byte[][] args) {
@@ -41,7 +44,7 @@ final class ClusterCommands {
             case "KEYSLOT/3" -> CompletableFuture.completedFuture(Reply.ofInteger(Shards.hashSlot(args[2])));
             case "MYID/2" ->
                 CompletableFuture.completedFuture(
-                        Reply.ofText(formatNodeId(gateway.localNode().id())));
+                        Reply.ofText(formatNodeId(cluster.localNode().id())));
             case "SLOTS/2" -> replyWithSlotMap(session, this::slotsReply);
             case "SHARDS/2" -> replyWithSlotMap(session, this::shardsReply);
             case "NODES/2" -> replyWithSlotMap(session, this::nodesReply);
@@ -59,35 +62,35 @@ final class ClusterCommands {
      * Returns true in proxy mode, in which every node serves all keys instead of redirecting clients with
      * {@code MOVED}.
      */
-    static boolean isProxy(Gateway gateway) {
-        return gateway.topology().service().redis() == Topology.RedisRoute.PROXY;
+    static boolean isProxy(ClusterView cluster) {
+        return cluster.topology().service().redis() == Topology.RedisRoute.PROXY;
     }
 
     /** Returns true if this node leads the group, which may be null. */
-    static boolean isLeaderOf(Gateway gateway, ShardMap.Group group) {
-        return group != null && group.leaderId() == gateway.localNode().id();
+    static boolean isLeaderOf(ClusterView cluster, ShardMap.Group group) {
+        return group != null && group.leaderId() == cluster.localNode().id();
     }
 
     /**
      * Returns true if a leader or shard owner has changed since the client connected or last requested the slot map.
      */
-    static boolean hasStaleSlotMap(Gateway gateway, RespSession session) {
-        return session.knownChangeCount != gateway.routingChangeCount();
+    static boolean hasStaleSlotMap(ClusterView cluster, RespSession session) {
+        return session.knownChangeCount != cluster.routingChangeCount();
     }
 
     /**
      * Returns the id of the master that this node is reported to replicate, based on its local shard map, or 0 if this
      * node is a master.
      */
-    static int masterId(Gateway gateway) {
-        ShardMap map = gateway.shardMap();
+    static int masterId(ClusterView cluster) {
+        ShardMap map = cluster.shardMap();
         Map<Integer, Integer> leaders = new TreeMap<>();
         SlotMap.groupsWithShards(map)
                 .forEach(groupId -> leaders.put(groupId, map.group(groupId).leaderId()));
-        return isProxy(gateway)
+        return isProxy(cluster)
                 ? 0
-                : SlotMap.of(map, leaders, gateway::isReachable)
-                        .masterOf(gateway.localNode().id());
+                : SlotMap.of(map, leaders, cluster::isReachable)
+                        .masterOf(cluster.localNode().id());
     }
 
     /**
@@ -95,17 +98,17 @@ final class ClusterCommands {
      */
     private CompletableFuture<Reply> replyWithSlotMap(RespSession session, Function<SlotMap, Reply> formatter) {
         session.hasRequestedSlotMap = true;
-        session.knownChangeCount = gateway.routingChangeCount();
+        session.knownChangeCount = cluster.routingChangeCount();
         return lookUpLeaders().thenApply(lookup -> {
             SlotMap slotMap = lookup.slotMap();
-            return formatter.apply(isProxy(gateway) ? slotMap.withSingleMaster(reachableNodeIds()) : slotMap);
+            return formatter.apply(isProxy(cluster) ? slotMap.withSingleMaster(reachableNodeIds()) : slotMap);
         });
     }
 
     private CompletableFuture<LeaderLookup> lookUpLeaders() {
-        ShardMap map = gateway.shardMap();
+        ShardMap map = cluster.shardMap();
         Map<Integer, CompletableFuture<Integer>> lookups = new TreeMap<>();
-        SlotMap.groupsWithShards(map).forEach(groupId -> lookups.put(groupId, gateway.findLeader(groupId)));
+        SlotMap.groupsWithShards(map).forEach(groupId -> lookups.put(groupId, leaderLocator.findLeader(groupId)));
         return CompletableFuture.allOf(lookups.values().toArray(new CompletableFuture<?>[0]))
                 .thenApply(done -> {
                     Map<Integer, Integer> leaders = new TreeMap<>();
@@ -117,15 +120,15 @@ final class ClusterCommands {
                             leaderless.add(groupId);
                         }
                     });
-                    return new LeaderLookup(SlotMap.of(map, leaders, gateway::isReachable), leaderless);
+                    return new LeaderLookup(SlotMap.of(map, leaders, cluster::isReachable), leaderless);
                 });
     }
 
     private int anyReachableMember(ShardMap map, int groupId) {
         return map.group(groupId).nodeIds().stream()
-                .filter(gateway::isReachable)
+                .filter(cluster::isReachable)
                 .findFirst()
-                .orElse(gateway.localNode().id());
+                .orElse(cluster.localNode().id());
     }
 
     /**
@@ -133,9 +136,9 @@ final class ClusterCommands {
      * for them instead of waiting.
      */
     private List<Integer> reachableNodeIds() {
-        return gateway.shardMap().nodes().stream()
+        return cluster.shardMap().nodes().stream()
                 .map(ShardMap.Node::nodeId)
-                .filter(gateway::isReachable)
+                .filter(cluster::isReachable)
                 .toList();
     }
 
@@ -154,7 +157,7 @@ final class ClusterCommands {
     }
 
     private void writeSlotsNode(RespWriter out, int nodeId) {
-        Topology.Node each = gateway.nodeById(nodeId);
+        Topology.Node each = cluster.nodeById(nodeId);
         out.writeArrayHeader(4);
         out.writeText(each.host());
         out.writeInteger(each.port());
@@ -188,7 +191,7 @@ final class ClusterCommands {
     }
 
     private void writeShardsNode(RespWriter out, int nodeId, String role) {
-        Topology.Node each = gateway.nodeById(nodeId);
+        Topology.Node each = cluster.nodeById(nodeId);
         Map<String, String> fields = new LinkedHashMap<>();
         fields.put("id", formatNodeId(nodeId));
         fields.put("ip", each.host());
@@ -213,7 +216,7 @@ final class ClusterCommands {
     private Reply nodesReply(SlotMap slotMap) {
         StringBuilder text = new StringBuilder();
         for (int nodeId : reachableNodeIds()) {
-            Topology.Node each = gateway.nodeById(nodeId);
+            Topology.Node each = cluster.nodeById(nodeId);
             int master = slotMap.masterOf(nodeId);
             text.append(formatNodeId(nodeId))
                     .append(' ')
@@ -222,12 +225,12 @@ final class ClusterCommands {
                     .append(each.port())
                     .append('@')
                     .append(each.port())
-                    .append(nodeId == gateway.localNode().id() ? " myself," : " ")
+                    .append(nodeId == cluster.localNode().id() ? " myself," : " ")
                     .append(master == 0 ? "master" : "slave")
                     .append(' ')
                     .append(master == 0 ? "-" : formatNodeId(master))
                     .append(" 0 0 ")
-                    .append(gateway.shardMap().revision() + 1)
+                    .append(cluster.shardMap().revision() + 1)
                     .append(" connected");
             slotMap.rangesLedBy(nodeId).forEach(range -> text.append(' ').append(range.format()));
             text.append('\n');
@@ -241,7 +244,7 @@ final class ClusterCommands {
         int served = SlotMap.countSlots(ranges.stream()
                 .filter(range -> !lookup.leaderless().contains(range.groupId()))
                 .toList());
-        long epoch = gateway.shardMap().revision() + 1;
+        long epoch = cluster.shardMap().revision() + 1;
         return Reply.ofText("""
                 cluster_state:%s\r
                 cluster_slots_assigned:%d\r
@@ -258,7 +261,7 @@ final class ClusterCommands {
                         served,
                         slots - served,
                         reachableNodeIds().size(),
-                        isProxy(gateway) ? 1 : lookup.slotMap().leaders().size(),
+                        isProxy(cluster) ? 1 : lookup.slotMap().leaders().size(),
                         epoch,
                         epoch));
     }

@@ -3,7 +3,7 @@ package kvctl.node.resp;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import kvctl.node.auth.AccessPolicy;
-import kvctl.node.net.Gateway;
+import kvctl.node.net.ClusterView;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
 
@@ -23,11 +23,11 @@ final class ConnectionCommands {
 
     private static final Reply NAME_TOO_LONG = Reply.error("ERR a name has at most " + MAX_NAME_BYTES + " bytes");
 
-    private final Gateway gateway;
+    private final ClusterView cluster;
     private final RespSession session;
 
-    ConnectionCommands(Gateway gateway, RespSession session) {
-        this.gateway = gateway;
+    ConnectionCommands(ClusterView cluster, RespSession session) {
+        this.cluster = cluster;
         this.session = session;
     }
 
@@ -69,7 +69,7 @@ final class ConnectionCommands {
      * @param user the user name, or null if only a password was sent
      */
     private Reply authenticate(byte[] user, byte[] token) {
-        AccessPolicy access = gateway.access();
+        AccessPolicy access = cluster.access();
         AccessPolicy.Role role =
                 access == AccessPolicy.OPEN ? AccessPolicy.Role.NOBODY : access.roleOf(new String(token, UTF_8));
         if (role != AccessPolicy.Role.NOBODY) {
@@ -117,8 +117,8 @@ final class ConnectionCommands {
         }
         session.isResp3 = isResp3;
         session.name = name;
-        boolean cluster = !ClusterCommands.isProxy(gateway);
-        boolean replica = ClusterCommands.masterId(gateway) != 0;
+        boolean isClusterMode = !ClusterCommands.isProxy(cluster);
+        boolean replica = ClusterCommands.masterId(cluster) != 0;
         return out -> {
             out.writeMapHeader(7);
             out.writeText("server");
@@ -130,7 +130,7 @@ final class ConnectionCommands {
             out.writeText("id");
             out.writeInteger(session.id);
             out.writeText("mode");
-            out.writeText(cluster ? "cluster" : "standalone");
+            out.writeText(isClusterMode ? "cluster" : "standalone");
             out.writeText("role");
             out.writeText(replica ? "replica" : "master");
             out.writeText("modules");

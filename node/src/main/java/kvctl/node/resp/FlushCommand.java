@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Reads;
+import kvctl.node.net.ClusterView;
 import kvctl.node.net.Gateway;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
@@ -54,7 +55,7 @@ final class FlushCommand {
         if (!isValid) {
             return CompletableFuture.completedFuture(Reply.error("ERR syntax error"));
         }
-        Reply rejection = ClusterCommands.isProxy(gateway) ? null : checkScope(gateway, visible);
+        Reply rejection = ClusterCommands.isProxy(gateway.cluster()) ? null : checkScope(gateway.cluster(), visible);
         if (rejection != null) {
             return CompletableFuture.completedFuture(rejection);
         }
@@ -66,22 +67,22 @@ final class FlushCommand {
      * Returns an error unless the connection sees exactly the shards that this node leads, which {@code DBSIZE} counts.
      * Otherwise the client may mean either set: one would delete keys of other masters, the other would leave keys behind.
      */
-    private static Reply checkScope(Gateway gateway, BitSet visible) {
-        if (ClusterCommands.masterId(gateway) != 0) {
+    private static Reply checkScope(ClusterView cluster, BitSet visible) {
+        if (ClusterCommands.masterId(cluster) != 0) {
             return Reply.error("READONLY You can't write against a read only replica.");
         }
-        ShardMap map = gateway.shardMap();
+        ShardMap map = cluster.shardMap();
         BitSet led = new BitSet();
         for (int shardId = 0; shardId < map.shardGroups().length; shardId++) {
             ShardMap.Group owner = map.owner(shardId);
             ShardMap.Group target = map.taker(shardId);
-            led.set(shardId, ClusterCommands.isLeaderOf(gateway, owner));
-            if (target != null && (led.get(shardId) || ClusterCommands.isLeaderOf(gateway, target))) {
+            led.set(shardId, ClusterCommands.isLeaderOf(cluster, owner));
+            if (target != null && (led.get(shardId) || ClusterCommands.isLeaderOf(cluster, target))) {
                 return Reply.error("TRYAGAIN shard " + shardId + " is moving, so nothing was deleted");
             }
             if (owner != null
                     && owner.leaderId() == 0
-                    && owner.nodeIds().contains(gateway.localNode().id())) {
+                    && owner.nodeIds().contains(cluster.localNode().id())) {
                 return Reply.error("TRYAGAIN " + owner.name() + " has no leader, so nothing was deleted");
             }
         }
@@ -94,7 +95,7 @@ final class FlushCommand {
             return CompletableFuture.completedFuture(Reply.OK);
         }
         KvClient client =
-                gateway.clientForRequest(session.channel).with(Ack.QUORUM).with(Reads.LINEARIZABLE);
+                gateway.clients().forRequest(session.channel).with(Ack.QUORUM).with(Reads.LINEARIZABLE);
         return client.pageAsync(shardId, EMPTY_KEY, key, DELETE_BATCH_SIZE).thenCompose(result -> {
             Response.Page page = (Response.Page) result.response();
             boolean isLast = !page.more();

@@ -47,7 +47,7 @@ final class KeyCommandExecutor {
         this.session = session;
         this.startMs = startMs;
         this.keyLocks = keyLocks;
-        this.client = gateway.clientForRequest(session.channel, startMs);
+        this.client = gateway.clients().forRequest(session.channel, startMs);
     }
 
     /**
@@ -79,7 +79,8 @@ final class KeyCommandExecutor {
 
     /** Runs single-key reads as a {@link ReadBatch}. */
     CompletableFuture<List<Reply>> runReadBatch(List<Command> reads) {
-        return new ReadBatch(reads, session.readOnly ? this::getStale : this::get, gateway::adjustHeldResponseBytes)
+        return new ReadBatch(
+                        reads, session.readOnly ? this::getStale : this::get, gateway.memory()::adjustHeldResponseBytes)
                 .run();
     }
 
@@ -132,7 +133,9 @@ final class KeyCommandExecutor {
 
     private CompletableFuture<Result> getStale(byte[] key) {
         Reads replica = Reads.STALE.from(
-                gateway.hasLocalReplica(key) ? gateway.localNode().id() : Reads.BEST);
+                gateway.cluster().hasLocalReplica(key)
+                        ? gateway.cluster().localNode().id()
+                        : Reads.BEST);
         return client.with(replica).getAsync(key);
     }
 
@@ -151,7 +154,7 @@ final class KeyCommandExecutor {
      */
     private CompletableFuture<Void> forEachInBatches(
             int from, int count, IntFunction<CompletableFuture<?>> request, BooleanSupplier shouldStop) {
-        client = from == 0 ? client : gateway.clientForRequest(session.channel);
+        client = from == 0 ? client : gateway.clients().forRequest(session.channel);
         int to = Math.min(count, from + OptimisticTxnRunner.KEY_BATCH_SIZE);
         return CompletableFuture.allOf(
                         IntStream.range(from, to).mapToObj(request).toArray(CompletableFuture<?>[]::new))
@@ -204,8 +207,8 @@ final class KeyCommandExecutor {
             replies[index] = Reply.ofBulkString(result.value());
             int addedBytes = RespReader.ARG_OVERHEAD_BYTES + result.valueBytes();
             bytes += addedBytes;
-            gateway.adjustHeldResponseBytes(addedBytes);
-            if (bytes > OptimisticTxnRunner.MAX_READ_BYTES || !gateway.canHoldResponse(bytes)) {
+            gateway.memory().adjustHeldResponseBytes(addedBytes);
+            if (bytes > OptimisticTxnRunner.MAX_READ_BYTES || !gateway.memory().canHoldResponse(bytes)) {
                 error = bytes > OptimisticTxnRunner.MAX_READ_BYTES
                         ? Reply.REPLY_TOO_LARGE
                         : Reply.RESPONSE_BUDGET_EXCEEDED;
@@ -215,7 +218,7 @@ final class KeyCommandExecutor {
         }
 
         void release() {
-            gateway.adjustHeldResponseBytes(-bytes);
+            gateway.memory().adjustHeldResponseBytes(-bytes);
             bytes = 0;
         }
     }
@@ -228,7 +231,7 @@ final class KeyCommandExecutor {
         List<byte[]> keys = RedisCommand.MSET.extractKeys(args);
         if (keys.size() > Limits.MAX_TXN_STEPS
                 || RespReader.memorySize(args) > Limits.MAX_ENTRY_BYTES
-                || Txn.apart(keys, gateway.shardMap().shardGroups().length) != null) {
+                || Txn.apart(keys, gateway.cluster().shardMap().shardGroups().length) != null) {
             return setSeparately(args);
         }
         return runAsTxn(RedisCommand.MSET, args)

@@ -21,6 +21,7 @@ import kvctl.client.KvClient;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.loop.RealClock;
 import kvctl.node.net.ChunkedContent;
+import kvctl.node.net.ConnectionRegistry;
 import kvctl.node.net.Gateway;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
@@ -131,9 +132,12 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
     @Override
     public void handlerAdded(ChannelHandlerContext added) {
         ctx = added;
-        session = new RespSession(ctx.channel(), gateway.access().roleOf(""), gateway.routingChangeCount());
+        session = new RespSession(
+                ctx.channel(),
+                gateway.cluster().access().roleOf(""),
+                gateway.cluster().routingChangeCount());
         transaction = new Transaction(gateway, ctx::close);
-        if (gateway.isOverConnectionLimit()) {
+        if (gateway.connections().isOverLimit()) {
             replyAndClose(Reply.error("ERR max number of clients reached"));
         }
     }
@@ -193,14 +197,14 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         }
         if (waiting.peek().reply() != null) {
             QueuedCommand queued = waiting.poll();
-            gateway.releaseMemory(queued.reservedBytes());
+            gateway.memory().release(queued.reservedBytes());
             sendReply(queued, queued.reply());
         } else {
             runBatch(takeBatch());
         }
         if (isUnauthenticated && session.role != AccessPolicy.Role.NOBODY) {
             isUnauthenticated = false;
-            gateway.markAuthenticated(ctx.channel());
+            gateway.connections().markAuthenticated(ctx.channel());
         }
         return true;
     }
@@ -241,7 +245,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         long startMs = timeLimitStartMs(batch.get(0));
         CompletableFuture<List<Reply>> replies;
         try {
-            replies = batch.size() == 1 || gateway.isPastDeadline(startMs)
+            replies = batch.size() == 1 || gateway.clients().isPastDeadline(startMs)
                     ? runInOrder(batch.get(0), startMs).thenApply(List::of)
                     : dispatcher.runBatch(
                             session, batch.stream().map(QueuedCommand::command).toList(), startMs);
@@ -259,7 +263,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
 
     /** Runs a command once no earlier write of the connection can take effect after it. */
     private CompletableFuture<Reply> runInOrder(QueuedCommand queued, long startMs) {
-        if (gateway.isPastDeadline(startMs)) {
+        if (gateway.clients().isPastDeadline(startMs)) {
             return CompletableFuture.completedFuture(DEADLINE_EXCEEDED_ERROR);
         }
         Supplier<CompletableFuture<Reply>> run = () -> dispatcher.run(
@@ -269,7 +273,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
             return run.get();
         }
         return session.unknownWrites
-                .resolve(gateway.clientForRequest(session.channel, startMs))
+                .resolve(gateway.clients().forRequest(session.channel, startMs))
                 .thenCompose(
                         settled -> settled ? run.get() : CompletableFuture.completedFuture(UNRESOLVED_WRITE_ERROR));
     }
@@ -292,12 +296,14 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
      */
     private void completeBatch(List<QueuedCommand> batch, List<Reply> replies, long startMs) {
         running = false;
-        gateway.releaseMemory(
-                batch.get(0).reservedBytes()); // Commands in a batch of more than one never have reserved memory.
+        gateway.memory()
+                .release(batch.get(0)
+                        .reservedBytes()); // Commands in a batch of more than one never have reserved memory.
         if (ctx.isRemoved()) {
             return;
         }
-        timedOut = gateway.isPastDeadline(startMs) && replies.stream().anyMatch(Reply.ErrorReply.class::isInstance);
+        timedOut = gateway.clients().isPastDeadline(startMs)
+                && replies.stream().anyMatch(Reply.ErrorReply.class::isInstance);
         lastCompletedMs = timedOut ? lastCompletedMs : RealClock.nowMs();
         batchLimit = replies.size() < batch.size()
                 ? Math.max(1, replies.size())
@@ -386,17 +392,16 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
             reservedBytes = bytes;
             awaitingMemory = true;
             memoryRequestedMs = RealClock.nowMs();
-            gateway.reserveMemory(bytes, this::onMemoryGranted, this::onMemoryRejected);
+            gateway.memory().reserve(bytes, this::onMemoryGranted, this::onMemoryRejected);
             return !awaitingMemory;
         }
-        if (gateway.tryReserveMemory(bytes)) {
+        if (gateway.memory().tryReserve(bytes)) {
             reservedBytes += bytes;
             reader.grantBytes(bytes);
         } else {
             reader.skipCommand(
-                    Reply
-                            .REQUEST_BUDGET_ERROR); // Waiting while holding a reservation could deadlock with other
-                                                    // clients.
+                    Reply.REQUEST_BUDGET_ERROR); // Waiting while holding a reservation could deadlock with other
+            // clients.
         }
         return true;
     }
@@ -406,9 +411,9 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
         memoryWaitMs = RealClock.nowMs() - memoryRequestedMs;
         reader.grantBytes(reservedBytes);
         if (ctx.isRemoved()) {
-            gateway.releaseMemory(reservedBytes);
+            gateway.memory().release(reservedBytes);
         } else {
-            readTimeout = gateway.scheduleReadTimeout(ctx::close);
+            readTimeout = gateway.memory().scheduleReadTimeout(ctx::close);
             ctx.executor().execute(this::processCommands);
         }
     }
@@ -499,8 +504,8 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
 
     @Override
     public void userEventTriggered(ChannelHandlerContext context, Object event) {
-        if (event instanceof ChannelInputShutdownEvent || event == Gateway.DRAIN_EVENT) {
-            shuttingDown |= event == Gateway.DRAIN_EVENT;
+        if (event instanceof ChannelInputShutdownEvent || event == ConnectionRegistry.DRAIN_EVENT) {
+            shuttingDown |= event == ConnectionRegistry.DRAIN_EVENT;
             halfClosed = true;
             processCommands();
             return;
@@ -517,11 +522,11 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
     @Override
     public void handlerRemoved(ChannelHandlerContext context) {
         closing = true;
-        gateway.releaseMemory(transaction.close());
+        gateway.memory().release(transaction.close());
         if (!awaitingMemory) {
-            gateway.releaseMemory(reservedBytes);
+            gateway.memory().release(reservedBytes);
         }
-        waiting.forEach(queued -> gateway.releaseMemory(queued.reservedBytes()));
+        waiting.forEach(queued -> gateway.memory().release(queued.reservedBytes()));
         waiting.clear();
         if (readTimeout != null) {
             readTimeout.cancel(false);

@@ -121,7 +121,9 @@ final class PubSub {
             return session.unknownWrites
                     .track(
                             args[1],
-                            gateway.clientForRequest(session.channel, startMs).txnAsync(publish, null))
+                            gateway.clients()
+                                    .forRequest(session.channel, startMs)
+                                    .txnAsync(publish, null))
                     .thenApply(committed -> receivers);
         }
         boolean isPattern = command == RedisCommand.PSUBSCRIBE || command == RedisCommand.PUNSUBSCRIBE;
@@ -200,7 +202,8 @@ final class PubSub {
         }
         if (!subscribers.containsKey(session)) {
             subscribers.put(
-                    session, new Subscriber(session, gateway.eventBudget().openAccount(session.channel)));
+                    session,
+                    new Subscriber(session, gateway.memory().eventBudget().openAccount(session.channel)));
             session.channel.closeFuture().addListener(closed -> disconnect(session));
         }
         Subscriber subscriber = subscribers.get(session);
@@ -282,7 +285,7 @@ final class PubSub {
         // unused.
         Watch current = watch;
         if (current == null) {
-            current = gateway.watchClient().watch(KeyEvent.Scope.MESSAGES, new byte[0], null);
+            current = gateway.clients().forWatches().watch(KeyEvent.Scope.MESSAGES, new byte[0], null);
             watch = current;
             pollEvents(current);
         }

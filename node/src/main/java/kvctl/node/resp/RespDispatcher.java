@@ -50,10 +50,10 @@ public final class RespDispatcher {
 
     public RespDispatcher(Gateway gateway) {
         this.gateway = gateway;
-        this.keyLocks = new KeyLockQueue(gateway);
+        this.keyLocks = new KeyLockQueue(gateway.clients());
         this.scans = new ScanCommands(gateway);
         this.server = new ServerCommands(gateway);
-        this.cluster = new ClusterCommands(gateway);
+        this.cluster = new ClusterCommands(gateway.cluster(), gateway.leaders());
         this.pubSub = new PubSub(gateway);
     }
 
@@ -95,7 +95,7 @@ public final class RespDispatcher {
             case COMMAND -> completedReply(server.handleCommand(args));
             case CLUSTER -> cluster.run(session, args);
             case PING, ECHO, TIME, HELLO, AUTH, SELECT, CLIENT, RESET, QUIT, READONLY, READWRITE, ASKING ->
-                completedReply(new ConnectionCommands(gateway, session).run(type, args));
+                completedReply(new ConnectionCommands(gateway.cluster(), session).run(type, args));
             case WATCH ->
                 runOrRedirect(
                         type.extractKeys(args),
@@ -147,12 +147,13 @@ public final class RespDispatcher {
         if (Limits.validateKey(command.key().bytes()) != null) {
             return false;
         }
-        return ClusterCommands.isProxy(gateway)
-                || ClusterCommands.isLeaderOf(gateway, gateway.shardMap().owner(shardOf(command)));
+        return ClusterCommands.isProxy(gateway.cluster())
+                || ClusterCommands.isLeaderOf(
+                        gateway.cluster(), gateway.cluster().shardMap().owner(shardOf(command)));
     }
 
     private int shardOf(Command command) {
-        return Shards.forKey(command.key().bytes(), gateway.shardMap().shardGroups().length);
+        return Shards.forKey(command.key().bytes(), gateway.cluster().shardMap().shardGroups().length);
     }
 
     /**
@@ -169,7 +170,7 @@ public final class RespDispatcher {
                 newKeyExecutor(session, startMs).newTxnRunner(transaction.bytes()),
                 (type, args) -> type == RedisCommand.PUBLISH
                         ? Reply.ofInteger(pubSub.countReceivers(args[1]))
-                        : new ConnectionCommands(gateway, session).run(type, args));
+                        : new ConnectionCommands(gateway.cluster(), session).run(type, args));
         List<byte[]> keys = transaction.keys();
         return keys.isEmpty() ? reply : session.unknownWrites.track(keys.get(0), reply);
     }
@@ -190,7 +191,7 @@ public final class RespDispatcher {
      */
     private CompletableFuture<Reply> runOrRedirect(
             List<byte[]> keys, boolean allowStale, Supplier<CompletableFuture<Reply>> command) {
-        if (keys.isEmpty() || ClusterCommands.isProxy(gateway)) {
+        if (keys.isEmpty() || ClusterCommands.isProxy(gateway.cluster())) {
             return command.get();
         }
         int slot = Shards.hashSlot(keys.get(0));
@@ -199,18 +200,19 @@ public final class RespDispatcher {
                 return completedReply(Reply.error("CROSSSLOT Keys in request don't hash to the same slot"));
             }
         }
-        ShardMap map = gateway.shardMap();
+        ShardMap map = gateway.cluster().shardMap();
         int shardId = Shards.forSlot(slot, map.shardGroups().length);
-        if (map.movingTo()[shardId] != ShardMap.NO_GROUP || allowStale && gateway.hasLocalReplica(keys.get(0))) {
+        if (map.movingTo()[shardId] != ShardMap.NO_GROUP
+                || allowStale && gateway.cluster().hasLocalReplica(keys.get(0))) {
             return command.get(); // While a shard is migrating, it is unknown which group serves it.
         }
-        return gateway.findLeader(map.shardGroups()[shardId]).thenCompose(leader -> {
+        return gateway.leaders().findLeader(map.shardGroups()[shardId]).thenCompose(leader -> {
             // Clients see this node as a replica of all slots that its master leads.
-            boolean servesAsReplica = allowStale && leader == ClusterCommands.masterId(gateway);
-            if (leader == 0 || leader == gateway.localNode().id() || servesAsReplica) {
+            boolean servesAsReplica = allowStale && leader == ClusterCommands.masterId(gateway.cluster());
+            if (leader == 0 || leader == gateway.cluster().localNode().id() || servesAsReplica) {
                 return command.get();
             }
-            Topology.Node leaderNode = gateway.nodeById(leader);
+            Topology.Node leaderNode = gateway.cluster().nodeById(leader);
             return completedReply(Reply.error("MOVED " + slot + " " + leaderNode.host() + ":" + leaderNode.port()));
         });
     }

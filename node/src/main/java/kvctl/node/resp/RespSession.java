@@ -49,7 +49,7 @@ final class RespSession {
      */
     boolean hasRequestedSlotMap;
 
-    /** The value of {@link kvctl.node.net.Gateway#routingChangeCount} when the client connected or last requested the slot map. */
+    /** The value of {@link kvctl.node.net.ClusterView#routingChangeCount} when the client connected or last requested the slot map. */
     long knownChangeCount;
 
     /**

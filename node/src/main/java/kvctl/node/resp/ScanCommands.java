@@ -156,7 +156,7 @@ final class ScanCommands {
         List<Integer> shards =
                 new ArrayList<>(visibleShards(session).stream().boxed().toList());
         Collections.shuffle(shards);
-        return pickRandomKey(gateway.clientForRequest(session.channel), shards.iterator());
+        return pickRandomKey(gateway.clients().forRequest(session.channel), shards.iterator());
     }
 
     private static CompletableFuture<Reply> pickRandomKey(KvClient client, Iterator<Integer> shards) {
@@ -176,7 +176,7 @@ final class ScanCommands {
 
     private CompletableFuture<Reply> runScan(ScanState state, ScanPosition position) {
         return scanNextPage(state, position)
-                .whenComplete((reply, failure) -> gateway.adjustQueuedResponseBytes(-state.matchedBytes));
+                .whenComplete((reply, failure) -> gateway.memory().adjustQueuedResponseBytes(-state.matchedBytes));
     }
 
     private static boolean parseOption(ScanState state, String name, byte[] value) {
@@ -192,7 +192,7 @@ final class ScanCommands {
     }
 
     private CompletableFuture<Reply> scanNextPage(ScanState state, ScanPosition position) {
-        ShardMap map = gateway.shardMap();
+        ShardMap map = gateway.cluster().shardMap();
         int onlyShardId = Shards.forPrefix(state.pattern.literalPrefix(), map.shardGroups().length);
         int shardId = position.shardId();
         while (shardId < map.shardGroups().length
@@ -207,24 +207,25 @@ final class ScanCommands {
         byte[] from = shardId == position.shardId() ? position.from() : EMPTY_KEY;
         state.pages++;
         if (state.isKeysCommand) {
-            if (gateway.isResponseBudgetExceeded()) {
+            if (gateway.memory().isResponseBudgetExceeded()) {
                 return CompletableFuture.completedFuture(Reply.RESPONSE_BUDGET_EXCEEDED);
             }
             if (state.matchedBytes > MAX_KEYS_RESULT_BYTES || state.pages > MAX_KEYS_PAGES + map.shardGroups().length) {
                 return errorReply(TOO_MANY_KEYS_ERROR);
             }
-        } else if (state.matchedBytes > (gateway.isResponseBudgetExceeded() ? 0 : MAX_SCAN_RESULT_BYTES)
+        } else if (state.matchedBytes > (gateway.memory().isResponseBudgetExceeded() ? 0 : MAX_SCAN_RESULT_BYTES)
                 || state.count <= 0
                 || state.pages > MAX_SCAN_PAGES
                 || RealClock.nowMs() - state.startMs
-                        > gateway.topology().service().answerMs() / 2) {
+                        > gateway.cluster().topology().service().answerMs() / 2) {
             cursors.put(++lastCursor, new ScanPosition(shardId, from, position.shards()));
             return CompletableFuture.completedFuture(scanReply(lastCursor, state.matchedKeys));
         }
         ScanPosition scanned = new ScanPosition(shardId, from, position.shards());
         int rows = Limits.MAX_PAGE_ROWS / (1 + state.pattern.length() / PATTERN_COST_STEP_BYTES);
         int limit = Math.min(state.count, rows);
-        return gateway.clientForRequest(state.session.channel)
+        return gateway.clients()
+                .forRequest(state.session.channel)
                 .pageAsync(shardId, state.pattern.literalPrefix(), from, limit)
                 .thenCompose(result ->
                         scanNextPage(state, collectMatches(state, scanned, (Response.Page) result.response())));
@@ -240,16 +241,19 @@ final class ScanCommands {
      * has led since it started.
      */
     BitSet visibleShards(RespSession session) {
-        ShardMap map = gateway.shardMap();
-        boolean all = ClusterCommands.isProxy(gateway) || ClusterCommands.hasStaleSlotMap(gateway, session);
-        int nodeId = gateway.localNode().id();
-        boolean replica = ClusterCommands.masterId(gateway) != 0;
+        ShardMap map = gateway.cluster().shardMap();
+        boolean all = ClusterCommands.isProxy(gateway.cluster())
+                || ClusterCommands.hasStaleSlotMap(gateway.cluster(), session);
+        int nodeId = gateway.cluster().localNode().id();
+        boolean replica = ClusterCommands.masterId(gateway.cluster()) != 0;
         BitSet visible = new BitSet();
         for (int shardId = 0; shardId < map.shardGroups().length; shardId++) {
             ShardMap.Group group = map.owner(shardId);
             boolean isMember = group != null && group.nodeIds().contains(nodeId);
             boolean leads = isMember && (group.leaderId() == 0 || group.leaderId() == nodeId);
-            boolean led = isMember && !session.hasRequestedSlotMap && gateway.hasBeenLeader(group.groupId());
+            boolean led = isMember
+                    && !session.hasRequestedSlotMap
+                    && gateway.cluster().hasBeenLeader(group.groupId());
             visible.set(shardId, all || leads || led || isMember && replica);
         }
         return visible;
@@ -267,7 +271,7 @@ final class ScanCommands {
         }
         state.matchedBytes += bytes;
         // Until the reply is sent, the matched keys count against the memory budget for unread responses (HAZARDS A1).
-        gateway.adjustQueuedResponseBytes(bytes);
+        gateway.memory().adjustQueuedResponseBytes(bytes);
         state.count -= page.rows().size();
         return page.more()
                 ? new ScanPosition(scanned.shardId(), successorKey(last), scanned.shards())

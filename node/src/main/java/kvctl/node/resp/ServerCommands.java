@@ -43,7 +43,7 @@ final class ServerCommands {
     }
 
     private boolean isClusterMode() {
-        return !ClusterCommands.isProxy(gateway);
+        return !ClusterCommands.isProxy(gateway.cluster());
     }
 
     static Reply handleTime() {
@@ -58,7 +58,10 @@ final class ServerCommands {
                 .thenApply(keys -> keys >= 0
                         ? Reply.ofInteger(keys)
                         : Reply.error("CLUSTERDOWN no replica of "
-                                + gateway.shardMap().group((int) -keys).name() + " responds"));
+                                + gateway.cluster()
+                                        .shardMap()
+                                        .group((int) -keys)
+                                        .name() + " responds"));
     }
 
     /**
@@ -69,9 +72,11 @@ final class ServerCommands {
      */
     private CompletableFuture<Long> countKeys() {
         List<CompletableFuture<NodeStatus>> statusRequests = new ArrayList<>();
-        for (ShardMap.Node each : gateway.shardMap().nodes()) {
-            if (!isClusterMode() || each.nodeId() == gateway.localNode().id()) {
-                statusRequests.add(gateway.client()
+        for (ShardMap.Node each : gateway.cluster().shardMap().nodes()) {
+            if (!isClusterMode()
+                    || each.nodeId() == gateway.cluster().localNode().id()) {
+                statusRequests.add(gateway.clients()
+                        .shared()
                         .statusAsync(each.nodeId(), STATUS_TIMEOUT_MS)
                         .exceptionally(failure -> null));
             }
@@ -85,8 +90,8 @@ final class ServerCommands {
 
     private long countKeys(List<NodeStatus> nodes) {
         long keys = 0;
-        boolean all = !isClusterMode() || ClusterCommands.masterId(gateway) != 0;
-        for (ShardMap.Group group : gateway.shardMap().dataGroups()) {
+        boolean all = !isClusterMode() || ClusterCommands.masterId(gateway.cluster()) != 0;
+        for (ShardMap.Group group : gateway.cluster().shardMap().dataGroups()) {
             NodeStatus.Replica best = null;
             for (NodeStatus each : nodes) {
                 for (NodeStatus.Replica replica : each.replicas()) {
@@ -108,8 +113,9 @@ final class ServerCommands {
         boolean all = wanted.isEmpty() || wanted.stream().anyMatch(List.of("ALL", "DEFAULT", "EVERYTHING")::contains);
         CompletableFuture<Long> keys =
                 all || wanted.contains("KEYSPACE") ? countKeys() : CompletableFuture.completedFuture(0L);
-        return gateway.client()
-                .statusAsync(gateway.localNode().id())
+        return gateway.clients()
+                .shared()
+                .statusAsync(gateway.cluster().localNode().id())
                 .thenCombine(
                         keys,
                         (status, count) -> Reply.ofText(buildInfoSections(status, count).entrySet().stream()
@@ -127,12 +133,14 @@ final class ServerCommands {
                         "redis_version:" + REDIS_VERSION,
                         "redis_mode:" + (isClusterMode() ? "cluster" : "standalone"),
                         "process_id:" + status.pid(),
-                        "tcp_port:" + gateway.localNode().port(),
+                        "tcp_port:" + gateway.cluster().localNode().port(),
                         "uptime_in_seconds:" + status.uptimeMs() / 1000,
-                        "kvctl_cluster:" + gateway.topology().cluster(),
+                        "kvctl_cluster:" + gateway.cluster().topology().cluster(),
                         "kvctl_node:" + status.name(),
                         "kvctl_atomic:each key for itself; several keys of one shard with MULTI"));
-        sections.put("Clients", joinLines("connected_clients:" + gateway.connectionCount(), "blocked_clients:0"));
+        sections.put(
+                "Clients",
+                joinLines("connected_clients:" + gateway.connections().count(), "blocked_clients:0"));
         // The order matters: redis-cli uses the first line that starts with the field name it is looking for.
         sections.put(
                 "Memory",
@@ -142,7 +150,7 @@ final class ServerCommands {
                 joinLines(
                         "loading:0",
                         "rdb_bgsave_in_progress:0",
-                        "aof_enabled:" + (gateway.topology().isInMemory() ? 0 : 1),
+                        "aof_enabled:" + (gateway.cluster().topology().isInMemory() ? 0 : 1),
                         "aof_rewrite_in_progress:0"));
         sections.put(
                 "Stats",
@@ -157,11 +165,11 @@ final class ServerCommands {
     }
 
     private String buildReplicationSection(NodeStatus status) {
-        int master = ClusterCommands.masterId(gateway);
-        long replicas = gateway.shardMap().dataGroups().stream()
+        int master = ClusterCommands.masterId(gateway.cluster());
+        long replicas = gateway.cluster().shardMap().dataGroups().stream()
                 .filter(group -> group.leaderId() == status.nodeId())
                 .flatMap(group -> group.nodeIds().stream())
-                .filter(each -> each != status.nodeId() && gateway.isReachable(each))
+                .filter(each -> each != status.nodeId() && gateway.cluster().isReachable(each))
                 .distinct()
                 .count();
         long applied = status.replicas().stream()
@@ -171,7 +179,7 @@ final class ServerCommands {
         if (master == 0) {
             return joinLines("role:master") + numbers;
         }
-        Topology.Node masterNode = gateway.nodeById(master);
+        Topology.Node masterNode = gateway.cluster().nodeById(master);
         String masterLines = joinLines(
                 "master_host:" + masterNode.host(), "master_port:" + masterNode.port(), "master_link_status:up");
         return joinLines("role:slave") + masterLines + numbers;
@@ -192,7 +200,7 @@ final class ServerCommands {
                 .map(Glob::new)
                 .filter(glob -> glob.length() <= Glob.MAX_BYTES)
                 .toList();
-        String appendOnly = gateway.topology().isInMemory() ? "no" : "yes";
+        String appendOnly = gateway.cluster().topology().isInMemory() ? "no" : "yes";
         Map<String, String> found = new TreeMap<>(
                 Map.of("save", "", "appendonly", appendOnly, "maxmemory", "0", "databases", "1", "timeout", "0"));
         found.keySet().removeIf(name -> wanted.stream().noneMatch(glob -> glob.matches(name.getBytes(UTF_8))));

@@ -170,8 +170,8 @@ final class Transaction {
     private Reply addKeys(List<byte[]> newKeys) {
         for (byte[] key : newKeys) {
             keys.add(key);
-            String crossShardError =
-                    Txn.apart(List.of(keys.get(0), key), gateway.shardMap().shardGroups().length);
+            String crossShardError = Txn.apart(
+                    List.of(keys.get(0), key), gateway.cluster().shardMap().shardGroups().length);
             if (crossShardError != null) {
                 return abortWithError("CROSSSLOT", crossShardError);
             }
@@ -188,14 +188,14 @@ final class Transaction {
             return abortWithError("ERR", "the commands of a transaction can have 8 MiB at most");
         }
         int needed = Math.max(0, bytes + addedBytes - RespReader.INITIAL_GRANT_BYTES) - reservedBytes;
-        if (needed > 0 && !gateway.tryReserveMemory(needed)) {
+        if (needed > 0 && !gateway.memory().tryReserve(needed)) {
             abortError = PREVIOUS_ERRORS_ABORT;
             return Reply.error(Reply.REQUEST_BUDGET_ERROR);
         }
         bytes += addedBytes;
         reservedBytes += needed;
         if (reservedBytes > 0 && timeout == null) {
-            timeout = gateway.scheduleReadTimeout(onTimeout);
+            timeout = gateway.memory().scheduleReadTimeout(onTimeout);
         }
         return null;
     }

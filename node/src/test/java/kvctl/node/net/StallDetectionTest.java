@@ -23,8 +23,8 @@ class StallDetectionTest {
         Inbox inbox = new Inbox(10, 1000, 10_000, 100 << 20);
         Server server = new Server(self, inbox, topology::shardMap, nodeId -> {}, 1000, failure -> {});
         EmbeddedChannel channel = new EmbeddedChannel();
-        Gateway gateway = new Gateway(self, server, null, nodeId -> true, channel.eventLoop(), Runnable::run);
-        GatewayConnection connection = new GatewayConnection(gateway, 60_000, 60_000);
+        Gateway gateway = Gateway.create(self, server, null, nodeId -> true, channel.eventLoop(), Runnable::run);
+        GatewayConnection connection = new GatewayConnection(gateway.connections(), gateway.memory(), 60_000, 60_000);
         channel.pipeline().addLast(connection);
         try {
             channel.write(Unpooled.wrappedBuffer(new byte[4 << 20]));

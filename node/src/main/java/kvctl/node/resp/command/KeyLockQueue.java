@@ -5,7 +5,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
-import kvctl.node.net.Gateway;
+import kvctl.node.net.EmbeddedClients;
 
 /**
  * Serializes read-modify-write commands per key, so that they wait in a FIFO queue instead of repeatedly conflicting
@@ -17,12 +17,12 @@ public final class KeyLockQueue {
 
     private final Map<Key, ArrayDeque<Waiter>> waiting = new HashMap<>();
 
-    private final Gateway gateway;
+    private final EmbeddedClients clients;
 
     private record Waiter(long startMs, Supplier<CompletableFuture<Reply>> change, CompletableFuture<Reply> reply) {}
 
-    public KeyLockQueue(Gateway gateway) {
-        this.gateway = gateway;
+    public KeyLockQueue(EmbeddedClients clients) {
+        this.clients = clients;
     }
 
     /**
@@ -56,7 +56,7 @@ public final class KeyLockQueue {
     private void startNextWaiter(Key lockKey) {
         ArrayDeque<Waiter> queue = waiting.get(lockKey);
         Waiter waiter = queue.poll();
-        while (waiter != null && gateway.isPastDeadline(waiter.startMs)) {
+        while (waiter != null && clients.isPastDeadline(waiter.startMs)) {
             waiter.reply.complete(Reply.error(CONTENTION_ERROR));
             waiter = queue.poll();
         }

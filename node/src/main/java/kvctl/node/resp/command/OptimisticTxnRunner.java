@@ -91,7 +91,7 @@ public final class OptimisticTxnRunner {
 
     private CompletableFuture<Reply> runAttempt() {
         return runAttempt(new OptimisticTxn(
-                fetched, gateway.shardMap().shardGroups().length, System.currentTimeMillis(), maySpeculate));
+                fetched, gateway.cluster().shardMap().shardGroups().length, System.currentTimeMillis(), maySpeculate));
     }
 
     private CompletableFuture<Reply> runAttempt(OptimisticTxn attempt) {
@@ -135,7 +135,7 @@ public final class OptimisticTxnRunner {
                     if (fetchedBytes > MAX_READ_BYTES) {
                         return completedFuture(Reply.REPLY_TOO_LARGE);
                     }
-                    if (fetched.size() > 1 && !gateway.canHoldResponse(fetchedBytes)) {
+                    if (fetched.size() > 1 && !gateway.memory().canHoldResponse(fetchedBytes)) {
                         // Fail instead of waiting, because other half-finished commands may need the same memory.
                         return completedFuture(Reply.RESPONSE_BUDGET_EXCEEDED);
                     }
@@ -148,13 +148,13 @@ public final class OptimisticTxnRunner {
         if (fetchedBytes <= MAX_READ_BYTES) {
             fetched.put(key, toFetchedKey(result));
             fetchedBytes += result.valueBytes();
-            gateway.adjustHeldResponseBytes(result.valueBytes());
+            gateway.memory().adjustHeldResponseBytes(result.valueBytes());
         }
     }
 
     private void releaseFetched() {
         fetched.clear();
-        gateway.adjustHeldResponseBytes(-fetchedBytes);
+        gateway.memory().adjustHeldResponseBytes(-fetchedBytes);
         fetchedBytes = 0;
     }
 
@@ -167,12 +167,12 @@ public final class OptimisticTxnRunner {
         if (txn.problem() != null) {
             return maySpeculate ? retryWithoutSpeculation() : completedFuture(Reply.error("ERR " + txn.problem()));
         }
-        if (!gateway.tryReserveMemory(reservedBytes)) {
+        if (!gateway.memory().tryReserve(reservedBytes)) {
             return completedFuture(Reply.error(Reply.REQUEST_BUDGET_ERROR));
         }
         return send(txn)
                 .handle((result, thrown) -> {
-                    gateway.releaseMemory(reservedBytes);
+                    gateway.memory().release(reservedBytes);
                     if (thrown != null) {
                         return handleCommitFailure(KvClient.failure(thrown));
                     }

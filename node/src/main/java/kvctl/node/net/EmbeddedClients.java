@@ -1,0 +1,128 @@
+package kvctl.node.net;
+
+import io.netty.channel.Channel;
+import io.netty.channel.EventLoop;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Executor;
+import java.util.stream.Stream;
+import kvctl.client.Credentials;
+import kvctl.client.KvClient;
+import kvctl.node.auth.NodeIdentity;
+import kvctl.node.loop.RealClock;
+
+/**
+ * Owns the {@link KvClient}s that run inside the node and execute HTTP and RESP requests. Like any other client, they
+ * find leaders, retry lost requests under the same request id and enforce deadlines. They reach the local node through
+ * its inbox instead of a socket.
+ *
+ * <p>All state is confined to the gateway's event loop, which also runs the clients' callbacks.
+ */
+public final class EmbeddedClients {
+    /**
+     * The minimum request timeout of the embedded client, which also limits the handshake with another node. HTTP and
+     * RESP requests have shorter deadlines, but a slow handshake continues, so that later requests find an open
+     * connection.
+     */
+    private static final long REQUEST_TIMEOUT_MS = 5000;
+
+    private record EmbeddedClient(EmbeddedTransport transport, KvClient client) {}
+
+    private final NodeIdentity self;
+    private final Server server;
+    private final EventLoop eventLoop;
+    private final Executor blockingExecutor;
+    private EmbeddedClient client;
+    private EmbeddedClient watchClient;
+
+    EmbeddedClients(NodeIdentity self, Server server, EventLoop eventLoop, Executor blockingExecutor) {
+        this.self = self;
+        this.server = server;
+        this.eventLoop = eventLoop;
+        this.blockingExecutor = blockingExecutor;
+    }
+
+    /** Returns the client that all connections share. It is created on first use, and recreated if it has failed. */
+    public KvClient shared() {
+        client = ensureRunning(client, Long.MAX_VALUE);
+        return client.client();
+    }
+
+    /**
+     * Returns a separate embedded client for watches. A watch always has one request in flight for each of its shards,
+     * which would make all other requests of a shared client wait.
+     */
+    public KvClient forWatches() {
+        watchClient = ensureRunning(watchClient, InboundConnection.MAX_RESPONSE_BYTES);
+        return watchClient.client();
+    }
+
+    private EmbeddedClient ensureRunning(EmbeddedClient embedded, long maxLocalResponseBytes) {
+        if (embedded != null && !embedded.transport().isStopped()) {
+            return embedded;
+        }
+        String address = self.node().host() + ":" + self.node().port();
+        EmbeddedTransport transport =
+                new EmbeddedTransport(eventLoop, blockingExecutor, server, self.tls(), address, maxLocalResponseBytes);
+        return new EmbeddedClient(
+                transport,
+                KvClient.builder()
+                        .endpoints(List.of(address))
+                        .clusterId(self.clusterId())
+                        .name(self.node().name())
+                        .credentials(credentials())
+                        .at(self.node().id())
+                        .requestTimeoutMs(Math.max(REQUEST_TIMEOUT_MS, responseTimeoutMs()))
+                        .zeroCopy(true) // The memory budget counts each value only once.
+                        .build(transport));
+    }
+
+    /**
+     * Returns the embedded client, restricted to one request of an HTTP or RESP connection. The request completes
+     * before the remote client times out, and no further attempt is started once that client has disconnected.
+     * Otherwise a client that retries an abandoned request could see it applied several times (HAZARDS A4).
+     *
+     * @param receivedAtMs when the request arrived, according to {@link RealClock}
+     */
+    public KvClient forRequest(Channel channel, long receivedAtMs) {
+        GatewayConnection connection = channel.pipeline().get(GatewayConnection.class);
+        return shared().during(receivedAtMs + responseTimeoutMs() - RealClock.nowMs(), connection::isAbandoned);
+    }
+
+    /**
+     * Returns the embedded client for one request of a connection, with a timeout that starts now. Use it only for
+     * operations that are safe to repeat.
+     */
+    public KvClient forRequest(Channel channel) {
+        return forRequest(channel, RealClock.nowMs());
+    }
+
+    /**
+     * Returns whether a request that arrived at the given time has reached its deadline, so that its client has given
+     * up or is about to.
+     */
+    public boolean isPastDeadline(long receivedAtMs) {
+        return RealClock.nowMs() - receivedAtMs >= responseTimeoutMs();
+    }
+
+    private int responseTimeoutMs() {
+        return self.topology().service().answerMs();
+    }
+
+    /**
+     * Returns the credentials of the embedded client, which are the node's own. HTTP and RESP callers are authorized
+     * before their requests reach that client.
+     */
+    private Credentials credentials() {
+        String tlsDirectory = self.topology().service().tls();
+        return new Credentials(self.access().dataToken(), tlsDirectory.isEmpty() ? null : Path.of(tlsDirectory));
+    }
+
+    /** Closes the clients, which fails their in-flight requests. Any thread may call this. */
+    void close() {
+        eventLoop.execute(() -> Stream.of(client, watchClient)
+                .filter(Objects::nonNull)
+                .forEach(embedded -> embedded.client().close()));
+    }
+}
