@@ -215,14 +215,11 @@ public final class OptimisticTxnRunner {
      * plain CAS on a cluster that does not accept transactions.
      */
     private CompletableFuture<Reply> handleCommitFailure(KvException failure) {
-        String reason = failure.getMessage();
-        boolean isIncrementError = failure.code() == KvException.Code.BAD_REQUEST
-                && (reason.contains(Txn.NO_INTEGER) || reason.contains(Txn.OVERFLOW));
-        boolean rejected = isIncrementError || failure.code() == KvException.Code.CONFLICT;
-        if (!maySpeculate || !rejected || failure.outcome() != KvException.Outcome.NOT_APPLIED) {
-            return CompletableFuture.failedFuture(failure);
-        }
-        return retryWithoutSpeculation();
+        return switch (CommitFailure.classify(failure.code(), failure.outcome(), failure.getMessage())) {
+            case INCREMENT_REJECTED, CLUSTER_CONFLICT ->
+                maySpeculate ? retryWithoutSpeculation() : CompletableFuture.failedFuture(failure);
+            case OTHER -> CompletableFuture.failedFuture(failure);
+        };
     }
 
     private CompletableFuture<Reply> retryWithoutSpeculation() {

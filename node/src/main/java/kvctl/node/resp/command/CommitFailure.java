@@ -1,0 +1,30 @@
+package kvctl.node.resp.command;
+
+import kvctl.client.KvException;
+import kvctl.protocol.Txn;
+
+/** The reason why the commit of an {@link OptimisticTxn} failed, as far as it affects the decision to retry. */
+enum CommitFailure {
+    /** Nothing was written, because an increment found a value that is not an integer or would have overflowed. */
+    INCREMENT_REJECTED,
+    /** Nothing was written, because of the cluster's state: for example, an older node does not support transactions. */
+    CLUSTER_CONFLICT,
+    /** Any other failure, including every failure after which the transaction may have been applied. */
+    OTHER;
+
+    /**
+     * Classifies the parts of a {@link KvException}. The protocol has no error code for a rejected increment, so the
+     * message identifies it. The whole message must match, because other messages can quote a user's key.
+     */
+    static CommitFailure classify(KvException.Code code, KvException.Outcome outcome, String message) {
+        if (outcome != KvException.Outcome.NOT_APPLIED) {
+            return OTHER;
+        }
+        return switch (code) {
+            case BAD_REQUEST ->
+                Txn.NO_INTEGER.equals(message) || Txn.OVERFLOW.equals(message) ? INCREMENT_REJECTED : OTHER;
+            case CONFLICT -> CLUSTER_CONFLICT;
+            default -> OTHER;
+        };
+    }
+}

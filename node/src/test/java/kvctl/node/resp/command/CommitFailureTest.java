@@ -1,0 +1,38 @@
+package kvctl.node.resp.command;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static kvctl.client.KvException.Code.BAD_REQUEST;
+import static kvctl.client.KvException.Code.CONFLICT;
+import static kvctl.client.KvException.Outcome.NOT_APPLIED;
+import static kvctl.client.KvException.Outcome.UNKNOWN;
+import static kvctl.node.resp.command.CommitFailure.classify;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import kvctl.protocol.Txn;
+import org.junit.jupiter.api.Test;
+
+/** Tests the classification that decides whether a failed commit is retried. */
+class CommitFailureTest {
+    @Test
+    void recognizesRejectedIncrementsAndConflicts() {
+        assertThat(classify(BAD_REQUEST, NOT_APPLIED, Txn.NO_INTEGER)).isEqualTo(CommitFailure.INCREMENT_REJECTED);
+        assertThat(classify(BAD_REQUEST, NOT_APPLIED, Txn.OVERFLOW)).isEqualTo(CommitFailure.INCREMENT_REJECTED);
+        assertThat(classify(CONFLICT, NOT_APPLIED, "n2 is outdated.")).isEqualTo(CommitFailure.CLUSTER_CONFLICT);
+    }
+
+    @Test
+    void unknownOutcomeIsNotARejection() {
+        assertThat(classify(BAD_REQUEST, UNKNOWN, Txn.NO_INTEGER)).isEqualTo(CommitFailure.OTHER);
+        assertThat(classify(CONFLICT, UNKNOWN, "n2 is outdated.")).isEqualTo(CommitFailure.OTHER);
+    }
+
+    @Test
+    void keyQuotedInAnotherErrorIsNotARejectedIncrement() {
+        String crossShardError =
+                Txn.apart(List.of(("{a}" + Txn.NO_INTEGER).getBytes(UTF_8), "{b}".getBytes(UTF_8)), 64);
+
+        assertThat(crossShardError).contains(Txn.NO_INTEGER);
+        assertThat(classify(BAD_REQUEST, NOT_APPLIED, crossShardError)).isEqualTo(CommitFailure.OTHER);
+    }
+}
