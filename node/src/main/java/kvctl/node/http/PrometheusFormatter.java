@@ -292,6 +292,11 @@ final class PrometheusFormatter {
                 "Size of the log since the last snapshot.",
                 NodeStatus.Replica::logBytes);
         writePerReplica(status, "kvctl_keys", GAUGE, "Number of keys in the group's shards.", NodeStatus.Replica::keys);
+        writeFollowerLag(snapshot);
+    }
+
+    private void writeFollowerLag(MetricsSnapshot snapshot) {
+        NodeStatus status = snapshot.status();
         writeFamilyHeader(
                 "kvctl_raft_follower_lag", GAUGE, "Entries by which a follower lags, according to its leader.");
         for (NodeStatus.Replica replica : status.replicas()) {
