@@ -159,7 +159,7 @@ final class RemoteLink extends SimpleChannelInboundHandler<Frame> implements Tra
             transport.runCallback(() -> listener.opened(accepted));
         } else {
             closeReason = frame instanceof HelloReply.Refused refused
-                    ? "refused the hello: " + refused.message()
+                    ? "rejected the handshake: " + refused.message()
                     : frame instanceof Frame.Failure failure
                             ? "closed the connection: " + failure.message()
                             : "sent an unexpected frame";
