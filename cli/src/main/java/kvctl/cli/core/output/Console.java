@@ -114,10 +114,6 @@ public final class Console {
         OutputStream raw = new FileOutputStream(FileDescriptor.out);
         OutputStream out = new BufferedOutputStream(Tty.outIsPipe() ? new PipeOutputStream(raw) : raw, 1 << 16);
         OutputStream err = new FileOutputStream(FileDescriptor.err);
-        if (Tty.IS_WINDOWS && (ttyFlags.out() || ttyFlags.err())) {
-            out = ttyFlags.out() ? WindowsAnsi.out(out) : out;
-            err = ttyFlags.err() ? WindowsAnsi.err(err) : err;
-        }
         // The stream is buffered because FileInputStream.readNBytes queries the file position, which fails on a pipe.
         InputStream in = new BufferedInputStream(new FileInputStream(FileDescriptor.in));
         Console console = new Console(in, out, err, ttyFlags, System.getenv());
@@ -342,12 +338,10 @@ public final class Console {
                 : 0;
     }
 
-    /** Returns whether this console uses the process's standard streams, so that a child process can inherit them. */
-    public boolean hasInheritableStreams() {
-        return ownsProcess;
-    }
-
-    /** Returns whether the process exists only to run this console's commands, so that they may handle its signals. */
+    /**
+     * Returns whether this console uses the process's standard streams. If so, child processes can inherit the streams
+     * and commands may handle the process's signals.
+     */
     public boolean ownsProcess() {
         return ownsProcess;
     }

@@ -62,7 +62,7 @@ public final class LineExecutor {
         Process process;
         try {
             ProcessBuilder builder = new ProcessBuilder("sh", "-c", pipe);
-            if (console.hasInheritableStreams()) {
+            if (console.ownsProcess()) {
                 builder.redirectOutput(ProcessBuilder.Redirect.INHERIT).redirectError(ProcessBuilder.Redirect.INHERIT);
             } else {
                 builder.redirectErrorStream(true);
@@ -71,7 +71,7 @@ public final class LineExecutor {
         } catch (IOException e) {
             return shell.errors().report(UserException.usage("Cannot run sh: " + e.getMessage() + ".", null));
         }
-        Thread pump = console.hasInheritableStreams() ? null : startOutputPump(process.getInputStream(), console);
+        Thread pump = console.ownsProcess() ? null : startOutputPump(process.getInputStream(), console);
         Console.Destination previous = console.redirect(
                 new Console.Destination(new Console.PipeOutputStream(process.getOutputStream()), false));
         int code;
