@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import kvctl.text.SourceReader;
 
 /**
  * Reads and writes histories in Jepsen's EDN format: one map per event, either at the top level or inside a vector.
@@ -15,15 +16,15 @@ import java.util.Map;
 final class EdnHistory {
     private EdnHistory() {}
 
-    static HistoryFormat.Reading read(List<SourceReader> sources) throws IOException {
+    static HistoryFormat.Reading read(List<HistoryLexer> sources) throws IOException {
         List<Event> events = new ArrayList<>();
-        for (SourceReader text : sources) {
+        for (HistoryLexer text : sources) {
             read(text, events);
         }
         return EventHistory.of(events);
     }
 
-    private static void read(SourceReader text, List<Event> events) throws IOException {
+    private static void read(HistoryLexer text, List<Event> events) throws IOException {
         EdnParser edn = new EdnParser(text);
         boolean inVector = false;
         boolean isClosed = false;
@@ -184,7 +185,7 @@ final class EdnHistory {
                 return "nil";
             }
             boolean number = text.length() <= 18 && text.matches("0|-?[1-9][0-9]*");
-            return number ? text : SourceReader.quote(text);
+            return number ? text : HistoryLexer.quote(text);
         }
     }
 }

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import kvctl.text.SourceReader;
 
 /**
  * A parser for the subset of EDN (extensible data notation) used in Jepsen histories: nil, booleans, numbers, strings,
@@ -24,10 +25,10 @@ final class EdnParser {
         }
     }
 
-    private final SourceReader text;
+    private final HistoryLexer text;
     private int depth;
 
-    EdnParser(SourceReader text) {
+    EdnParser(HistoryLexer text) {
         this.text = text;
     }
 

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import kvctl.text.SourceReader;
 
 /**
  * Parses Porcupine operations (see {@link PorcupineHistory}) that Go printed with {@code %v} or {@code %+v},
@@ -39,7 +40,7 @@ final class GoStructParser {
      * Returns whether the input starts like a printed Go struct or slice, without consuming anything. An EDN map never
      * starts with such keys.
      */
-    static boolean looksLikeGoOutput(SourceReader text) throws IOException {
+    static boolean looksLikeGoOutput(HistoryLexer text) throws IOException {
         StringBuilder start = new StringBuilder();
         for (int i = 0; i < LOOKAHEAD_CHARS && text.peek(i) != SourceReader.EOF; i++) {
             start.append((char) text.peek(i));
@@ -47,9 +48,9 @@ final class GoStructParser {
         return GO_OUTPUT_PREFIX.matcher(start).lookingAt();
     }
 
-    static HistoryFormat.Reading read(List<SourceReader> sources) throws IOException {
+    static HistoryFormat.Reading read(List<HistoryLexer> sources) throws IOException {
         PorcupineHistory history = new PorcupineHistory();
-        for (SourceReader text : sources) {
+        for (HistoryLexer text : sources) {
             while (text.peek() != SourceReader.EOF) {
                 int line = text.line();
                 parseLine(text.readLine(MAX_LINE_CHARS), line, text.source(), history);

@@ -5,6 +5,7 @@ import java.io.InputStream;
 import java.io.Reader;
 import java.util.ArrayList;
 import java.util.List;
+import kvctl.text.SourceReader;
 import kvctl.text.TextDecoder;
 
 /**
@@ -56,7 +57,7 @@ public enum HistoryFormat {
      * @throws HistoryFormatException if the input is not a valid history; the message gives the line and column
      */
     public static History read(Reader reader) throws IOException {
-        return read(List.of(new SourceReader(reader))).history();
+        return read(List.of(new HistoryLexer(reader))).history();
     }
 
     /** Reads a history like {@link #read(Reader)}, from bytes in UTF-8 or in UTF-16 as saved by Windows. */
@@ -69,9 +70,9 @@ public enum HistoryFormat {
      * decoded as in {@link #read(InputStream)}.
      */
     public static Reading readAll(List<? extends InputStream> files) throws IOException {
-        List<SourceReader> sources = new ArrayList<>();
+        List<HistoryLexer> sources = new ArrayList<>();
         for (InputStream file : files) {
-            sources.add(new SourceReader(new TextDecoder(file), sources.size()));
+            sources.add(new HistoryLexer(new TextDecoder(file), sources.size()));
         }
         try {
             return read(sources);
@@ -83,16 +84,16 @@ public enum HistoryFormat {
         }
     }
 
-    private static int lastStartedFileIndex(List<SourceReader> sources) {
+    private static int lastStartedFileIndex(List<HistoryLexer> sources) {
         int last = 0;
-        for (SourceReader text : sources) {
+        for (HistoryLexer text : sources) {
             last = text.hasStarted() ? text.source() : last;
         }
         return last;
     }
 
-    private static Reading read(List<SourceReader> sources) throws IOException {
-        SourceReader text = sources.get(0);
+    private static Reading read(List<HistoryLexer> sources) throws IOException {
+        HistoryLexer text = sources.get(0);
         if (text.peek() == '\ufeff') {
             text.next();
         }
@@ -116,7 +117,7 @@ public enum HistoryFormat {
      * Returns the lookahead offset of the first non-whitespace character at or after {@code from}, without consuming
      * input.
      */
-    private static int findNonWhitespace(SourceReader text, int from) throws IOException {
+    private static int findNonWhitespace(HistoryLexer text, int from) throws IOException {
         int ahead = from;
         while (ahead < MAX_LOOKAHEAD_CHARS
                 && text.peek(ahead) != SourceReader.EOF

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import kvctl.text.Confusables;
+import kvctl.text.SourceReader;
 
 /**
  * Reads and writes histories in JSON. The native format is lossless: one object per operation, usually one per line,
@@ -43,11 +44,11 @@ final class JsonHistory {
      * Reads JSON objects, at the top level or inside arrays. The objects must all be native operations, all Jepsen
      * events or all Porcupine operations.
      */
-    static HistoryFormat.Reading read(List<SourceReader> sources) throws IOException {
+    static HistoryFormat.Reading read(List<HistoryLexer> sources) throws IOException {
         List<Operation> operations = new ArrayList<>();
         List<Event> events = new ArrayList<>();
         PorcupineHistory porcupine = new PorcupineHistory();
-        for (SourceReader text : sources) {
+        for (HistoryLexer text : sources) {
             read(text, operations, events, porcupine);
         }
         if (!porcupine.isEmpty()) {
@@ -59,7 +60,7 @@ final class JsonHistory {
     }
 
     private static void read(
-            SourceReader text, List<Operation> operations, List<Event> events, PorcupineHistory porcupine)
+            HistoryLexer text, List<Operation> operations, List<Event> events, PorcupineHistory porcupine)
             throws IOException {
         JsonReader json = new JsonReader(text);
         boolean inArray = false;
@@ -272,7 +273,7 @@ final class JsonHistory {
 
     private static void writeStringField(Appendable out, String name, String value) throws IOException {
         if (value != null) {
-            out.append(",\"").append(name).append("\":").append(SourceReader.quote(value));
+            out.append(",\"").append(name).append("\":").append(HistoryLexer.quote(value));
         }
     }
 

@@ -6,6 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import kvctl.text.SourceReader;
 
 /**
  * A JSON parser for history files that tracks source positions for error messages. Strings are returned as String,
@@ -25,10 +26,10 @@ final class JsonReader {
         }
     }
 
-    private final SourceReader text;
+    private final HistoryLexer text;
     private int depth;
 
-    JsonReader(SourceReader text) {
+    JsonReader(HistoryLexer text) {
         this.text = text;
     }
 
@@ -115,7 +116,7 @@ final class JsonReader {
                 return new EdnParser.Symbol(token);
             }
             throw unexpectedValueError(
-                    line, column, token.isEmpty() ? SourceReader.describeChar(text.peek()) : "'" + token + "'");
+                    line, column, token.isEmpty() ? HistoryLexer.describeChar(text.peek()) : "'" + token + "'");
         }
     }
 

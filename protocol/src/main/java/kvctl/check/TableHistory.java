@@ -7,6 +7,7 @@ import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.text.Confusables;
+import kvctl.text.SourceReader;
 
 /**
  * Reads histories with one event per line, as in Jepsen's {@code history.txt} and its log. By default the columns are
@@ -56,10 +57,10 @@ final class TableHistory {
         }
     }
 
-    static HistoryFormat.Reading read(List<SourceReader> sources) throws IOException {
+    static HistoryFormat.Reading read(List<HistoryLexer> sources) throws IOException {
         List<Row> rows = new ArrayList<>();
         List<Row> logRows = new ArrayList<>();
-        for (SourceReader text : sources) {
+        for (HistoryLexer text : sources) {
             while (text.peek() != SourceReader.EOF) {
                 int line = text.line();
                 int column = text.column();
@@ -194,7 +195,7 @@ final class TableHistory {
             int confusableIndex =
                     SIGNIFICANT_COLUMNS.contains(columns.get(i)) ? TableTokenizer.indexOfUnquotedConfusable(cell) : -1;
             if (confusableIndex >= 0) {
-                throw SourceReader.confusableCharError(
+                throw HistoryLexer.confusableCharError(
                                 row.line, row.column + from + confusableIndex, cell.charAt(confusableIndex))
                         .inFile(row.source);
             }

@@ -5,6 +5,7 @@ import java.io.StringReader;
 import java.util.ArrayList;
 import java.util.List;
 import kvctl.text.Confusables;
+import kvctl.text.SourceReader;
 
 /** Splits a row of a history table into cells and parses their values. Stateless. */
 final class TableTokenizer {
@@ -127,7 +128,7 @@ final class TableTokenizer {
         boolean list = unquoted.startsWith("[") && unquoted.endsWith("]");
         String form = (list ? unquoted : cell).strip();
         try {
-            SourceReader text = new SourceReader(new StringReader(form));
+            HistoryLexer text = new HistoryLexer(new StringReader(form));
             Object value = new EdnParser(text).readForm();
             // Trailing input, such as a comma or semicolon, means that the whole cell is text.
             return text.peek() == SourceReader.EOF ? value : unquoted;

@@ -11,6 +11,7 @@ import java.util.stream.Collectors;
 import kvctl.check.TxnOperation.Answer;
 import kvctl.check.TxnOperation.Outcome;
 import kvctl.protocol.Txn;
+import kvctl.text.SourceReader;
 import kvctl.text.TextDecoder;
 
 /** Reads and writes a {@link TxnHistory} as JSON Lines. Unknown fields are rejected, as in {@link JsonHistory}. */
@@ -26,7 +27,7 @@ final class TxnJson {
     private final Map<String, JsonReader.Field> fields;
 
     /** Reads the next JSON object and rejects any field that is not in {@code allowed}. */
-    private TxnJson(SourceReader text, List<String> allowed) throws IOException {
+    private TxnJson(HistoryLexer text, List<String> allowed) throws IOException {
         line = text.line();
         column = text.column();
         fields = new JsonReader(text).readObject();
@@ -38,7 +39,7 @@ final class TxnJson {
     }
 
     static TxnHistory read(InputStream in) throws IOException {
-        SourceReader text = new SourceReader(new TextDecoder(in));
+        HistoryLexer text = new HistoryLexer(new TextDecoder(in));
         try {
             TxnHistory.Clocks clocks = new TxnJson(text, HEADER_FIELDS).parseClocks();
             List<TxnOperation> operations = new ArrayList<>();
@@ -183,12 +184,12 @@ final class TxnJson {
         out.append("}\n");
         for (TxnOperation op : history.operations()) {
             out.append("{\"process\":" + op.process());
-            out.append(op.txn() == null ? ",\"get\":" + SourceReader.quote(op.key()) : formatTxn(op.txn()));
+            out.append(op.txn() == null ? ",\"get\":" + HistoryLexer.quote(op.key()) : formatTxn(op.txn()));
             out.append(",\"startNs\":" + op.startNs());
             out.append(op.endNs() == Operation.OPEN ? "" : ",\"endNs\":" + op.endNs());
             Answer answer = op.answer();
-            out.append(",\"outcome\":" + SourceReader.quote(lowerCaseName(answer.outcome())));
-            out.append(answer.value() == null ? "" : ",\"value\":" + SourceReader.quote(answer.value()));
+            out.append(",\"outcome\":" + HistoryLexer.quote(lowerCaseName(answer.outcome())));
+            out.append(answer.value() == null ? "" : ",\"value\":" + HistoryLexer.quote(answer.value()));
             out.append(answer.version() == 0 ? "" : ",\"version\":" + answer.version());
             out.append(answer.number() == 0 ? "" : ",\"number\":" + answer.number());
             out.append("}\n");
@@ -204,8 +205,8 @@ final class TxnJson {
     }
 
     private static String formatStep(Enum<?> kind, byte[] key, byte[] value, long number) {
-        return "[" + SourceReader.quote(lowerCaseName(kind)) + "," + SourceReader.quote(TxnOperation.text(key)) + ","
-                + SourceReader.quote(TxnOperation.text(value)) + "," + number + "]";
+        return "[" + HistoryLexer.quote(lowerCaseName(kind)) + "," + HistoryLexer.quote(TxnOperation.text(key)) + ","
+                + HistoryLexer.quote(TxnOperation.text(value)) + "," + number + "]";
     }
 
     private static <T> String formatArray(List<T> items, Function<T, String> formatter) {

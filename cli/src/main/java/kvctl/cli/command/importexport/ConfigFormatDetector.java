@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import kvctl.text.SourceReader;
 import kvctl.text.UserException;
 
 /** Recognizes {@code .env} and {@code .properties} files by the options, the file name or the first lines. */
@@ -34,7 +35,7 @@ final class ConfigFormatDetector {
     private ConfigFormatDetector() {}
 
     /** Returns a reader for the input if it is a {@code .env} or {@code .properties} file, and null otherwise. */
-    static EntryReader openReader(SourceReader text, FormatDetector.FormatOptions options, Set<String> warnings)
+    static EntryReader openReader(ImportLexer text, FormatDetector.FormatOptions options, Set<String> warnings)
             throws IOException {
         if (options.hasFormat("env")) {
             return new EnvEntryReader(text, false, warnings);
@@ -77,7 +78,7 @@ final class ConfigFormatDetector {
     }
 
     static boolean isCommentOrEmpty(String line) {
-        String content = SourceReader.stripSpaces(line);
+        String content = ImportLexer.stripSpaces(line);
         return content.isEmpty() || content.startsWith("#") || content.startsWith("!");
     }
 
@@ -85,7 +86,7 @@ final class ConfigFormatDetector {
      * Rejects a line with a space before but not after the equals sign, such as {@code sum =1+2}. It may be an
      * assignment, or a key followed by the value {@code =1+2}.
      */
-    private static void rejectAmbiguousEquals(SourceReader text, Matcher assignment, int linesBelow) {
+    private static void rejectAmbiguousEquals(ImportLexer text, Matcher assignment, int linesBelow) {
         if (!assignment.group("space").isEmpty()
                 && !assignment.group("value").matches("(?s)\\h.*")
                 && !assignment.group("space").contains("\t")) {
@@ -102,7 +103,7 @@ final class ConfigFormatDetector {
      *
      * @throws UserException if the following lines do not resolve the ambiguity either
      */
-    private static boolean isTableRow(SourceReader text, Matcher first) throws IOException {
+    private static boolean isTableRow(ImportLexer text, Matcher first) throws IOException {
         String value = first.group("value");
         if (first.group("space").contains("\t") && !value.startsWith(" ")
                 || value.matches("(?s)[^\t\"']*\t++[^#].*|=?[,;|].+")) {
@@ -128,7 +129,7 @@ final class ConfigFormatDetector {
         }
         throw text.syntaxError(
                 text.position(),
-                "Where does the key end: at = or " + SourceReader.describeChar(separator) + "?",
+                "Where does the key end: at = or " + ImportLexer.describeChar(separator) + "?",
                 "if at the =, " + FORMAT_HINT + "; if not, add --separator '" + (char) separator + "'");
     }
 
@@ -136,7 +137,7 @@ final class ConfigFormatDetector {
      * Wraps the reader of a table whose separator is {@code =}, so that it rejects configuration file syntax, which
      * would otherwise be stored as literal text.
      */
-    static EntryReader rejectConfigSyntax(SourceReader text, boolean isPadded, EntryReader table) {
+    static EntryReader rejectConfigSyntax(ImportLexer text, boolean isPadded, EntryReader table) {
         return () -> {
             text.skipLineEnds();
             while (text.peek() != SourceReader.EOF && text.peekRestOfLine().isBlank()) {
@@ -148,7 +149,7 @@ final class ConfigFormatDetector {
         };
     }
 
-    private static void rejectRowWithConfigSyntax(SourceReader text, boolean isPadded) throws IOException {
+    private static void rejectRowWithConfigSyntax(ImportLexer text, boolean isPadded) throws IOException {
         String[] cells = text.peekRestOfLine().split("=", 2);
         String key = cells[0];
         String value = cells.length < 2 ? "" : cells[1];
@@ -161,7 +162,7 @@ final class ConfigFormatDetector {
     }
 
     static UserException unexpectedConfigLineError(
-            SourceReader text, SourceReader.Position start, String alternativeHint) {
+            ImportLexer text, SourceReader.Position start, String alternativeHint) {
         return text.syntaxError(
                 start, "Is this a line of a .env or .properties file?", FORMAT_HINT + "; " + alternativeHint);
     }

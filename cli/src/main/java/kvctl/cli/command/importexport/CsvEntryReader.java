@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import kvctl.text.Bytes;
+import kvctl.text.SourceReader;
 
 /**
  * Reads entries from a delimited table in which one column holds the keys and another the values. It supports CSV as
@@ -13,7 +14,7 @@ import kvctl.text.Bytes;
 final class CsvEntryReader implements EntryReader {
     private static final String BASE64_PREFIX = "base64:";
 
-    private final SourceReader text;
+    private final ImportLexer text;
     private final Dialect dialect;
     private final ColumnLayout columns;
     private final FormulaUnescaper escapes;
@@ -43,7 +44,7 @@ final class CsvEntryReader implements EntryReader {
      */
     record ColumnLayout(int key, int value, int ttl, int count) {}
 
-    CsvEntryReader(SourceReader text, Dialect dialect, ColumnLayout columns, FormulaUnescaper escapes) {
+    CsvEntryReader(ImportLexer text, Dialect dialect, ColumnLayout columns, FormulaUnescaper escapes) {
         this.text = text;
         this.dialect = dialect;
         this.columns = columns;
@@ -117,7 +118,7 @@ final class CsvEntryReader implements EntryReader {
     }
 
     private String separatorName() {
-        return SourceReader.describeChar(dialect.separatorName()).replaceFirst("^a ", "");
+        return ImportLexer.describeChar(dialect.separatorName()).replaceFirst("^a ", "");
     }
 
     private List<String> readRow() throws IOException {
@@ -144,7 +145,7 @@ final class CsvEntryReader implements EntryReader {
             int c = text.next();
             text.appendToCell(cell, dialect.hasBorders() && c == '\\' && text.peek() == '|' ? text.next() : c, start);
         }
-        String plain = dialect.isPadded() ? SourceReader.stripSpaces(cell.toString()) : cell.toString();
+        String plain = dialect.isPadded() ? ImportLexer.stripSpaces(cell.toString()) : cell.toString();
         if (plain.stripLeading().startsWith("\"") && !dialect.hasBorders()) {
             throw text.syntaxError(start, "A quote must follow the separator directly.", "remove the space before it");
         }
@@ -157,16 +158,16 @@ final class CsvEntryReader implements EntryReader {
     }
 
     private void skipPadding() throws IOException {
-        while (dialect.isPadded() && SourceReader.isSpace(text.peek()) && text.peek() != dialect.separatorName()) {
+        while (dialect.isPadded() && ImportLexer.isSpace(text.peek()) && text.peek() != dialect.separatorName()) {
             text.next();
         }
     }
 
     private void rejectAmbiguousCell(SourceReader.Position start, String cell) {
-        if (SourceReader.isQuoted(cell)) {
+        if (ImportLexer.isQuoted(cell)) {
             throw text.syntaxError(
                     start,
-                    "Does " + SourceReader.describeChar(cell.charAt(0)) + " belong to the text?"
+                    "Does " + ImportLexer.describeChar(cell.charAt(0)) + " belong to the text?"
                             + (dialect.hasBorders() ? "" : " Only \" can enclose a cell."),
                     separatorOption() + " reads it as it is");
         }
@@ -198,7 +199,7 @@ final class CsvEntryReader implements EntryReader {
             if (c == SourceReader.EOF) {
                 throw text.syntaxError(
                         start,
-                        "The quote that begins here is never closed." + SourceReader.describeLookalikeQuote(cell),
+                        "The quote that begins here is never closed." + ImportLexer.describeLookalikeQuote(cell),
                         null);
             }
             if (c == '"') {
@@ -215,7 +216,7 @@ final class CsvEntryReader implements EntryReader {
             throw text.syntaxError(
                     text.position(),
                     "The quote that closes the one in line " + start.line() + " is followed by "
-                            + SourceReader.describeChar(text.peek()) + ".",
+                            + ImportLexer.describeChar(text.peek()) + ".",
                     "to put a quote inside the text, write it twice: \"5\"\" pipe\"");
         }
         if (dialect.separatorName() == '\t' && !dialect.isExplicit() && !needsQuotes) {
@@ -244,7 +245,7 @@ final class CsvEntryReader implements EntryReader {
                     default ->
                         throw text.syntaxError(
                                 position,
-                                "A backslash before " + SourceReader.describeChar(kind) + " has no meaning.",
+                                "A backslash before " + ImportLexer.describeChar(kind) + " has no meaning.",
                                 "the valid escapes are \\\\ \\t \\n \\r \\xHH; --separator tab reads"
                                         + " backslashes as plain characters");
                 };
@@ -281,7 +282,7 @@ final class CsvEntryReader implements EntryReader {
         return Bytes.of(cell);
     }
 
-    static byte[] decodeBase64(SourceReader text, SourceReader.Position start, String digits) {
+    static byte[] decodeBase64(ImportLexer text, SourceReader.Position start, String digits) {
         try {
             return Base64.getDecoder().decode(digits);
         } catch (IllegalArgumentException e) {

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.Set;
 import java.util.regex.Pattern;
 import kvctl.text.Bytes;
+import kvctl.text.SourceReader;
 
 /**
  * Reads a {@code .env} file: lines of {@code [export] NAME=value} with comments and quotes. The format has no specification, so this class
@@ -25,12 +26,12 @@ final class EnvEntryReader implements EntryReader {
 
     private static final String QUOTE_HINT = "put the value in single quotes to store it as it is";
 
-    private final SourceReader text;
+    private final ImportLexer text;
     private final Set<String> warnings;
     private boolean isGuessed;
     private boolean hasWarnedOfVariables;
 
-    EnvEntryReader(SourceReader text, boolean isGuessed, Set<String> warnings) {
+    EnvEntryReader(ImportLexer text, boolean isGuessed, Set<String> warnings) {
         this.text = text;
         this.isGuessed = isGuessed;
         this.warnings = warnings;
@@ -53,8 +54,8 @@ final class EnvEntryReader implements EntryReader {
 
     /** Skips spaces and tabs, and returns whether there were any. */
     private boolean skipSpaces() throws IOException {
-        boolean hasSpaces = SourceReader.isSpace(text.peek());
-        while (SourceReader.isSpace(text.peek())) {
+        boolean hasSpaces = ImportLexer.isSpace(text.peek());
+        while (ImportLexer.isSpace(text.peek())) {
             text.next();
         }
         return hasSpaces;
@@ -95,7 +96,7 @@ final class EnvEntryReader implements EntryReader {
     private String readName() throws IOException {
         SourceReader.Position start = text.position();
         StringBuilder name = new StringBuilder();
-        while (!text.isAtLineEnd() && !SourceReader.isSpace(text.peek()) && "=#'\"\\".indexOf(text.peek()) < 0) {
+        while (!text.isAtLineEnd() && !ImportLexer.isSpace(text.peek()) && "=#'\"\\".indexOf(text.peek()) < 0) {
             text.appendToCell(name, text.next(), start);
         }
         text.rejectInvisibleCharacters(start, name.toString(), true, "a name in a .env file cannot contain it");
@@ -123,7 +124,7 @@ final class EnvEntryReader implements EntryReader {
     /** Returns the index of the first {@code #} that follows a space, or the length of the line. */
     private static int findCommentStart(String line, boolean followsSpace) {
         for (int i = line.indexOf('#'); i >= 0; i = line.indexOf('#', i + 1)) {
-            if (i == 0 ? followsSpace : SourceReader.isSpace(line.charAt(i - 1))) {
+            if (i == 0 ? followsSpace : ImportLexer.isSpace(line.charAt(i - 1))) {
                 return i;
             }
         }
@@ -140,8 +141,8 @@ final class EnvEntryReader implements EntryReader {
             isContinued = end == line.length() && line.endsWith("\\") && startContinuationLine(start, line);
             line.chars().limit(isContinued ? end - 1 : end).forEach(c -> text.appendToCell(joined, c, start));
         }
-        String value = SourceReader.stripSpaces(joined.toString());
-        if (SourceReader.isQuoted(value)) {
+        String value = ImportLexer.stripSpaces(joined.toString());
+        if (ImportLexer.isQuoted(value)) {
             throw text.syntaxError(
                     start, "Are the quotes part of the value?", "only ' and \" quote a value; " + QUOTE_HINT);
         }
@@ -173,7 +174,7 @@ final class EnvEntryReader implements EntryReader {
             if (text.peek() == SourceReader.EOF) {
                 throw text.syntaxError(
                         start,
-                        "The quote that begins here is never closed." + SourceReader.describeLookalikeQuote(value),
+                        "The quote that begins here is never closed." + ImportLexer.describeLookalikeQuote(value),
                         null);
             } else if (text.isAtLineEnd()) {
                 text.skipLineEnd();

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import kvctl.text.SourceReader;
 import kvctl.text.UserException;
 
 /**
@@ -20,7 +21,7 @@ final class FormatDetector {
     private static final String VALUE_COLUMN = "value";
     private static final String CSV_SEPARATORS = ",;|";
 
-    private final SourceReader text;
+    private final ImportLexer text;
     private final FormatOptions options;
     private final Set<String> warnings;
 
@@ -98,7 +99,7 @@ final class FormatDetector {
         }
     }
 
-    private FormatDetector(SourceReader text, FormatOptions options, Set<String> warnings) {
+    private FormatDetector(ImportLexer text, FormatOptions options, Set<String> warnings) {
         this.text = text;
         this.options = options;
         this.warnings = warnings;
@@ -109,7 +110,7 @@ final class FormatDetector {
      *
      * @param warnings receives notes for the user about how the input is interpreted
      */
-    static EntryReader openReader(SourceReader text, FormatOptions options, Set<String> warnings) throws IOException {
+    static EntryReader openReader(ImportLexer text, FormatOptions options, Set<String> warnings) throws IOException {
         return new FormatDetector(text, options, warnings).selectReader();
     }
 
@@ -176,7 +177,7 @@ final class FormatDetector {
     private static String normalizeSpaces(String line) {
         StringBuilder plain = new StringBuilder(line);
         for (int i = 0; i < line.length(); i++) {
-            if (line.charAt(i) != '\t' && SourceReader.isSpace(line.charAt(i))) {
+            if (line.charAt(i) != '\t' && ImportLexer.isSpace(line.charAt(i))) {
                 plain.setCharAt(i, ' ');
             }
         }
@@ -190,7 +191,7 @@ final class FormatDetector {
     private boolean looksLikeJson() throws IOException {
         int first = text.peek();
         int ahead = 1;
-        while (Character.isWhitespace(text.peek(ahead)) || SourceReader.isSpace(text.peek(ahead))) {
+        while (Character.isWhitespace(text.peek(ahead)) || ImportLexer.isSpace(text.peek(ahead))) {
             ahead++;
         }
         int second = text.peek(ahead);
@@ -358,7 +359,7 @@ final class FormatDetector {
                     "use a space, a comma, a semicolon or a tab; --separator = selects another character");
         }
         List<String> names = new ArrayList<>();
-        found.chars().forEach(c -> names.add(SourceReader.describeChar(c)));
+        found.chars().forEach(c -> names.add(ImportLexer.describeChar(c)));
         throw text.syntaxError(
                 text.position(),
                 "Where does the key end: at " + String.join(" or ", names) + "?",

@@ -2,6 +2,7 @@ package kvctl.cli.command.importexport;
 
 import java.util.Set;
 import kvctl.cli.core.output.CsvFormulas;
+import kvctl.text.SourceReader;
 
 /**
  * Removes the leading apostrophe that CSV output adds to cells that a spreadsheet would evaluate as formulas
@@ -23,12 +24,12 @@ final class FormulaUnescaper {
         UNKNOWN
     }
 
-    private final SourceReader text;
+    private final ImportLexer text;
     private final Origin origin;
     private final Set<String> warnings;
     private boolean hasWarned;
 
-    FormulaUnescaper(SourceReader text, Origin origin, Set<String> warnings) {
+    FormulaUnescaper(ImportLexer text, Origin origin, Set<String> warnings) {
         this.text = text;
         this.origin = origin;
         this.warnings = warnings;

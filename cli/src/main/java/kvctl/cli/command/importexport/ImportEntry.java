@@ -4,6 +4,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Keys;
 import kvctl.protocol.Limits;
 import kvctl.text.Bytes;
+import kvctl.text.SourceReader;
 
 /**
  * A key and its value, as read from an import file.
@@ -19,7 +20,7 @@ record ImportEntry(byte[] key, byte[] value, long ttlMs, int line) {
     static final String TTL_CELL_PREFIX = TTL_FIELD + "=";
 
     /** Creates a validated entry without a TTL. */
-    static ImportEntry of(SourceReader text, SourceReader.Position start, byte[] key, byte[] value) {
+    static ImportEntry of(ImportLexer text, SourceReader.Position start, byte[] key, byte[] value) {
         return of(text, start, key, value, "");
     }
 
@@ -28,7 +29,7 @@ record ImportEntry(byte[] key, byte[] value, long ttlMs, int line) {
      *
      * @param ttl the TTL in milliseconds; empty or 0 if the key never expires
      */
-    static ImportEntry of(SourceReader text, SourceReader.Position start, byte[] key, byte[] value, String ttl) {
+    static ImportEntry of(ImportLexer text, SourceReader.Position start, byte[] key, byte[] value, String ttl) {
         String problem = Limits.validateKey(key);
         problem = problem == null ? Limits.validateValueSize(value.length) : problem;
         if (problem != null) {
@@ -44,7 +45,7 @@ record ImportEntry(byte[] key, byte[] value, long ttlMs, int line) {
         return new ImportEntry(key, value, ttl.isEmpty() ? 0 : parseTtl(text, start, ttl), start.line());
     }
 
-    private static long parseTtl(SourceReader text, SourceReader.Position start, String digits) {
+    private static long parseTtl(ImportLexer text, SourceReader.Position start, String digits) {
         try {
             long ttlMs = Long.parseLong(digits);
             if (ttlMs <= Limits.MAX_TTL_MS) {

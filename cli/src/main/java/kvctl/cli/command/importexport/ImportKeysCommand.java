@@ -196,7 +196,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
         warnings.clear();
         Map<ByteBuffer, Integer> lineByKey = new HashMap<>();
         long count = 0;
-        try (SourceReader text = new SourceReader(options.file(), openInput(options))) {
+        try (ImportLexer text = new ImportLexer(options.file(), openInput(options))) {
             EntryReader entries = FormatDetector.openReader(text, options, warnings);
             for (ImportEntry entry = entries.next(); entry != null; entry = entries.next()) {
                 checkTtlSupported(entry);

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import kvctl.text.Bytes;
+import kvctl.text.SourceReader;
 import kvctl.text.UserException;
 
 /**
@@ -43,7 +44,7 @@ final class JsonEntryReader implements EntryReader {
     private static final Pattern JSON_LITERAL =
             Pattern.compile("true|false|null|-?[0-9]+([.][0-9]+)?([eE][-+]?[0-9]+)?");
 
-    private final SourceReader text;
+    private final ImportLexer text;
     private final Set<String> warnings;
 
     /**
@@ -61,7 +62,7 @@ final class JsonEntryReader implements EntryReader {
     /** Maps {@code key} and {@code value} to the exact field names in the most recent object, for use in hints. */
     private final Map<String, String> originalFieldNames = new HashMap<>();
 
-    JsonEntryReader(SourceReader text, Set<String> warnings) {
+    JsonEntryReader(ImportLexer text, Set<String> warnings) {
         this.text = text;
         this.warnings = warnings;
     }
@@ -95,8 +96,8 @@ final class JsonEntryReader implements EntryReader {
             } else {
                 throw text.syntaxError(
                         start,
-                        "Expected an object such as {\"key\":\"a\",\"value\":\"1\"}, not "
-                                + SourceReader.describeChar(c) + ".",
+                        "Expected an object such as {\"key\":\"a\",\"value\":\"1\"}, not " + ImportLexer.describeChar(c)
+                                + ".",
                         null);
             }
         }
@@ -233,7 +234,7 @@ final class JsonEntryReader implements EntryReader {
     }
 
     private int skipWhitespace() throws IOException {
-        while (Character.isWhitespace(text.peek()) || SourceReader.isSpace(text.peek())) {
+        while (Character.isWhitespace(text.peek()) || ImportLexer.isSpace(text.peek())) {
             text.next();
         }
         return text.peek();
@@ -267,14 +268,14 @@ final class JsonEntryReader implements EntryReader {
     private String readString() throws IOException {
         SourceReader.Position start = text.position();
         if (text.peek() != '"') {
-            String found = SourceReader.describeChar(text.peek());
+            String found = ImportLexer.describeChar(text.peek());
             throw text.syntaxError(start, "Expected text in double quotes, not " + found + ".", null);
         }
         text.next();
         StringBuilder string = new StringBuilder();
         while (text.peek() != '"') {
             if (text.isAtLineEnd()) {
-                String end = SourceReader.describeLookalikeQuote(string);
+                String end = ImportLexer.describeLookalikeQuote(string);
                 throw text.syntaxError(start, "The quote that begins here is not closed on its line." + end, null);
             }
             int c = text.next();
@@ -311,7 +312,7 @@ final class JsonEntryReader implements EntryReader {
             }
             default ->
                 throw text.syntaxError(
-                        start, "A backslash before " + SourceReader.describeChar(c) + " has no meaning.", null);
+                        start, "A backslash before " + ImportLexer.describeChar(c) + " has no meaning.", null);
         };
     }
 

@@ -6,6 +6,7 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.text.Confusables;
+import kvctl.text.SourceReader;
 
 /** Reads entries from lines that consist of a key, whitespace and a value that extends to the end of the line. */
 final class LineEntryReader implements EntryReader {
@@ -19,7 +20,7 @@ final class LineEntryReader implements EntryReader {
     private static final Pattern LINE_MARKER =
             Pattern.compile("[0-9]+[.)]|[-*+>$%\u2022\u2023\u25aa\u25cb\u25cf\u25e6\u00b7\u00bb\u2013\u2014]+");
 
-    private final SourceReader text;
+    private final ImportLexer text;
     private final boolean isExplicit;
     private final Set<String> warnings;
     private boolean hasWarnedOfInvisible;
@@ -30,7 +31,7 @@ final class LineEntryReader implements EntryReader {
      * @param isExplicit whether the user gave {@code --format lines}, so that ambiguous lines are read literally
      *     instead of being rejected
      */
-    LineEntryReader(SourceReader text, boolean isExplicit, Set<String> warnings) {
+    LineEntryReader(ImportLexer text, boolean isExplicit, Set<String> warnings) {
         this.text = text;
         this.isExplicit = isExplicit;
         this.warnings = warnings;
@@ -62,7 +63,7 @@ final class LineEntryReader implements EntryReader {
      * does, because they all look alike on screen.
      */
     private boolean isSeparator(int c) {
-        return isExplicit ? c == ' ' || c == '\t' : SourceReader.isSpace(c);
+        return isExplicit ? c == ' ' || c == '\t' : ImportLexer.isSpace(c);
     }
 
     private void skipSpaces() throws IOException {
@@ -100,7 +101,7 @@ final class LineEntryReader implements EntryReader {
      * @param first the first token of the line
      * @param rest the remainder of the line
      */
-    static void rejectLineMarker(SourceReader text, SourceReader.Position start, String first, String rest) {
+    static void rejectLineMarker(ImportLexer text, SourceReader.Position start, String first, String rest) {
         if (isCommand(rest.split("[ \t]", 2)[0]) && first.matches(".*[$%>]|.+#")) {
             throw text.syntaxError(
                     start, "Is '" + first + "' a shell prompt or a key?", RUN_SCRIPT_HINT + FORMAT_LINES_HINT);
@@ -128,7 +129,7 @@ final class LineEntryReader implements EntryReader {
      * but the user could not otherwise discover it.
      */
     private void warnAboutInvisibleCharacter(SourceReader.Position start, String value) {
-        int index = hasWarnedOfInvisible ? -1 : SourceReader.indexOfInvisible(value, 0);
+        int index = hasWarnedOfInvisible ? -1 : ImportLexer.indexOfInvisible(value, 0);
         if (index >= 0) {
             hasWarnedOfInvisible = true;
             warnings.add("The value in line " + start.line() + " contains "
@@ -137,7 +138,7 @@ final class LineEntryReader implements EntryReader {
     }
 
     private void rejectAmbiguousLine(SourceReader.Position start, String key, String value) {
-        int lookalikeIndex = SourceReader.indexOfSeparatorLookalike(key);
+        int lookalikeIndex = ImportLexer.indexOfSeparatorLookalike(key);
         if (key.equals("export") && value.contains("=")
                 || key.endsWith("\\") && value.contains("=")
                 || value.matches("(?s)[=:]\\h.*")) {
@@ -157,8 +158,8 @@ final class LineEntryReader implements EntryReader {
         } else if (key.endsWith(":")) {
             throw text.syntaxError(
                     start, "Is the colon part of the key?", "--separator : leaves it out; " + FORMAT_LINES_HINT);
-        } else if (SourceReader.isQuoted(value) || SourceReader.isQuoted(key)) {
-            String quotedPart = SourceReader.isQuoted(value) ? "value" : "key";
+        } else if (ImportLexer.isQuoted(value) || ImportLexer.isQuoted(key)) {
+            String quotedPart = ImportLexer.isQuoted(value) ? "value" : "key";
             String removalHint = value.startsWith("\"") ? "--separator ' ' removes them; " : "remove them if not; ";
             throw text.syntaxError(
                     start, "Are the quotes part of the " + quotedPart + "?", removalHint + FORMAT_LINES_HINT);

@@ -5,15 +5,16 @@ import java.io.StringReader;
 import java.nio.charset.StandardCharsets;
 import java.util.Properties;
 import kvctl.text.Bytes;
+import kvctl.text.SourceReader;
 
 /**
  * Reads a Java {@code .properties} file. This class only splits the file into logical lines, so that entries are streamed and errors have
  * line numbers; {@link Properties} parses each of them.
  */
 final class PropertiesEntryReader implements EntryReader {
-    private final SourceReader text;
+    private final ImportLexer text;
 
-    PropertiesEntryReader(SourceReader text) {
+    PropertiesEntryReader(ImportLexer text) {
         this.text = text;
     }
 

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Set;
 import kvctl.text.Bytes;
+import kvctl.text.SourceReader;
 import kvctl.text.UserException;
 
 /**
@@ -25,7 +26,7 @@ final class TitleRows {
      * @throws UserException if the rows above a header may be data and the user gave no format
      */
     static void skipToHeader(
-            SourceReader text, FormatDetector.FormatOptions options, String separators, Set<String> warnings)
+            ImportLexer text, FormatDetector.FormatOptions options, String separators, Set<String> warnings)
             throws IOException {
         List<String> lines = text.peekLines(line -> line.matches("(?s)|.*[,;\t]"));
         for (int i = 0; i < lines.size() && text.position().line() + i <= MAX_HEADER_LINE; i++) {
@@ -57,7 +58,7 @@ final class TitleRows {
     }
 
     private static void skipRowsAboveHeader(
-            SourceReader text,
+            ImportLexer text,
             FormatDetector.FormatOptions options,
             List<String> rows,
             String separators,
@@ -92,7 +93,7 @@ final class TitleRows {
      * Wraps the reader of a table that seems to have no header, so that it rejects a header which had not yet arrived
      * from a pipe when {@link #skipToHeader} ran.
      */
-    static EntryReader rejectLateHeader(SourceReader text, EntryReader entries) {
+    static EntryReader rejectLateHeader(ImportLexer text, EntryReader entries) {
         SourceReader.Position start = text.position();
         return () -> {
             ImportEntry entry = entries.next();
@@ -106,7 +107,7 @@ final class TitleRows {
         };
     }
 
-    private static UserException ambiguousTitleError(SourceReader text, SourceReader.Position start, int headerLine) {
+    private static UserException ambiguousTitleError(ImportLexer text, SourceReader.Position start, int headerLine) {
         return text.syntaxError(
                 start,
                 "Is this a title row? Line " + headerLine + " looks like a header.",

@@ -177,7 +177,7 @@ final class ConfigFileImportTest extends ImportFixture {
         Map<String, String> read = new HashMap<>();
         try {
             EntryReader entries =
-                    FormatDetector.openReader(new SourceReader("x", new StringReader(text)), options, new HashSet<>());
+                    FormatDetector.openReader(new ImportLexer("x", new StringReader(text)), options, new HashSet<>());
             for (ImportEntry each = entries.next(); each != null; each = entries.next()) {
                 read.put(new String(each.key(), UTF_8), new String(each.value(), UTF_8));
             }

@@ -554,7 +554,7 @@ final class ImportTest extends FakeNodeTestBase {
             FormatDetector.FormatOptions options = FormatDetector.FormatOptions.of(format, null, "x");
             try {
                 EntryReader entries = FormatDetector.openReader(
-                        new SourceReader("x", new StringReader(text.toString())), options, new HashSet<>());
+                        new ImportLexer("x", new StringReader(text.toString())), options, new HashSet<>());
                 while (entries.next() != null) {
                     read++;
                 }

@@ -4,39 +4,28 @@ import java.io.IOException;
 import java.io.Reader;
 import java.util.Locale;
 import kvctl.text.Confusables;
+import kvctl.text.SourceReader;
 
-/**
- * A buffered character reader with lookahead that tracks the line and column for error messages. It also has the lexing
- * helpers that the history parsers share.
- */
-final class SourceReader {
-    static final int EOF = -1;
-
+/** The lexer that the history parsers share. It reports errors as {@link HistoryFormatException}. */
+final class HistoryLexer extends SourceReader {
     /** The Unicode replacement character, which decoders substitute for malformed input. */
     private static final char REPLACEMENT_CHAR = '\ufffd';
 
     private static final int MAX_TOKEN_CHARS = 1000;
 
-    private final Reader reader;
     private final int source;
-    private final char[] buffer = new char[8192];
-    private boolean started;
-    private int position;
-    private int limit;
-    private int line = 1;
-    private int column = 1;
 
-    SourceReader(Reader reader) {
+    HistoryLexer(Reader reader) {
         this(reader, 0);
     }
 
     /**
-     * Creates a reader for one of several input files.
+     * Creates a lexer for one of several input files.
      *
      * @param source the zero-based index of the file
      */
-    SourceReader(Reader reader, int source) {
-        this.reader = reader;
+    HistoryLexer(Reader reader, int source) {
+        super(reader);
         this.source = source;
     }
 
@@ -44,58 +33,12 @@ final class SourceReader {
         return source;
     }
 
-    /** Returns whether reading from the underlying input has started. */
-    boolean hasStarted() {
-        return started;
-    }
-
-    int line() {
-        return line;
-    }
-
-    int column() {
-        return column;
-    }
-
-    int peek() throws IOException {
-        return peek(0);
-    }
-
-    /**
-     * Returns the character {@code ahead} positions after the current one without consuming it, or {@link #EOF} at the
-     * end of the input. The lookahead must be less than half the buffer size.
-     */
-    int peek(int ahead) throws IOException {
-        while (position + ahead >= limit) {
-            if (position > 0) {
-                System.arraycopy(buffer, position, buffer, 0, limit - position);
-                limit -= position;
-                position = 0;
-            }
-            started = true;
-            int count = reader.read(buffer, limit, buffer.length - limit);
-            if (count <= 0) {
-                return EOF;
-            }
-            limit += count;
-        }
-        return buffer[position + ahead];
-    }
-
-    int next() throws IOException {
-        int c = peek(0);
-        if (c == REPLACEMENT_CHAR) {
+    @Override
+    public int next() throws IOException {
+        if (peek() == REPLACEMENT_CHAR) {
             throw error("this character is not UTF-8: save the text as UTF-8");
         }
-        if (c != EOF) {
-            position++;
-            column++;
-            if (c == '\n') {
-                line++;
-                column = 1;
-            }
-        }
-        return c;
+        return super.next();
     }
 
     /** Consumes the expected character, or throws a {@link HistoryFormatException} if another character is next. */
@@ -116,17 +59,13 @@ final class SourceReader {
     String readLine(int maxChars) throws IOException {
         StringBuilder rest = new StringBuilder();
         while (peek() != EOF) {
-            int end = position;
-            while (end < limit && buffer[end] != '\n' && buffer[end] != '\r' && buffer[end] != REPLACEMENT_CHAR) {
-                end++;
+            while (isBuffered(0) && !isAtLineEnd() && peek() != REPLACEMENT_CHAR) {
+                rest.append((char) next());
             }
-            rest.append(buffer, position, end - position);
-            column += end - position;
-            position = end;
             if (rest.length() > maxChars) {
                 throw error("this line has more than " + maxChars + " characters");
             }
-            if (end < limit) {
+            if (isBuffered(0)) {
                 next();
                 break;
             }
@@ -134,16 +73,9 @@ final class SourceReader {
         return rest.toString();
     }
 
-    /**
-     * Returns whether the reader is at the start of a Markdown code fence (a line that starts with three backticks).
-     */
-    boolean isAtCodeFence() throws IOException {
-        return column == 1 && peek() == '`' && peek(1) == '`' && peek(2) == '`';
-    }
-
     /** Skips to the end of the current line. */
     void skipLine() throws IOException {
-        while (peek() != '\n' && peek() != EOF) {
+        while (!isAtLineEnd()) {
             next();
         }
     }
@@ -153,7 +85,7 @@ final class SourceReader {
      * because a verdict must not depend on characters that an editor or a copy and paste inserted.
      */
     String readToken(String delimiters) throws IOException {
-        int start = column;
+        int start = column();
         StringBuilder token = new StringBuilder();
         while (peek() != EOF && !Character.isWhitespace(peek()) && delimiters.indexOf(peek()) < 0) {
             token.append((char) next());
@@ -163,7 +95,7 @@ final class SourceReader {
         }
         int confusableIndex = Confusables.indexOfConfusable(token.toString());
         if (confusableIndex >= 0) {
-            throw confusableCharError(line, start + confusableIndex, token.charAt(confusableIndex));
+            throw confusableCharError(line(), start + confusableIndex, token.charAt(confusableIndex));
         }
         return token.toString();
     }
@@ -178,8 +110,8 @@ final class SourceReader {
 
     /** Reads a double-quoted string. EDN and JSON use the same escape sequences. */
     String readQuotedString() throws IOException {
-        int startLine = line;
-        int startColumn = column;
+        int startLine = line();
+        int startColumn = column();
         expect('"', "at the beginning of a string");
         StringBuilder string = new StringBuilder();
         int smartQuote = 0; // The first typographic quote, which looks like a closing quote but is not one.
@@ -189,8 +121,8 @@ final class SourceReader {
         while (c != '"' && c != EOF) {
             if (smartQuote == 0 && "\"".equals(Confusables.asciiReplacement(c))) {
                 smartQuote = c;
-                smartQuoteLine = line;
-                smartQuoteColumn = column - 1;
+                smartQuoteLine = line();
+                smartQuoteColumn = column() - 1;
             }
             string.append(c == '\\' ? readEscapeSequence() : (char) c);
             c = next();
@@ -233,7 +165,7 @@ final class SourceReader {
     }
 
     HistoryFormatException error(String message) {
-        return new HistoryFormatException(line, column, message);
+        return new HistoryFormatException(line(), column(), message);
     }
 
     static String describeChar(int c) {

@@ -1,92 +1,33 @@
 package kvctl.cli.command.importexport;
 
-import java.io.Closeable;
 import java.io.IOException;
 import java.io.Reader;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.function.Predicate;
 import kvctl.protocol.Limits;
 import kvctl.text.Confusables;
+import kvctl.text.SourceReader;
 import kvctl.text.UserException;
 
-/**
- * A character reader with lookahead that tracks the line and column for error messages. It accepts LF, CRLF and CR line
- * endings.
- */
-final class SourceReader implements Closeable {
-    static final int EOF = -1;
-
+/** The lexer that the readers of all import formats share. It reports errors as {@link UserException}. */
+final class ImportLexer extends SourceReader {
     /** The maximum number of characters in a cell or line, which is enough for the largest value in any format. */
     private static final int MAX_CELL_CHARS = 2 * Limits.MAX_VALUE_BYTES;
 
     private static final int MAX_LOOKAHEAD_CHARS = 1 << 16;
 
     private final String fileName;
-    private final Reader reader;
-    private char[] buffer = new char[1 << 13];
-    private int from;
-    private int to;
-    private int line = 1;
-    private int column = 1;
     private boolean isInCodeFence;
 
-    /** A position in the input. Lines and columns are counted from 1. */
-    record Position(int line, int column) {}
-
     /**
-     * Creates a reader that is positioned at the start of the input.
+     * Creates a lexer that is positioned at the start of the input.
      *
      * @param fileName the name to use in error messages
      */
-    SourceReader(String fileName, Reader reader) {
+    ImportLexer(String fileName, Reader reader) {
+        super(reader);
         this.fileName = fileName;
-        this.reader = reader;
-    }
-
-    Position position() {
-        return new Position(line, column);
-    }
-
-    int peek() throws IOException {
-        return peek(0);
-    }
-
-    /**
-     * Returns the character {@code offset} positions ahead without consuming anything, or {@link #EOF} if the input
-     * ends before it.
-     */
-    int peek(int offset) throws IOException {
-        while (from + offset >= to) {
-            System.arraycopy(buffer, from, buffer, 0, to - from);
-            to -= from;
-            from = 0;
-            buffer = to == buffer.length ? Arrays.copyOf(buffer, 2 * to) : buffer;
-            int count = reader.read(buffer, to, buffer.length - to);
-            if (count <= 0) {
-                return EOF;
-            }
-            to += count;
-        }
-        return buffer[from + offset];
-    }
-
-    int next() throws IOException {
-        int c = peek();
-        if (c == EOF) {
-            return EOF;
-        }
-        boolean endsLine = c == '\n' || c == '\r' && peek(1) != '\n';
-        from++;
-        line += endsLine ? 1 : 0;
-        column = endsLine ? 1 : column + 1;
-        return c;
-    }
-
-    boolean isAtLineEnd() throws IOException {
-        int c = peek();
-        return c == EOF || c == '\n' || c == '\r';
     }
 
     /** Consumes one line terminator (LF, CRLF or CR) at the current position. */
@@ -108,10 +49,6 @@ final class SourceReader implements Closeable {
         skipLineEnds();
         isInCodeFence = isAtCodeFence();
         skipLineEnds();
-    }
-
-    private boolean isAtCodeFence() throws IOException {
-        return column == 1 && peek() == '`' && peek(1) == '`' && peek(2) == '`';
     }
 
     /** Returns whether the character is a tab or any kind of Unicode space. */
@@ -166,17 +103,17 @@ final class SourceReader implements Closeable {
         List<String> lines = new ArrayList<>();
         int offset = 0;
         do {
-            int start = offset;
+            StringBuilder line = new StringBuilder();
             while (offset < MAX_LOOKAHEAD_CHARS
                     && peek(offset) != EOF
                     && peek(offset) != '\n'
                     && peek(offset) != '\r') {
-                offset++;
+                line.append((char) peek(offset++));
             }
-            lines.add(new String(buffer, from + start, offset - start));
+            lines.add(line.toString());
             offset += peek(offset) == '\r' && peek(offset + 1) == '\n' ? 2 : 1;
         } while (offset < MAX_LOOKAHEAD_CHARS
-                && (from + offset < to || needsNext.test(lines.get(lines.size() - 1)))
+                && (isBuffered(offset) || needsNext.test(lines.get(lines.size() - 1)))
                 && peek(offset) != EOF);
         return lines;
     }
@@ -297,10 +234,5 @@ final class SourceReader implements Closeable {
             case ';' -> "a semicolon";
             default -> c > ' ' && c < 0x7f ? "" + (char) c : Confusables.formatCodePoint(c);
         };
-    }
-
-    @Override
-    public void close() throws IOException {
-        reader.close();
     }
 }
