@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
+import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
@@ -110,7 +111,7 @@ final class ClusterStatusCommand implements Callable<Integer> {
                     Arrays.asList(null, null, color),
                     dir.name(),
                     node.name(),
-                    unresponsive ? "silent" : state.text(),
+                    unresponsive ? NodeState.SILENT.text() : state.text(),
                     pid,
                     node.address(),
                     survey.leads(node.name()),

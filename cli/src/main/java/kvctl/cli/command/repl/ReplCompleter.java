@@ -4,6 +4,7 @@ import java.io.File;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
+import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.options.TildeExpansion;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.shell.Consistency;
@@ -295,7 +296,7 @@ final class ReplCompleter implements Completer {
                 .filter(replica -> node.equals(view.leader(replica.groupId())))
                 .map(NodeStatus.Replica::group)
                 .toList();
-        return ledGroups.isEmpty() ? "up" : "* leads " + String.join(", ", ledGroups);
+        return ledGroups.isEmpty() ? NodeState.UP.text() : "* leads " + String.join(", ", ledGroups);
     }
 
     private List<String> groupNames() {

@@ -1,11 +1,11 @@
 package kvctl.cli.command.status;
 
 import java.util.List;
+import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.client.KvException;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
 import kvctl.protocol.NodeStatus;
@@ -48,7 +48,7 @@ final class ProgramStatusTable {
         String name = node.info().name();
         String address = node.info().host() + ":" + node.info().port();
         if (replica == null) {
-            String state = node.problem().code() == KvException.Code.UNREACHABLE ? "down" : "silent";
+            String state = NodeState.ofFailure(node.problem()).text();
             rows.writeRow(
                     List.of(Color.PLAIN, Color.RED), "x " + name, state, null, address, null, null, null, null, null);
             return;
@@ -60,7 +60,7 @@ final class ProgramStatusTable {
         rows.writeRow(
                 List.of(isLeader ? Color.BOLD : Color.PLAIN, Color.GREEN),
                 (isLeader ? "* " : isNotFollowingLeader ? "~ " : "  ") + name,
-                "up",
+                NodeState.UP.text(),
                 node.status().pid(),
                 address,
                 reportsRole ? replica.role() : null,

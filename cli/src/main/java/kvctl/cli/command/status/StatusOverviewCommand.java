@@ -9,6 +9,7 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
@@ -17,7 +18,6 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
-import kvctl.client.KvException;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
 import kvctl.cluster.view.LostQuorums;
@@ -124,7 +124,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                         table
                                 ? row.mark() + " " + node.info().name()
                                 : node.info().name(),
-                        row.state(),
+                        row.state().text(),
                         row.pid(),
                         row.address(),
                         row.groupsLed() + "/" + row.groupsHeld(),
@@ -259,13 +259,13 @@ public final class StatusOverviewCommand implements Callable<Integer> {
 
     private static List<Color> rowColors(NodeRow row) {
         Color name = row.groupsLed() > 0 ? Color.BOLD : Color.PLAIN;
-        return List.of(name, row.state().equals("up") ? Color.GREEN : Color.RED);
+        return List.of(name, row.state() == NodeState.UP ? Color.GREEN : Color.RED);
     }
 
     /** One row of the node table. Values that only the node itself can report are null if it does not respond. */
     private record NodeRow(
             String mark,
-            String state,
+            NodeState state,
             Long pid,
             String address,
             int groupsLed,
@@ -283,7 +283,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                 int groupsHeld = (int) view.map().groups().stream()
                         .filter(group -> group.nodeIds().contains(place.nodeId()))
                         .count();
-                String state = node.problem().code() == KvException.Code.UNREACHABLE ? "down" : "silent";
+                NodeState state = NodeState.ofFailure(node.problem());
                 return new NodeRow("x", state, null, address, 0, groupsHeld, null, null, null, null, null, null);
             }
             long term = 0;
@@ -307,7 +307,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
             boolean isNew = WipedNode.isNew(node.status());
             return new NodeRow(
                     groupsLed > 0 ? "*" : " ",
-                    wiped ? "wiped" : isNew ? "new" : store.isFull() ? "full" : "up",
+                    wiped ? NodeState.WIPED : isNew ? NodeState.NEW : store.isFull() ? NodeState.FULL : NodeState.UP,
                     node.status().pid(),
                     address,
                     groupsLed,
@@ -497,7 +497,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                     .text(node.info().name())
                     .name("node_id")
                     .number(node.info().nodeId());
-            json.name("state").text(row.state()).name("addr").text(row.address());
+            json.name("state").text(row.state().text()).name("addr").text(row.address());
             String version = versions.get(node.info().nodeId());
             json.name("version").text(versionNumber(version)).name("build").text(version);
             json.name("groups_led").number(row.groupsLed()).name("groups_held").number(row.groupsHeld());

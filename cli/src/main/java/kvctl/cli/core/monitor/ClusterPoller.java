@@ -45,7 +45,7 @@ public final class ClusterPoller implements AutoCloseable {
             Executors.newSingleThreadScheduledExecutor(ClusterPoller::newPollingThread);
     private final WebUiBroadcaster viewers = new WebUiBroadcaster();
     private final Map<Integer, NodePoller> nodes = new ConcurrentHashMap<>();
-    private final Map<Integer, String> states = new ConcurrentHashMap<>();
+    private final Map<Integer, NodeState> states = new ConcurrentHashMap<>();
     private final ConcurrentLinkedQueue<NodeEvent> pendingEvents = new ConcurrentLinkedQueue<>();
     private final ArrayDeque<NodeEvent> recentEvents = new ArrayDeque<>();
     private volatile Target target;
@@ -172,7 +172,7 @@ public final class ClusterPoller implements AutoCloseable {
             recentEvents.remove();
         }
         Map<Integer, ClusterSnapshot.ObservedNode> observed = new HashMap<>();
-        nodes.forEach((id, node) -> observed.put(id, node.toObservedNode(states.getOrDefault(id, "up"))));
+        nodes.forEach((id, node) -> observed.put(id, node.toObservedNode(states.getOrDefault(id, NodeState.UP))));
         ClusterSnapshot snapshot = new ClusterSnapshot(
                 target.name(), currentMap, observed, List.copyOf(recentEvents), pollTraffic(currentMap));
         if (listener != null) {
@@ -198,21 +198,21 @@ public final class ClusterPoller implements AutoCloseable {
         if (node.lastResult() == null && node.msSinceLastResponse() < UNRESPONSIVE_AFTER_MS) {
             return; // The first poll of this node is still in flight.
         }
-        String state = determineNodeState(member, node);
-        String previous = states.put(member.nodeId(), state);
-        if (previous != null && !previous.equals(state)) {
+        NodeState state = determineNodeState(member, node);
+        NodeState previous = states.put(member.nodeId(), state);
+        if (previous != null && previous != state) {
             // Use the time of the command that caused the change, so that the event sorts before its effects.
             long atMs = stateChangeTimeMs(member, state).orElseGet(System::currentTimeMillis);
-            NodeSight.Event event = new NodeSight.Event(0, atMs, "state", 0, 0, 0, 0, state);
+            NodeSight.Event event = new NodeSight.Event(0, atMs, "state", 0, 0, 0, 0, state.text());
             pendingEvents.add(new NodeEvent(member.nodeId(), event));
         }
     }
 
     /** Returns the time at which a local command put the node into the given state, or empty if no command did. */
-    private Optional<Long> stateChangeTimeMs(ShardMap.Node member, String state) {
+    private Optional<Long> stateChangeTimeMs(ShardMap.Node member, NodeState state) {
         return Optional.ofNullable(target.dir())
                 .flatMap(dir -> dir.run(member.name()))
-                .filter(run -> run.state().text().equals(state))
+                .filter(run -> NodeState.ofProcess(run.state()) == state)
                 .map(NodeRun::sinceMs);
     }
 
@@ -220,32 +220,34 @@ public final class ClusterPoller implements AutoCloseable {
      * Determines a node's state: {@code up}, {@code older}, the process state that a local command recorded (such as
      * {@code killed}), {@code starting}, {@code silent} or {@code down}.
      */
-    private String determineNodeState(ShardMap.Node member, NodePoller node) {
+    private NodeState determineNodeState(ShardMap.Node member, NodePoller node) {
         NodePollResult result = node.lastResult();
         if (result != null && result.diagnostics() != null && node.msSinceLastResponse() < UNRESPONSIVE_AFTER_MS) {
-            return result.isOlderRelease() ? "older" : "up";
+            return result.isOlderRelease() ? NodeState.OLDER : NodeState.UP;
         }
         ClusterDir dir = target.dir();
         try {
             NodeRun.State local = dir == null ? NodeRun.State.RUNNING : dir.state(member.name());
             if (local != NodeRun.State.RUNNING) {
-                return local.text();
+                return NodeState.ofProcess(local);
             }
         } catch (UncheckedIOException e) {
-            return "down"; // The node's process record is being written, or was deleted together with the cluster.
+            // The node's process record is being written, or was deleted together with the cluster.
+            return NodeState.DOWN;
         }
         boolean refusesConnections = result != null && result.diagnostics() == null && !result.isTimedOut();
-        String previous = states.get(member.nodeId());
+        NodeState previous = states.get(member.nodeId());
         boolean wasTerminated = previous != null
-                && !Set.of("up", "older", "silent", "paused", "down").contains(previous);
+                && !Set.of(NodeState.UP, NodeState.OLDER, NodeState.SILENT, NodeState.PAUSED, NodeState.DOWN)
+                        .contains(previous);
         if (dir != null && wasTerminated) {
-            return "starting"; // The node has a new process that has not responded yet.
+            return NodeState.STARTING;
         }
-        boolean isResumed = "paused".equals(previous)
+        boolean isResumed = previous == NodeState.PAUSED
                 && System.currentTimeMillis()
-                                - stateChangeTimeMs(member, "running").orElse(0L)
+                                - stateChangeTimeMs(member, NodeState.RUNNING).orElse(0L)
                         < UNRESPONSIVE_AFTER_MS;
-        return refusesConnections ? "down" : isResumed ? previous : "silent";
+        return refusesConnections ? NodeState.DOWN : isResumed ? previous : NodeState.SILENT;
     }
 
     @Override

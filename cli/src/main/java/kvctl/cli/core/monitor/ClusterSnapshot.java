@@ -31,28 +31,28 @@ public record ClusterSnapshot(
         Map<Integer, ObservedNode> nodes,
         List<NodeEvent> recentEvents,
         TrafficSummary traffic) {
-    private static final ObservedNode NOT_YET_POLLED = new ObservedNode("up", null, List.of());
+    private static final ObservedNode NOT_YET_POLLED = new ObservedNode(NodeState.UP, null, List.of());
 
     /**
      * The last observed state of one node.
      *
-     * @param state {@code up}, {@code older} if the node runs an older release, or the reason why it does not respond
+     * @param state {@code UP}, {@code OLDER} if the node runs an older release, or the reason why it does not respond
      * @param diagnostics the node's most recent diagnostics, however old; null if it has never responded
      * @param shards the shard statuses that the node last reported during a migration
      * @param entries the last entries of the node's logs, which are fetched only while a web UI is open
      */
     public record ObservedNode(
-            String state,
+            NodeState state,
             NodeSight diagnostics,
             List<FaultStatus> faults,
             List<ShardStatus> shards,
             List<EntryText> entries) {
-        public ObservedNode(String state, NodeSight diagnostics, List<FaultStatus> faults) {
+        public ObservedNode(NodeState state, NodeSight diagnostics, List<FaultStatus> faults) {
             this(state, diagnostics, faults, List.of(), List.of());
         }
 
         public boolean isResponsive() {
-            return state.equals("up") || state.equals("older");
+            return state == NodeState.UP || state == NodeState.OLDER;
         }
 
         /** Returns the node's replica of the group, or null if the node has none or does not respond. */

@@ -2,6 +2,7 @@ package kvctl.cli.core.monitor;
 
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.ShardMap;
@@ -71,17 +72,17 @@ public final class EventFormatter {
             case "shards" -> "took over " + (event.value() == 1 ? "shard " : "shards ") + event.text();
             case "steps-down" -> "steps down: " + formatStepDownReason(event.text());
             case "remark" -> event.text();
-            case "state" -> formatStateChange(event.text());
+            case "state" ->
+                formatStateChange(Objects.requireNonNullElse(NodeState.fromText(event.text()), NodeState.DOWN));
             default -> (event.kind() + " " + event.text()).strip(); // An event kind from a newer release.
         };
     }
 
-    static String formatStateChange(String newState) {
+    static String formatStateChange(NodeState newState) {
         return switch (newState) {
-            case "up", "older" -> "is back";
-            case "silent" -> "does not respond";
-            case "paused" -> "is paused";
-            case "killed", "stopped", "running", "starting" -> "is " + newState;
+            case UP, OLDER -> "is back";
+            case SILENT -> "does not respond";
+            case PAUSED, KILLED, STOPPED, RUNNING, STARTING -> "is " + newState.text();
             default -> "is down";
         };
     }

@@ -121,7 +121,7 @@ final class NodePoller {
         return nowMs() - lastResponseMs;
     }
 
-    ClusterSnapshot.ObservedNode toObservedNode(String state) {
+    ClusterSnapshot.ObservedNode toObservedNode(NodeState state) {
         return new ClusterSnapshot.ObservedNode(state, diagnostics, faults, shards, entries);
     }
 }

@@ -46,8 +46,7 @@ public record ProgramClusterHistory(ClusterDir dir) {
         }
         for (String node : nodeNames()) {
             for (NodeRun.Change change : dir.run(node).map(NodeRun::changes).orElse(List.of())) {
-                String text = node + " "
-                        + EventFormatter.formatStateChange(change.state().text());
+                String text = node + " " + EventFormatter.formatStateChange(NodeState.ofProcess(change.state()));
                 markers.add(new TimelineMarker(change.atMs() * 1000, text, false));
             }
         }

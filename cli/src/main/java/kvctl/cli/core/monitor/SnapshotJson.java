@@ -107,7 +107,11 @@ public final class SnapshotJson {
         for (ShardMap.Node member : map.nodes()) {
             ClusterSnapshot.ObservedNode node = snapshot.node(member.nodeId());
             NodeSight diagnostics = node.diagnostics();
-            json.open('{').name("id").number(member.nodeId()).name("state").text(node.state());
+            json.open('{')
+                    .name("id")
+                    .number(member.nodeId())
+                    .name("state")
+                    .text(node.state().text());
             json.name("seen").number(diagnostics == null ? 0 : diagnostics.nowMs());
             json.name("replicas").open('[');
             if (diagnostics != null) {

@@ -11,6 +11,7 @@ import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import kvctl.cli.core.monitor.ClusterSnapshot;
+import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.cli.ui.browser.SimulatedGroupClient.PendingCommand;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
@@ -112,7 +113,7 @@ final class SimulatedCommandRunner {
                         parseNodeId(requireArg(rejectExtraArgs(command, args), 1, "a group and a node")), timeoutMs);
             case "mend" -> {
                 healFaults(rejectExtraArgs(command, args));
-                allNodeIds.forEach(id -> group.setProcessState(id, "up"));
+                allNodeIds.forEach(id -> group.setProcessState(id, NodeState.UP));
                 yield completeWhen(() -> findHealthProblem() == null, timeoutMs, "The cluster is not healthy yet.");
             }
             default -> {
@@ -124,10 +125,10 @@ final class SimulatedCommandRunner {
 
     private void runImmediateCommand(String command, List<String> args) {
         switch (command) {
-            case "kill" -> parseNodeIds(args).forEach(id -> group.setProcessState(id, "killed"));
-            case "start" -> transitionNodes(parseNodeIds(args), "killed", "up");
-            case "pause" -> transitionNodes(parseNodeIds(args), "up", "paused");
-            case "resume" -> transitionNodes(parseNodeIds(args), "paused", "up");
+            case "kill" -> parseNodeIds(args).forEach(id -> group.setProcessState(id, NodeState.KILLED));
+            case "start" -> transitionNodes(parseNodeIds(args), NodeState.KILLED, NodeState.UP);
+            case "pause" -> transitionNodes(parseNodeIds(args), NodeState.UP, NodeState.PAUSED);
+            case "resume" -> transitionNodes(parseNodeIds(args), NodeState.PAUSED, NodeState.UP);
             case "isolate" ->
                 injectFault(
                         "isolate " + joinNodeNames(parseNodeIds(args)),
@@ -223,8 +224,8 @@ final class SimulatedCommandRunner {
                         : SimulatedGroupClient.errorResult(ExitCode.NO_QUORUM, timeoutMessage);
     }
 
-    private void transitionNodes(List<Integer> nodeIds, String from, String to) {
-        nodeIds.stream().filter(id -> group.processState(id).equals(from)).forEach(id -> group.setProcessState(id, to));
+    private void transitionNodes(List<Integer> nodeIds, NodeState from, NodeState to) {
+        nodeIds.stream().filter(id -> group.processState(id) == from).forEach(id -> group.setProcessState(id, to));
     }
 
     // --- Fault commands ---

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.cli.core.monitor.ClusterSnapshot;
+import kvctl.cli.core.monitor.NodeState;
 import kvctl.cluster.SlowMotion;
 import kvctl.node.core.ReplicaDiagnostics;
 import kvctl.node.loop.NodeEventLog;
@@ -57,7 +58,7 @@ final class SimulatedRaftGroup {
         RaftStatus status;
         NodeSight diagnostics;
         List<EntryText> entries = List.of();
-        String state = "up";
+        NodeState state = NodeState.UP;
 
         NodeTracker(SimNode node) {
             this.node = node;
@@ -170,23 +171,23 @@ final class SimulatedRaftGroup {
 
     // --- Process control ---
 
-    String processState(int nodeId) {
+    NodeState processState(int nodeId) {
         return nodes.get(nodeId).state;
     }
 
     /**
      * Starts, resumes, pauses or kills a node so that it is in the given state.
      *
-     * @param state {@code up}, {@code paused} or {@code killed}
+     * @param state {@code UP}, {@code PAUSED} or {@code KILLED}
      */
-    void setProcessState(int nodeId, String state) {
+    void setProcessState(int nodeId, NodeState state) {
         NodeTracker tracker = nodes.get(nodeId);
-        if (state.equals(tracker.state)) {
+        if (state == tracker.state) {
             return;
-        } else if (state.equals("killed")) {
+        } else if (state == NodeState.KILLED) {
             cluster.crash(nodeId);
             tracker.status = null;
-        } else if (state.equals("paused")) {
+        } else if (state == NodeState.PAUSED) {
             cluster.pause(nodeId);
         } else if (tracker.node.isUp()) {
             cluster.resume(nodeId);
@@ -194,7 +195,7 @@ final class SimulatedRaftGroup {
             cluster.start(nodeId);
         }
         tracker.state = state;
-        recordEvent(nodeId, "state", state);
+        recordEvent(nodeId, "state", state.text());
     }
 
     // --- Fault injection ---

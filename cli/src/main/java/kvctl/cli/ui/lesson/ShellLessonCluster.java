@@ -10,6 +10,7 @@ import java.util.function.BooleanSupplier;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.LogEntryTexts;
 import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.shell.CommandRunner;
@@ -116,9 +117,9 @@ public final class ShellLessonCluster implements LessonCluster {
                     nodeStates.put(
                             id,
                             pollResult.diagnostics() == null
-                                    ? new ClusterSnapshot.ObservedNode("down", null, List.of())
+                                    ? new ClusterSnapshot.ObservedNode(NodeState.DOWN, null, List.of())
                                     : new ClusterSnapshot.ObservedNode(
-                                            "up",
+                                            NodeState.UP,
                                             pollResult.diagnostics(),
                                             List.of(),
                                             List.of(),

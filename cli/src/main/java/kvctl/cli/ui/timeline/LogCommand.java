@@ -10,6 +10,7 @@ import java.util.random.RandomGenerator;
 import kvctl.cli.core.monitor.GroupLogs;
 import kvctl.cli.core.monitor.LogEntryTexts;
 import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.options.NodeResolver;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
@@ -202,7 +203,8 @@ public final class LogCommand implements Callable<Integer> {
             }
         }
         if (cells.isEmpty()) {
-            String role = replica != null ? replica.role() : pollResult.isTimedOut() ? "silent" : "down";
+            NodeState failure = pollResult.isTimedOut() ? NodeState.SILENT : NodeState.DOWN;
+            String role = replica != null ? replica.role() : failure.text();
             cells.add(new Object[] {group.name(), logNode, role, null, null, null, null});
         }
         cells.forEach(row -> rows.writeRow(contents ? row : Arrays.copyOf(row, row.length - 1)));

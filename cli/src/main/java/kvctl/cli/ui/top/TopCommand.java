@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.monitor.ClusterPoller;
 import kvctl.cli.core.monitor.ClusterSnapshot;
+import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.shell.CommandRunner;
@@ -160,7 +161,7 @@ public final class TopCommand implements Callable<Integer> {
         String node = snapshot.map().nodeName(selectedNodeId);
         switch (key) {
             case "p" ->
-                runner.submit(snapshot.node(selectedNodeId).state().equals("paused") ? "resume" : "pause", node);
+                runner.submit(snapshot.node(selectedNodeId).state() == NodeState.PAUSED ? "resume" : "pause", node);
             case "k" -> runner.submit("kill", node);
             // There is no need to wait, because the screen shows when the node is up again.
             case "s" -> runner.submit("start", node, "--wait", "0");

@@ -13,6 +13,7 @@ import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.EventFormatter;
 import kvctl.cli.core.monitor.FaultEventDeduplicator;
+import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
@@ -235,14 +236,14 @@ public final class TopRenderer {
         for (ShardMap.Node node : nodes) {
             boolean isSelected = node.nodeId() == viewState.selectedNodeId();
             ClusterSnapshot.ObservedNode nodeState = snapshot.node(node.nodeId());
-            String state = nodeState.state().equals("older") ? "up" : nodeState.state();
+            NodeState state = nodeState.state() == NodeState.OLDER ? NodeState.UP : nodeState.state();
             String name = (isSelected ? "> " : "  ")
                     + TextWidth.padOrTruncate(node.name(), nameWidth)
                     + " ".repeat(COLUMN_GAP);
             StringBuilder line = new StringBuilder(console.colorize(isSelected ? Color.BOLD : Color.PLAIN, name))
                     .append(console.colorize(
                             nodeState.isResponsive() ? Color.PLAIN : Color.RED,
-                            TextWidth.padOrTruncate(state, STATE_WIDTH)));
+                            TextWidth.padOrTruncate(state.text(), STATE_WIDTH)));
             for (ShardMap.Group group : shown) {
                 String role = formatRole(node.nodeId(), group);
                 Color color = role.startsWith("LEADER")
@@ -342,12 +343,12 @@ public final class TopRenderer {
      * {@code downNodes}. This happens when a killed node is starting again: its state changes from "killed" to "down".
      */
     private static boolean isRedundantDownEvent(NodeEvent happened, Set<Integer> downNodes) {
-        String state = happened.event().text();
-        if (state.equals("up") || state.equals("older")) {
+        NodeState state = NodeState.fromText(happened.event().text());
+        if (state == NodeState.UP || state == NodeState.OLDER) {
             downNodes.remove(happened.nodeId());
             return false;
         }
-        return !downNodes.add(happened.nodeId()) && state.equals("down");
+        return !downNodes.add(happened.nodeId()) && state == NodeState.DOWN;
     }
 
     private String renderEvent(NodeEvent happened) {
@@ -390,7 +391,7 @@ public final class TopRenderer {
     }
 
     private String renderKeyHelp() {
-        String pause = snapshot.node(viewState.selectedNodeId()).state().equals("paused") ? "resume" : "pause";
+        String pause = snapshot.node(viewState.selectedNodeId()).state() == NodeState.PAUSED ? "resume" : "pause";
         String arrowHelp = hasHiddenGroups ? "arrows choose" : "Up/Down choose";
         String keys = arrowHelp + "  p " + pause + "  k kill  s start  c cut off  h heal all  q quit";
         return console.colorize(Color.DIM, TextWidth.truncate(keys, columns));

@@ -12,6 +12,7 @@ import java.util.Map;
 import kvctl.cli.TestConsole;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.cli.core.monitor.ClusterSnapshot;
+import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.ui.top.KeyCommandRunner.CommandStatus;
 import kvctl.protocol.Fault;
@@ -59,10 +60,10 @@ class TopRendererTest {
         nodeStates.put(
                 nodeId,
                 new ClusterSnapshot.ObservedNode(
-                        "up", new NodeSight(nodeId, atMs, List.of(replicas), List.of()), List.of()));
+                        NodeState.UP, new NodeSight(nodeId, atMs, List.of(replicas), List.of()), List.of()));
     }
 
-    private void setNodeState(int nodeId, String state) {
+    private void setNodeState(int nodeId, NodeState state) {
         ClusterSnapshot.ObservedNode before = nodeStates.get(nodeId);
         nodeStates.put(
                 nodeId,
@@ -114,7 +115,7 @@ class TopRendererTest {
         map = new ShardMap(
                 1, 0, "id", new int[] {1}, new int[1], map.dataGroups(), map.nodes(), ShardMap.Steering.FREE);
         List.of(1, 2, 3).forEach(id -> setReplicas(id, 1_000, createReplica(1, "untold", 0, 0, 0)));
-        setNodeState(3, "killed");
+        setNodeState(3, NodeState.KILLED);
         addEvent(1, "remark", 1, "delhi wrote no message.");
         assertThat(renderText(80, 24))
                 .contains("g1  2 of 3 nodes are running and connected; the program does not report roles\n")
@@ -158,7 +159,7 @@ class TopRendererTest {
     @Test
     void rendersIsolatedAndKilledNodes() {
         setHealthyCluster(1_000, 100, 100);
-        setNodeState(3, "killed");
+        setNodeState(3, NodeState.KILLED);
         setReplicas(1, 1_000, createReplica(0, "pre-candidate", 1, 0, 5), createReplica(1, "follower", 4, 0, 100));
         setFaults(2, new Fault.Cut(1, 2), new Fault.Cut(2, 1));
         addEvent(1, "fault", 0, "f1 isolate delhi");

@@ -17,6 +17,7 @@ import kvctl.cli.TestConsole;
 import kvctl.cli.command.status.StatusOverviewCommand;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.monitor.WebUiBroadcaster;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.shell.Settings;
@@ -218,7 +219,9 @@ final class StatusViewsConsistencyTest {
             nodeStates.put(
                     id,
                     new ClusterSnapshot.ObservedNode(
-                            node.isUp() ? "up" : "down", pollResult.diagnostics(), view.activeFaults()));
+                            node.isUp() ? NodeState.UP : NodeState.DOWN,
+                            pollResult.diagnostics(),
+                            view.activeFaults()));
         }
         return new ClusterSnapshot("demo", view.map(), nodeStates, List.of());
     }
