@@ -9,6 +9,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import kvctl.cli.core.monitor.PollingConnection;
+import kvctl.cli.core.monitor.PollingLoop;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
@@ -33,13 +35,11 @@ final class ReplClusterPoller implements AutoCloseable {
 
     private final Map<String, String> env;
     private final Consumer<List<String>> changeListener;
-    private final Thread thread;
+    private final PollingLoop loop = PollingLoop.withFixedDelay("kvctl-poll", POLL_INTERVAL_MS, this::pollAndNotify);
+    private final PollingConnection connection = new PollingConnection(REQUEST_TIMEOUT_MS);
     private volatile Settings settings;
     private volatile PollResult latest = new PollResult(null, null, 0);
-    private volatile KvClient client;
-    private volatile boolean closed;
     private volatile CachedKeys cachedKeys;
-    private volatile Target target;
     private boolean connectionLost;
 
     /**
@@ -67,9 +67,7 @@ final class ReplClusterPoller implements AutoCloseable {
         this.env = env;
         this.settings = settings;
         this.changeListener = changeListener;
-        this.thread = new Thread(this::run, "kvctl-poll");
-        thread.setDaemon(true);
-        thread.start();
+        loop.start();
     }
 
     PollResult latest() {
@@ -78,7 +76,7 @@ final class ReplClusterPoller implements AutoCloseable {
 
     /** Returns whether the polled cluster is a local cluster with no running process. */
     boolean isLocalClusterStopped() {
-        Target currentTarget = target;
+        Target currentTarget = connection.target();
         return currentTarget != null && currentTarget.isDown();
     }
 
@@ -98,7 +96,7 @@ final class ReplClusterPoller implements AutoCloseable {
                 && (System.nanoTime() - cached.atNs()) / 1_000_000 < KEY_CACHE_TTL_MS) {
             return cached.found();
         }
-        KvClient currentClient = client;
+        KvClient currentClient = connection.client();
         if (currentClient == null) {
             return List.of();
         }
@@ -121,23 +119,14 @@ final class ReplClusterPoller implements AutoCloseable {
         }
     }
 
-    private void run() {
-        while (!closed) {
-            try {
-                pollOnce();
-            } catch (RuntimeException e) {
-                latest = new PollResult(latest.name(), null, System.nanoTime());
-            }
-            synchronized (this) {
-                notifyAll();
-                try {
-                    if (!closed) {
-                        wait(POLL_INTERVAL_MS);
-                    }
-                } catch (InterruptedException e) {
-                    return;
-                }
-            }
+    private void pollAndNotify() {
+        try {
+            pollOnce();
+        } catch (RuntimeException e) {
+            latest = new PollResult(latest.name(), null, System.nanoTime());
+        }
+        synchronized (this) {
+            notifyAll();
         }
     }
 
@@ -158,16 +147,19 @@ final class ReplClusterPoller implements AutoCloseable {
     }
 
     private void pollOnce() {
-        Target currentTarget;
+        Target target;
         try {
-            currentTarget = Target.resolve(env, settings);
+            target = Target.resolve(env, settings);
         } catch (UserException e) {
-            currentTarget = null;
+            target = null;
         }
-        if (currentTarget == null || !currentTarget.equals(target)) {
-            disconnect();
-            target = currentTarget;
-            client = currentTarget == null ? null : currentTarget.connect(REQUEST_TIMEOUT_MS);
+        if (target == null || !target.equals(connection.target())) {
+            connectionLost = false;
+            latest = new PollResult(null, null, 0);
+            connection.disconnect();
+            if (target != null) {
+                connection.connect(target);
+            }
         }
         ClusterView before = latest.view();
         ClusterView view = target == null ? null : fetchView(before == null ? null : before.map());
@@ -177,7 +169,7 @@ final class ReplClusterPoller implements AutoCloseable {
 
     private ClusterView fetchView(ShardMap knownMap) {
         try {
-            CompletableFuture<ClusterView> future = ClusterView.fetch(client, knownMap);
+            CompletableFuture<ClusterView> future = ClusterView.fetch(connection.client(), knownMap);
             return future.get(3 * REQUEST_TIMEOUT_MS, TimeUnit.MILLISECONDS);
         } catch (ExecutionException | CompletionException | TimeoutException e) {
             return null;
@@ -250,26 +242,9 @@ final class ReplClusterPoller implements AutoCloseable {
         notices.add(group.name() + ": leader " + from + " -> " + to + term);
     }
 
-    private void disconnect() {
-        KvClient old = client;
-        client = null;
-        connectionLost = false;
-        latest = new PollResult(null, null, 0);
-        if (old != null) {
-            old.close();
-        }
-    }
-
     @Override
     public void close() {
-        synchronized (this) {
-            closed = true;
-            notifyAll();
-        }
-        thread.interrupt();
-        KvClient currentClient = client;
-        if (currentClient != null) {
-            currentClient.close();
-        }
+        loop.close();
+        connection.close();
     }
 }

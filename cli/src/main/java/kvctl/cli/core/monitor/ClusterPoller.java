@@ -10,13 +10,9 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import kvctl.cli.core.shell.Target;
-import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProgramHostDir;
@@ -41,16 +37,14 @@ public final class ClusterPoller implements AutoCloseable {
     private static final long UNRESPONSIVE_AFTER_MS = 400;
 
     private final Supplier<Target> targetResolver;
-    private final ScheduledExecutorService scheduler =
-            Executors.newSingleThreadScheduledExecutor(ClusterPoller::newPollingThread);
+    private final PollingLoop loop = PollingLoop.atFixedRate("kvctl-live", POLL_INTERVAL_MS, this::tick);
+    private final PollingConnection connection = new PollingConnection(POLL_INTERVAL_MS * FAULT_REFRESH_TICKS);
     private final WebUiBroadcaster viewers = new WebUiBroadcaster();
     private final Map<Integer, NodePoller> nodes = new ConcurrentHashMap<>();
     private final Map<Integer, NodeState> states = new ConcurrentHashMap<>();
     private final ConcurrentLinkedQueue<NodeEvent> pendingEvents = new ConcurrentLinkedQueue<>();
     private final ArrayDeque<NodeEvent> recentEvents = new ArrayDeque<>();
-    private volatile Target target;
     private TrafficMonitor trafficMonitor;
-    private KvClient client;
     private volatile ShardMap map;
     private volatile Consumer<ClusterSnapshot> listener;
     private long ticks;
@@ -66,15 +60,8 @@ public final class ClusterPoller implements AutoCloseable {
      */
     public ClusterPoller(Supplier<Target> targetResolver) {
         this.targetResolver = targetResolver;
-        this.target = targetResolver.get();
-        this.client = target.connect(POLL_INTERVAL_MS * FAULT_REFRESH_TICKS);
-        scheduler.scheduleAtFixedRate(this::tick, 0, POLL_INTERVAL_MS, TimeUnit.MILLISECONDS);
-    }
-
-    private static Thread newPollingThread(Runnable body) {
-        Thread thread = new Thread(body, "kvctl-live");
-        thread.setDaemon(true);
-        return thread;
+        connection.connect(targetResolver.get());
+        loop.start();
     }
 
     public WebUiBroadcaster viewers() {
@@ -83,7 +70,7 @@ public final class ClusterPoller implements AutoCloseable {
 
     /** Returns the cluster's local directory, or null if the cluster does not run on this machine. */
     public ClusterDir dir() {
-        return target.dir();
+        return connection.target().dir();
     }
 
     /** Sets the listener that receives every subsequent snapshot. It is called on the polling thread. */
@@ -108,7 +95,7 @@ public final class ClusterPoller implements AutoCloseable {
 
     private void pollNodes() {
         if (ticks % MAP_REFRESH_TICKS == 0 || map == null) {
-            client.mapAsync().thenAccept(this::updateMap);
+            connection.client().mapAsync().thenAccept(this::updateMap);
         }
         ShardMap currentMap = map;
         if (currentMap == null
@@ -121,7 +108,7 @@ public final class ClusterPoller implements AutoCloseable {
             boolean fetchShards = currentMap.moves() > 0 && ticks % MAP_REFRESH_TICKS == 0;
             for (ShardMap.Node member : currentMap.nodes()) {
                 int id = member.nodeId();
-                nodes.computeIfAbsent(id, each -> new NodePoller(client, each))
+                nodes.computeIfAbsent(id, each -> new NodePoller(connection.client(), each))
                         .poll(
                                 refreshFaults,
                                 fetchShards,
@@ -150,10 +137,8 @@ public final class ClusterPoller implements AutoCloseable {
         } catch (UserException e) {
             return; // The cluster no longer exists, but a new one may be started later.
         }
-        if (!resolved.equals(target)) {
-            client.close();
-            target = resolved;
-            client = resolved.connect(POLL_INTERVAL_MS * FAULT_REFRESH_TICKS);
+        if (!resolved.equals(connection.target())) {
+            connection.connect(resolved);
             nodes.clear();
             map = null;
             trafficMonitor = null;
@@ -174,7 +159,7 @@ public final class ClusterPoller implements AutoCloseable {
         Map<Integer, ClusterSnapshot.ObservedNode> observed = new HashMap<>();
         nodes.forEach((id, node) -> observed.put(id, node.toObservedNode(states.getOrDefault(id, NodeState.UP))));
         ClusterSnapshot snapshot = new ClusterSnapshot(
-                target.name(), currentMap, observed, List.copyOf(recentEvents), pollTraffic(currentMap));
+                connection.target().name(), currentMap, observed, List.copyOf(recentEvents), pollTraffic(currentMap));
         if (listener != null) {
             listener.accept(snapshot);
         }
@@ -184,10 +169,10 @@ public final class ClusterPoller implements AutoCloseable {
     }
 
     private TrafficSummary pollTraffic(ShardMap currentMap) {
-        if (viewers.isEmpty() || !currentMap.isOfPrograms() || target.dir() == null) {
+        if (viewers.isEmpty() || !currentMap.isOfPrograms() || dir() == null) {
             return null;
         }
-        trafficMonitor = trafficMonitor == null ? new TrafficMonitor(ProgramHostDir.of(target.dir())) : trafficMonitor;
+        trafficMonitor = trafficMonitor == null ? new TrafficMonitor(ProgramHostDir.of(dir())) : trafficMonitor;
         return trafficMonitor.poll(
                 currentMap.nodes().stream().map(ShardMap.Node::name).toList(), System.currentTimeMillis());
     }
@@ -210,7 +195,7 @@ public final class ClusterPoller implements AutoCloseable {
 
     /** Returns the time at which a local command put the node into the given state, or empty if no command did. */
     private Optional<Long> stateChangeTimeMs(ShardMap.Node member, NodeState state) {
-        return Optional.ofNullable(target.dir())
+        return Optional.ofNullable(dir())
                 .flatMap(dir -> dir.run(member.name()))
                 .filter(run -> NodeState.ofProcess(run.state()) == state)
                 .map(NodeRun::sinceMs);
@@ -225,7 +210,7 @@ public final class ClusterPoller implements AutoCloseable {
         if (result != null && result.diagnostics() != null && node.msSinceLastResponse() < UNRESPONSIVE_AFTER_MS) {
             return result.isOlderRelease() ? NodeState.OLDER : NodeState.UP;
         }
-        ClusterDir dir = target.dir();
+        ClusterDir dir = dir();
         try {
             NodeRun.State local = dir == null ? NodeRun.State.RUNNING : dir.state(member.name());
             if (local != NodeRun.State.RUNNING) {
@@ -252,7 +237,7 @@ public final class ClusterPoller implements AutoCloseable {
 
     @Override
     public void close() {
-        scheduler.shutdownNow();
-        client.close();
+        loop.close();
+        connection.close();
     }
 }

@@ -1,7 +1,6 @@
 package kvctl.cli.verify.workload;
 
-import kvctl.cluster.view.Poll;
-import kvctl.cluster.view.Time;
+import kvctl.cli.core.monitor.PollingLoop;
 
 /**
  * Polls a cluster on a background thread while a workload runs, and builds a {@link Timeline} of its leaders, shard
@@ -12,34 +11,26 @@ public final class ClusterMonitor implements AutoCloseable {
 
     private final SystemUnderTest cluster;
     private final TimelineBuilder timelineBuilder = new TimelineBuilder(System::nanoTime);
-    private final Thread thread = new Thread(this::pollUntilStopped, "kvctl-watch");
-    private volatile boolean stopped;
+    private final PollingLoop loop = PollingLoop.withFixedDelay("kvctl-watch", POLL_INTERVAL_MS, this::poll);
 
     public ClusterMonitor(SystemUnderTest cluster) {
         this.cluster = cluster;
-        thread.setDaemon(true);
-        thread.start();
+        loop.start();
     }
 
-    private void pollUntilStopped() {
-        Poll.until(Time.FOREVER_MS, POLL_INTERVAL_MS, () -> {
-            if (!stopped) { // The caller that stopped the monitor may already have closed the cluster.
-                timelineBuilder.addSnapshot(cluster.pollState());
-            }
-            return stopped;
-        });
+    private void poll() {
+        timelineBuilder.addSnapshot(cluster.pollState());
     }
 
     /** Stops polling and returns the timeline of events since {@code startNs}. */
     public Timeline finish(long startNs) throws InterruptedException {
-        stopped = true;
-        thread.join();
+        loop.stopAndJoin();
         long endNs = System.nanoTime();
         return timelineBuilder.build(startNs, endNs, cluster.faultLog().faultsBetween(startNs, endNs));
     }
 
     @Override
     public void close() {
-        stopped = true;
+        loop.stop();
     }
 }
