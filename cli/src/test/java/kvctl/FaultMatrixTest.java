@@ -31,7 +31,7 @@ class FaultMatrixTest {
     private static final int MIN_REASON_LENGTH = 30;
 
     /**
-     * One fault of the fault matrix, with the tests that cover it.
+     * One row of {@code fault-matrix.txt}: a kind of fault and the tests that cover it.
      *
      * @param tokensByKeyword the tokens of the row's lines, keyed by each line's first token. For {@code sim},
      *     {@code case}, {@code nodes}, {@code process} and {@code script} they are names of tests or scripts; for

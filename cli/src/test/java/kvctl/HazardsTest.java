@@ -24,8 +24,8 @@ class HazardsTest {
     private static final Path HAZARDS_FILE = TestSources.PROJECT_ROOT.resolve("raft/HAZARDS.md");
     private static final int EXPECTED_HAZARDS = 121;
     /**
-     * The minimum number of hazards that have a test. This number must never be lowered, so that an existing test
-     * cannot be replaced by a reason.
+     * The minimum number of rules in {@code HAZARDS.md} that have a test. This number must never be lowered, so that an
+     * existing test cannot be replaced by a reason for having none.
      */
     private static final int MIN_TESTED_HAZARDS = 110;
 

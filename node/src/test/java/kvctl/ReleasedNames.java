@@ -45,12 +45,12 @@ public final class ReleasedNames {
         }
     }
 
-    /** Returns the released names by heading. */
+    /** Returns the names that earlier releases have offered, by section heading. */
     public Map<String, Set<String>> released() {
         return released;
     }
 
-    /** Records names that the current build offers. */
+    /** Records names that the current build offers, for comparison with those of earlier releases. */
     public void add(String heading, Collection<String> names) {
         section(current, heading).addAll(names);
     }
@@ -82,7 +82,9 @@ public final class ReleasedNames {
         }
     }
 
-    /** Fails if a released heading or name has not been recorded. */
+    /**
+     * Fails if the current build no longer offers a name, or a whole section of names, that an earlier release offered.
+     */
     public void verify() throws IOException {
         List<String> missing = new ArrayList<>();
         released.forEach((heading, names) -> {

@@ -125,9 +125,7 @@ public final class CommandDispatcher implements CommandRunner {
             return execute(tree, args);
         } finally {
             shell.setBaseSettings(base);
-            shell.applySettings(
-                    outerSettings); // Restore the settings: the outer command continues and may run another nested
-            // command.
+            shell.applySettings(outerSettings); // The outer command continues and may run another nested command.
         }
     }
 
@@ -170,7 +168,7 @@ public final class CommandDispatcher implements CommandRunner {
         return cachedTrees.computeIfAbsent(name == null ? "" : name, each -> buildTree(name));
     }
 
-    /** Creates the picocli command for a row of the command table, including all its subcommands. */
+    /** Creates the picocli command for an entry of {@link CommandTable}, including all its subcommands. */
     private CommandLine createCommand(CommandTable.CommandInfo row, Object parent) {
         Object instance = instantiateCommand(row, parent);
         CommandLine command = new CommandLine(instance);

@@ -65,7 +65,9 @@ public final class LocalCluster implements AutoCloseable {
     private final Thread shutdownHook = new Thread(this::destroy, "kvctl-test-end");
     private final List<Cluster.ActiveFault> faults = new ArrayList<>();
 
-    /** The paused nodes. Each resumes if this JVM is killed, so that it can notice that and exit. */
+    /**
+     * The paused nodes. If this JVM is killed, each node is resumed, so that it can notice the JVM's exit and exit too.
+     */
     private final Map<String, ProcessFreezer> paused = new ConcurrentHashMap<>();
 
     private final KvClient client;
@@ -167,7 +169,7 @@ public final class LocalCluster implements AutoCloseable {
 
         @Override
         public void onMessage(String text) {
-            // A failed startup is reported by an exception instead.
+            // Ignore the message, because a failed startup is reported by an exception.
         }
     }
 

@@ -83,7 +83,8 @@ public final class SlowMotion {
             int rate = Math.max(Fault.RATE_MIN, PERMILLE / factor);
             rules.add(new Fault.ClockRate(from, rate));
             if (rate > PERMILLE / factor) {
-                // The rate is below the minimum for a single rule, so add a second rule: clock rates multiply.
+                // The required clock rate is below the minimum for a single fault rule, so add a second rule: clock
+                // rates multiply.
                 rules.add(new Fault.ClockRate(from, PERMILLE * PERMILLE / factor / rate));
             }
             nodeIds.stream()

@@ -170,8 +170,7 @@ final class CommandContractTest extends FakeNodeTestBase {
     @Test
     void writeWithoutLeaderExitsWithCode5AndIsNotApplied() {
         node.setMode(FakeNode.Mode.LEADERLESS);
-        Awaitility.await() // Repeat until the exit code is 5. The client keeps retrying, and if an attempt is in flight
-                // at the timeout, the outcome is unknown instead.
+        Awaitility.await() // Repeat until exit code 5: a retry in flight at the timeout makes the outcome unknown.
                 .untilAsserted(() -> assertThat(kv.connectAndRun("put a 1 --timeout 1s -o json"))
                         .isEqualTo(5));
         assertThat(kv.err())

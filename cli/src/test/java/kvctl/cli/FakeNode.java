@@ -253,7 +253,7 @@ public final class FakeNode implements AutoCloseable {
             return machine.get(shardOf(get), get);
         }
         if (request instanceof Request.Scan scan) {
-            // Reject an oversized page, like an older release that cannot count keys on the server.
+            // Reject a scan whose page limit is too large, like an older release that cannot count keys on the server.
             return scan.limit() > Limits.MAX_PAGE_ROWS
                     ? new Response.Refused(Response.Code.BAD_REQUEST, "A page has 1 to 1000 rows.", 0)
                     : machine.scan(scan);

@@ -99,8 +99,8 @@ final class HelpTest {
     }
 
     /**
-     * Every class in the command table must be instantiable, and the getting-started commands in the help overview must
-     * parse.
+     * Every command class listed in {@code CommandTable} must be instantiable, and the getting-started commands in the
+     * help overview must parse.
      */
     @Test
     void commandTableMatchesCommandTree() {

@@ -9,8 +9,8 @@ import java.util.regex.Matcher;
 import kvctl.ReleasedNames;
 
 /**
- * Runs command lines and records the field names of their output under each command line, for comparison with the
- * released field names. In a command line, {@code DIR} is replaced by a temporary directory.
+ * Runs command lines and records the field names in the output of each, for comparison with the field names of earlier
+ * releases. In a command line, {@code DIR} is replaced by a temporary directory.
  */
 public final class JsonOutputRecorder {
     /** Runs one command line. */

@@ -141,8 +141,8 @@ final class LauncherIT {
     }
 
     /**
-     * The launcher must guard closed standard streams. Otherwise the first files that the JVM opens would reuse their
-     * file descriptors.
+     * The launcher script must handle closed standard streams. Otherwise the first files that the JVM opens would reuse
+     * their file descriptors.
      */
     @Test
     void closedStandardStreamsCauseIoErrors() throws Exception {

@@ -34,7 +34,7 @@ final class OneShotIT {
 
     private static final List<String> SLOW_LOADING_PREFIXES = List.of(
             "java.util.regex.",
-            "java.lang.runtime.ObjectMethods", // Backs the generated equals, hashCode and toString of records.
+            "java.lang.runtime.ObjectMethods", // Implements equals, hashCode and toString for records.
             "java.util.ServiceLoader", // ServiceLoader scans the whole jar.
             "picocli.",
             "org.jline.",
@@ -174,7 +174,7 @@ final class OneShotIT {
         command.addAll(args);
         ProcessBuilder builder = createProcessBuilder(command, locale);
         if (!jvmFlags.isEmpty()) {
-            builder.environment().remove("KVCTL_TIMEOUT"); // Parsing this variable would load extra classes.
+            builder.environment().remove("KVCTL_TIMEOUT"); // Parsing KVCTL_TIMEOUT would load extra classes.
         }
         return builder.start();
     }

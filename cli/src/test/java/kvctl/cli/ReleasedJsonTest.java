@@ -16,8 +16,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Checks that commands keep the released fields of their {@code -o json} output. This class covers commands that need
- * no cluster or that run on virtual time; {@code ReleasedJsonIT} covers those that need real processes.
+ * Checks that the {@code -o json} output of commands keeps the fields that earlier releases had. This class covers
+ * commands that need no cluster or that run on virtual time; {@code ReleasedJsonIT} covers those that need real
+ * processes.
  */
 final class ReleasedJsonTest {
     private static final List<String> RELEASED_FIELD_FILES = List.of(

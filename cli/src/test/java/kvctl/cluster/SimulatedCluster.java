@@ -47,7 +47,7 @@ public final class SimulatedCluster implements Cluster {
     public SimulatedCluster(long seed, int nodes, int members) {
         List<Integer> memberIds = IntStream.rangeClosed(1, members).boxed().toList();
         int entries = SNAPSHOT_ENTRIES[(int) Math.floorMod(seed, (long) SNAPSHOT_ENTRIES.length)];
-        // Test cases and scripts rely on the timeouts of real nodes.
+        // Use the default timeouts of real nodes, because test cases and scripts rely on them.
         Topology.Settings defaults = Topology.Settings.DEFAULT;
         Topology.Settings settings = new Topology.Settings(
                 defaults.heapBytes(),

@@ -94,7 +94,8 @@ final class BenchIT {
                 "json");
         await().atMost(60, SECONDS).until(() -> !scanKeys("due:").isEmpty());
         kvctl.run("pause", "all").succeeds();
-        // Keep the nodes paused for longer than the report's cluster monitor waits for unresponsive nodes.
+        // Keep the nodes paused for longer than the monitor that polls the cluster for the benchmark report waits for
+        // unresponsive nodes.
         assertThat(kvctl.run("get", "due:x", "--timeout", "3s").code()).isNotZero();
         kvctl.run("resume", "all").succeeds();
 

@@ -26,10 +26,11 @@ import org.junit.jupiter.params.provider.MethodSource;
  * {@code mutants.txt} that specifies a check command. Under that command's workload and faults, real processes of the
  * mutated build must be found non-linearizable within {@value #MAX_ROUNDS} rounds.
  *
- * <p>Detection depends on timing and can take minutes on a busy machine. Long rounds therefore test only one mutant, a
- * stale read, and deliberately create the conditions that expose it. With {@code -Dkvctl.rounds=full} all mutants are
- * tested, and the same commands must find no violation in the unmodified product. {@link CheckIT} covers the unmodified
- * product in every build. {@code -Dkvctl.mutant=TEXT} selects the mutants whose id or name contains that text.
+ * <p>Detection depends on timing and can take minutes on a busy machine. With {@code -Dkvctl.rounds=long}, only one
+ * mutant is therefore tested, a stale read, and the test deliberately creates the conditions that expose it. With
+ * {@code -Dkvctl.rounds=full} all mutants are tested, and the same commands must find no violation in the unmodified
+ * product. {@link CheckIT} covers the unmodified product in every build. {@code -Dkvctl.mutant=TEXT} selects the
+ * mutants whose id or name contains that text.
  */
 @Tag("long")
 final class CheckerMutationIT {
@@ -89,9 +90,9 @@ final class CheckerMutationIT {
         do {
             round++;
             stopCluster();
-            // Use a new cluster in each round, because a bug may leave data that stalls the cluster,
+            // Use a new cluster in each round, because a bug may leave data that stalls the cluster, and a stalled
+            // cluster shows no violations.
             startCluster(jar, "round" + round);
-            // and a stalled cluster shows no violations.
             result = FULL || !MUTANT_FILTER.isEmpty()
                     ? runCheck(mutant, 1 + round, report) // Skip seed 1, which finds fewer bugs.
                     : checkReadsFromDeposedLeader(report);
@@ -117,7 +118,7 @@ final class CheckerMutationIT {
     private Kvctl.CommandResult runCheck(Mutant mutant, int seed, Path report) throws Exception {
         List<String> args = new ArrayList<>(mutant.checkCommand());
         args.addAll(List.of("--min-ops", "100", "--seed", "" + seed, "--report", report.toString()));
-        args.addAll(List.of("--timeout", "2s")); // A long timeout would leave clients idle.
+        args.addAll(List.of("--timeout", "2s")); // A long request timeout would leave the check's clients idle.
         return kvctl.run(args.toArray(String[]::new));
     }
 

@@ -37,7 +37,7 @@ final class CheckpointIT {
 
     private Kvctl privateKvctl;
 
-    /** The runner that the test uses: either {@code privateKvctl} or the runner of the shared cluster. */
+    /** The kvctl command runner that the test uses: either {@code privateKvctl} or the runner of the shared cluster. */
     private Kvctl kvctl;
 
     private ClusterDir dir;

@@ -75,7 +75,7 @@ final class ClusterIT {
         assertThat(kvctl.run("get", "a").succeeds().out()).isEqualTo("12");
         assertThat(kvctl.run("wait", "healthy", "--timeout", "1h").fails(10).err())
                 .startsWith("n2 has lost its data directory.");
-        kvctl.run("node", "replace", "n2").succeeds(); // The replacement copies all data from its peers.
+        kvctl.run("node", "replace", "n2").succeeds(); // The replacement node copies all data from its peers.
         kvctl.run("stop", "n1").succeeds();
         assertThat(kvctl.run("get", "a").succeeds().out()).isEqualTo("12");
         kvctl.run("cluster", "down").succeeds();
@@ -144,7 +144,7 @@ final class ClusterIT {
         assertThat(nodePids()).isEqualTo(pids);
     }
 
-    /** Simulates two jobs that both begin with {@code cluster up}, or one job that was started twice. */
+    /** Simulates two CI jobs that both begin with {@code cluster up}, or one job that was started twice. */
     @Test
     void concurrentClusterUpCommandsCreateOneCluster() throws Exception {
         Kvctl.RunningCommand first = kvctl.start(clusterUpArgs("-d", "--nodes", "1"));
@@ -167,7 +167,7 @@ final class ClusterIT {
         assertThat(nodeStates()).containsOnly(State.RUNNING);
     }
 
-    /** Without this notice, the user would write to the wrong cluster. */
+    /** Without a notice that the default cluster has changed, the user would write to the wrong cluster. */
     @Test
     void startingSecondClusterReportsChangeOfDefaultCluster() throws Exception {
         String[] second = {"--name", "two", "--nodes", "1", "--base-port", Integer.toString(kvctl.basePort() + 5)};
@@ -271,7 +271,7 @@ final class ClusterIT {
         await().atMost(20, SECONDS)
                 .until(() -> launcher.readStderr().contains("n2 is running again (pid " + processes.pid("n2") + ")"));
 
-        // A node that was started by another command also stops with the original launcher.
+        // A node that was started by another command also stops when the original foreground "cluster up" process does.
         long second = processes.pid("n2");
         kvctl.run("cluster", "down").succeeds();
         assertThat(launcher.awaitExit().succeeds().err()).contains("was stopped by another command");

@@ -35,8 +35,8 @@ final class CorruptionRecoveryIT {
     void D5_D11_suggestedCommandRepairsCorruptNode() throws Exception {
         kvctl = SharedCluster.acquire();
         kvctl.run("put", "city", "Delhi").succeeds();
-        // Write a large value, because a node whose log is still short would recover by itself from the write-ahead
-        // log.
+        // Write a large value, because a node whose Raft log is still short would rebuild its corrupt store by itself
+        // from the write-ahead log.
         Path large = Files.write(home.resolve("large"), new byte[1 << 20]);
         kvctl.run("put", "large", "--from-file", large.toString()).succeeds();
         Path data = kvctl.clusterDir("demo").dataDir("n3");

@@ -41,7 +41,7 @@ final class ExamplesIT {
     @Test
     void wordCountAndTourScriptsSucceed() throws Exception {
         kvctl.startCluster("-f", copyTopologyWithFreePorts("three-nodes.yaml"));
-        if (LONG) { // Skipped in ordinary builds because the script has 3,800 lines.
+        if (LONG) { // Run the word count script only in long test runs, because it has 3,800 lines.
             kvctl.run("-f", EXAMPLES.resolve("wordcount.kv").toString()).succeeds();
             assertThat(kvctl.run("get", "word:cruel").succeeds().out()).isEqualTo("I");
         }

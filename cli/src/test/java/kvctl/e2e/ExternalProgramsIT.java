@@ -252,7 +252,7 @@ final class ExternalProgramsIT {
         for (int seconds : new int[] {2, 5}) { // The first round is a warm-up.
             kvctl.run("send", "n1", "{\"type\": \"begin\", \"messages\": 8, \"seconds\": " + seconds + "}")
                     .succeeds();
-            kvctl.run("sleep", seconds + "s").succeeds(); // This is the measurement interval.
+            kvctl.run("sleep", seconds + "s").succeeds(); // Throughput and latency are measured during this sleep.
             String output =
                     kvctl.run("send", "n1", "{\"type\": \"tell\"}").succeeds().out();
             Matcher found =

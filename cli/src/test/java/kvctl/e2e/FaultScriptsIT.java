@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Runs the example scripts that demonstrate the rows of the fault matrix, one after another on the same cluster. */
+/** Runs the example scripts that each demonstrate one kind of fault, one after another on the same cluster. */
 final class FaultScriptsIT {
     @TempDir
     static Path temp;

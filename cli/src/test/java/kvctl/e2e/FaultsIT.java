@@ -134,7 +134,9 @@ final class FaultsIT {
         assertThat(put.err()).contains("f2 (cut all", "'kvctl heal' removes ");
     }
 
-    /** Waits until the active fault differs from {@code before}, and returns it as a script. */
+    /**
+     * Waits until a fault other than {@code before} is active, and returns the output of {@code faults --as-script}.
+     */
     private String awaitFault(Kvctl.RunningCommand injector, String before) {
         String[] active = {""};
         await().atMost(TIMEOUT).until(() -> {

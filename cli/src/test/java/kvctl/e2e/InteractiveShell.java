@@ -110,7 +110,8 @@ final class InteractiveShell implements AutoCloseable {
                         .join();
             }
         } finally {
-            // A hung command prevents the shell from reading "exit". Its paste has already failed the test.
+            // A hung command prevents the shell from reading "exit". The call that pasted that command has already
+            // failed the test.
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly().onExit().join();
         }

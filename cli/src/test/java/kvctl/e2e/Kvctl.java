@@ -93,15 +93,15 @@ final class Kvctl {
     }
 
     /**
-     * Creates a runner whose nodes use the class data sharing (CDS) archive that all tests share, which halves their
-     * startup cost.
+     * Creates a kvctl command runner whose nodes use the class data sharing (CDS) archive that all tests share, which
+     * halves their startup cost.
      */
     Kvctl(Path home) throws IOException {
         this(home, BuildArtifacts.COMMAND, BuildArtifacts.cdsCacheDir());
     }
 
     /**
-     * Creates a runner for a specific jar.
+     * Creates a kvctl command runner for a specific jar.
      *
      * @param jar the jar to run instead of the packaged one
      * @param cache the directory in which kvctl looks for class data sharing (CDS) archives
@@ -127,8 +127,8 @@ final class Kvctl {
     }
 
     /**
-     * Returns a runner with the same jar and ports that uses a subdirectory as its home, starts each command with the
-     * given prefix, and sets additional environment variables.
+     * Returns a kvctl command runner with the same jar and ports that uses a subdirectory as its home, starts each
+     * command with the given prefix, and sets additional environment variables.
      */
     Kvctl withContext(String homeSubdir, List<String> commandPrefix, Map<String, String> extraEnvironment) {
         return new Kvctl(this, home.resolve(homeSubdir), commandPrefix, extraEnvironment);
@@ -228,9 +228,9 @@ final class Kvctl {
         List<String> args = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:TieredStopAtLevel=1",
-                "-XX:CompileThresholdScaling=5", // Same as in the launcher script.
+                "-XX:CompileThresholdScaling=5", // kvctl's launcher script sets the same JVM option.
                 "-XX:+UnlockDiagnosticVMOptions",
-                "-XX:ArchiveRelocationMode=0", // Same as in the launcher script.
+                "-XX:ArchiveRelocationMode=0", // kvctl's launcher script sets the same JVM option.
                 "-XX:+UseSerialGC",
                 "-XX:-UsePerfData"));
         Path archive = new CdsArchive(Map.of("XDG_CACHE_HOME", cache.toString()), jar).commandArchive();

@@ -53,7 +53,7 @@ final class LessonIT {
 
     @Test
     void wrongAnswerIsCorrectedAndUserCanQuitLesson(@TempDir Path home) throws Exception {
-        // This leaves the group without a leader for several seconds.
+        // Slowing the clocks and pausing the leader leaves the group without a leader for several seconds.
         String first = "$KVCTL -e 'clock all rate 0.2' -e 'pause leader-of:lesson'";
         Path script = Files.writeString(
                 home.resolve("guess.sh"), "printf '\\n3\\n\\n2\\nq\\n' | " + first + " -e 'lesson retry'\n");
@@ -121,8 +121,9 @@ final class LessonIT {
     }
 
     /**
-     * Ordinary builds run only three lessons here. Long rounds add those that {@code ReplayableSimulationTest} runs in virtual
-     * time, those that the tests above use, and "behind", which makes 13,000 writes.
+     * Ordinary builds run only three lessons here. {@code -Dkvctl.rounds=long} adds those that
+     * {@code ReplayableSimulationTest} runs in virtual time, those that the tests above use, and the lesson "behind",
+     * which makes 13,000 writes.
      */
     @Test
     void lessonsCompleteOnThreeNodesWithTwoGroups() throws Exception {

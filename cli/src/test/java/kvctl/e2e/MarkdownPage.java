@@ -36,7 +36,7 @@ final class MarkdownPage {
      */
     record CommandBlock(String location, List<String> lines, List<String> expectedOutput) {}
 
-    /** A file that the page tells the reader to save. */
+    /** A sample file that a documentation page tells the reader to save. */
     record SampleFile(String name, String text) {}
 
     private MarkdownPage(String file) {
@@ -97,7 +97,7 @@ final class MarkdownPage {
                             addSample(name.group(1) + ".java", body);
                         }
                     }
-                    default -> {} // Other blocks are only meant to be read.
+                    default -> {} // Code blocks in other languages are only meant to be read, not run or saved.
                 }
                 i = end;
             }

@@ -75,7 +75,7 @@ final class MembershipIT {
 
         kvctl.run("cluster", "down").succeeds();
         Path file = writeEditedTopology();
-        // Changing this setting requires a restart.
+        // Changing the read consistency setting requires a restart.
         Files.writeString(file, "read: stale\n", StandardOpenOption.APPEND);
         kvctl.run("cluster", "up", "-f", file.toString(), "-d").succeeds();
         assertThat(kvctl.run("cluster", "up", "-f", file.toString(), "--apply")
@@ -110,7 +110,7 @@ final class MembershipIT {
         assertThat(kvctl.run("status", "--no-header").succeeds().out().lines()).hasSize(2);
     }
 
-    /** Writes the final, edited topology file and returns its path. */
+    /** Writes a topology file that lists only the replacement nodes n4 to n6, and returns its path. */
     private Path writeEditedTopology() throws IOException {
         int port = kvctl.basePort();
         String nodes = "n4: {port: %d}, n5: {port: %d}, n6: {port: %d}".formatted(port + 3, port + 4, port + 5);

@@ -53,7 +53,10 @@ final class MigrationFaultsIT {
     private static final long SMALL_BYTES_PER_S = 256;
     private static final long PAUSE_MS = 20;
 
-    /** Returned instead of a node id if the migration finished before the step was observed. */
+    /**
+     * Returned instead of the id of the node to kill if the shard migration finished before the test observed the
+     * intended step.
+     */
     private static final int STEP_MISSED = 0;
 
     private final List<Appender> migratingWriters = new ArrayList<>();
@@ -61,7 +64,7 @@ final class MigrationFaultsIT {
     private ShardedTestCluster cluster;
     private int caseCount;
 
-    /** The group whose leader is killed. */
+    /** The group whose leader the test kills during a shard migration. */
     enum VictimGroup {
         SOURCE,
         TARGET,
@@ -70,7 +73,10 @@ final class MigrationFaultsIT {
 
     /** The step of the migration at which the leader is killed. */
     enum MigrationStep {
-        /** The source group has recorded that it is copying, and at most the first chunks have arrived. */
+        /**
+         * The source group has recorded that it is copying the shard, and at most the first chunks have arrived at the
+         * target group.
+         */
         COPYING_BEGUN,
         /** A third of the rows have arrived at the target group, and the throttle holds back the rest. */
         IN_THE_ROWS,
@@ -83,8 +89,9 @@ final class MigrationFaultsIT {
     }
 
     /**
-     * Returns every combination of step and victim in a full run. Other builds kill each victim once, while rows are
-     * being copied. {@code MigrationLeaderFailureTest} covers all combinations in the simulator.
+     * Returns the test cases. With {@code -Dkvctl.rounds=full}, these are all combinations of a migration step and the
+     * group whose leader is killed. Other builds kill each group's leader once, while rows are being copied.
+     * {@code MigrationLeaderFailureTest} covers all combinations in the simulator.
      */
     static List<Arguments> cases() {
         List<Arguments> all = new ArrayList<>();

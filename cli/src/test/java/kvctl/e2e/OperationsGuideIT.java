@@ -194,8 +194,8 @@ final class OperationsGuideIT {
     }
 
     /**
-     * Checks the certificate expiry that {@code status} reports, and returns the block that renews the certificates.
-     * That block can only run after the certificate authority has been replaced.
+     * Checks the certificate expiry that {@code status} reports, and returns the operations guide's command block that
+     * renews the certificates. That block can only run after the certificate authority has been replaced.
      */
     private MarkdownPage.CommandBlock checkCertificateExpiry() throws Exception {
         Tls.Ends before = Tls.ends(certs, "n1");
@@ -267,8 +267,8 @@ final class OperationsGuideIT {
     }
 
     /**
-     * Runs the next block while clients write, and asserts that no node logged an authentication failure. The logs are
-     * checked because a client would hide a rejection by retrying on another node.
+     * Runs the operations guide's next command block while clients write, and asserts that no node logged an
+     * authentication failure. The logs are checked because a client would hide a rejection by retrying on another node.
      */
     private void runNextBlockWithoutAuthFailures(String expectedText) throws Exception {
         List<String> before = readAuthFailures();
@@ -287,8 +287,8 @@ final class OperationsGuideIT {
     }
 
     /**
-     * Runs the next block while clients write. The clients use the credentials from before the block and receive no new
-     * ones while it runs.
+     * Runs the operations guide's next command block while clients write. The clients use the credentials from before
+     * the block and receive no new ones while it runs.
      */
     private void runNextBlockUnderLoad(String expectedText) throws Exception {
         try (KvClient client = newClient(copyClientCredentials())) {

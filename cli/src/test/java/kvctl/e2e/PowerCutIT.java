@@ -29,8 +29,8 @@ import org.junit.jupiter.api.io.TempDir;
  * system, which is shut down abruptly so that all unsynced data is lost. Afterwards every node must start with its
  * persistent state intact, and every acknowledged write must be present.
  *
- * <p>Mounting the file system requires root. Long rounds simulate one power failure, and {@code -Dkvctl.rounds=full}
- * simulates ten with longer workloads.
+ * <p>Mounting the file system requires root. {@code -Dkvctl.rounds=long} simulates one power failure, and
+ * {@code -Dkvctl.rounds=full} simulates ten with longer workloads.
  */
 @Tag("long")
 @Timeout(value = 20, unit = TimeUnit.MINUTES)

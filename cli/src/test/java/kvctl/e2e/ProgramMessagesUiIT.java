@@ -30,8 +30,8 @@ final class ProgramMessagesUiIT {
     private static final String STATUS_TEXT = "document.getElementById('state').textContent";
 
     /**
-     * A program that reports no role until it receives a write. Then the two nodes commit different entries at index 1,
-     * each containing the written value.
+     * A deliberately incorrect external program that reports no Raft role until it receives a write. Then its two nodes
+     * commit different entries at index 1, each containing the written value.
      */
     private static final String PROGRAM = """
             import json, sys

@@ -55,8 +55,8 @@ final class ReadmeIT {
             entry("kvctl top", "runs until the user quits; TopIT covers it"));
 
     /**
-     * Prefixes of slow command lines, each with the tests that cover it. Except in a full run, this test only parses
-     * them.
+     * Prefixes of slow documented command lines, each mapped to the other tests that cover it. Except with
+     * {@code -Dkvctl.rounds=full}, this test only parses these commands.
      */
     private static final Map<String, String> SLOW_COMMANDS = Map.of(
             "kvctl -f examples/faults/isolate-leader.kv", "SimulatedScriptsTest, and FaultScriptsIT in long rounds",
@@ -75,25 +75,25 @@ final class ReadmeIT {
      * A regular expression replacement that adapts a documented command to this test. {@code PORT} stands for the
      * test's base port.
      */
-    private record Substitution(String pattern, String runnablePages) {}
+    private record Substitution(String pattern, String replacement) {}
 
     private static final List<Substitution> SUBSTITUTIONS = List.of(
-            // Detach, or the REPL would consume the following lines.
+            // Run "cluster up" detached, or its REPL would consume the following lines.
             new Substitution("cluster up(?! -f| --program)", "cluster up --base-port PORT"),
             new Substitution(
                     "cluster up(.*?)( --detach)?$", "cluster up$1 --detach --wait 120s " + Kvctl.FAST_STARTUP_ARG),
-            // Use smaller workloads.
+            // Shrink the workloads of the documented commands.
             new Substitution("check run --for \\S+", "check run --for 2s --min-ops 4"),
             new Substitution("--duration \\S+", "--duration 300ms"),
             new Substitution("--keys \\d+", "--keys 500"),
             // Allow for slow elections on a busy machine.
             new Substitution("(kvctl verify \\w+.*)", "$1 --patience 4"),
             new Substitution("--seeds 1\\.\\.\\d+", "--seeds 1"),
-            // Adjust ports and paths.
+            // Adapt the ports and paths in the documented commands to the test environment.
             new Substitution("(kvctl cluster up --program .*)", "$1 --base-port 7105"),
             new Substitution("~/\\.local/bin", COMMAND.getParent().toString()));
 
-    /** Matches commands that modify the cluster, so that the next page needs a new one. */
+    /** Matches commands that modify the cluster, after which the next documentation page needs a new cluster. */
     private static final Pattern MODIFIES_CLUSTER =
             Pattern.compile("kvctl (cluster (up -f|down)|node|join|leave|move|replica|rebalance|checkpoint)\\b");
 
@@ -126,7 +126,7 @@ final class ReadmeIT {
                 shells.add(new InteractiveShell(name, directory, shellEnvironment()));
             }
             int next = 0;
-            for (MarkdownPage page : LONG ? runnablePages() : runnablePages().subList(0, 1)) {
+            for (MarkdownPage page : LONG ? replacement() : runnablePages().subList(0, 1)) {
                 if (FULL) {
                     for (InteractiveShell shell : shells) {
                         prepareCluster(page);
@@ -185,7 +185,8 @@ final class ReadmeIT {
                 .flatMap(match -> match.group(1).lines())
                 .filter(line -> line.contains("kvctl ") && !line.endsWith(":"))
                 .map(String::strip)
-                .filter(line -> !line.startsWith("source ")) // "source" would execute the echoed arguments.
+                // Skip "source" lines, which would execute the arguments that this test only echoes.
+                .filter(line -> !line.startsWith("source "))
                 .toList();
         assertThat(examples).hasSizeGreaterThan(100);
         assertShellsTokenizeIdentically(List.of(new MarkdownPage.CommandBlock("help", examples, List.of())));
@@ -207,7 +208,7 @@ final class ReadmeIT {
         Path directory = createWorkingDir("prompt");
         String run = "cd %s; PATH=%s:$PATH; kvctl -f page.kv ".formatted(directory, COMMAND.getParent());
         if (FULL) {
-            for (MarkdownPage page : runnablePages()) {
+            for (MarkdownPage page : replacement()) {
                 prepareCluster(page);
                 Files.writeString(directory.resolve("page.kv"), toReplScript(page));
                 assertShellLineSucceeds(directory, run + "--echo");
@@ -215,7 +216,7 @@ final class ReadmeIT {
         } else {
             Files.writeString(
                     directory.resolve("page.kv"),
-                    runnablePages().stream().map(this::toReplScript).collect(Collectors.joining()));
+                    replacement().stream().map(this::toReplScript).collect(Collectors.joining()));
             assertShellLineSucceeds(directory, run + "--dry-run");
         }
     }
@@ -263,15 +264,16 @@ final class ReadmeIT {
     }
 
     /**
-     * Returns the pages that have commands to run: the first page, then the pages that leave the cluster unchanged,
-     * then the rest. {@code -Dkvctl.page=cli/data.md} selects a single page.
+     * Returns the documentation pages that have commands to run: the top-level README, then the pages that leave the
+     * cluster unchanged, then the rest. {@code -Dkvctl.page=cli/data.md} selects a single page.
      */
-    private List<MarkdownPage> runnablePages() {
+    private List<MarkdownPage> replacement() {
         String only = System.getProperty("kvctl.page", ".*");
         return pages.stream()
                 .filter(page -> page.file().matches(only))
                 .filter(page -> !page.file()
-                        .equals(OperationsGuideIT.GUIDE_PATH)) // That page needs an older release and clients.
+                        // Skip the operations guide, which needs an older release and running clients.
+                        .equals(OperationsGuideIT.GUIDE_PATH))
                 .filter(page -> page.blocks().stream()
                         .anyMatch(block -> !adaptForTest(block.lines()).isEmpty()))
                 .sorted(Comparator.comparing(page -> !page.equals(pages.get(0)) && modifiesCluster(page)))
@@ -285,8 +287,8 @@ final class ReadmeIT {
     }
 
     /**
-     * Prepares the cluster for a page. The first page starts without a cluster, and every other page starts with the
-     * default cluster of {@code cluster up}.
+     * Prepares the cluster for a documentation page. The first page starts without a cluster, and every other page
+     * starts with the default cluster of {@code cluster up}.
      */
     private void prepareCluster(MarkdownPage page) throws Exception {
         if (!hasDefaultCluster) {
@@ -377,7 +379,10 @@ final class ReadmeIT {
         return Files.readString(out);
     }
 
-    /** Returns the lines as this test runs them, without the skipped commands and with the substitutions applied. */
+    /**
+     * Returns the documented command lines as this test runs them, without the skipped commands and with the
+     * substitutions applied.
+     */
     private List<String> adaptForTest(List<String> lines) {
         return lines.stream()
                 .filter(line -> SKIPPED_COMMANDS.keySet().stream().noneMatch(start -> startsWithTokens(line, start)))
@@ -389,7 +394,7 @@ final class ReadmeIT {
     private String adaptForTest(String line) {
         String adapted = line;
         for (Substitution rule : SUBSTITUTIONS) {
-            adapted = adapted.replaceAll(rule.pattern(), rule.runnablePages());
+            adapted = adapted.replaceAll(rule.pattern(), rule.replacement());
         }
         return replacePorts(adapted);
     }

@@ -110,7 +110,7 @@ final class ReadmeScreenshotsIT {
             page.awaitValue("document.querySelectorAll('.figure.leads').length", "1");
             kvctl.run("bench", "--rate", "40", "--clients", "4", "--mix", "0/100", "--duration", "12s")
                     .succeeds();
-            // Slow down its clock, or it would soon notice that it has lost its followers.
+            // Slow down the leader's clock, or it would soon notice that it has lost its followers.
             kvctl.run("clock", "delhi", "rate", "0.1").succeeds();
             Kvctl.RunningCommand load =
                     kvctl.start("bench", "--rate", "40", "--clients", "4", "--mix", "0/100", "--duration", "8s");

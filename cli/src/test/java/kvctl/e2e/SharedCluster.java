@@ -19,7 +19,8 @@ import kvctl.cluster.local.ClusterDir;
  */
 final class SharedCluster {
     /**
-     * The runner of the shared cluster, or null if no cluster has been started yet or the last one could not be reset.
+     * The kvctl command runner of the shared cluster, or null if no cluster has been started yet or the last one could
+     * not be reset.
      */
     private static Kvctl kvctl;
 

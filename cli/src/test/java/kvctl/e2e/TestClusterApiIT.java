@@ -117,7 +117,10 @@ final class TestClusterApiIT {
         }
     }
 
-    /** Compiles the class, invokes each of its methods, and asserts that no cluster directory is left behind. */
+    /**
+     * Compiles the given Java source, invokes each method of its class, and asserts that no cluster directory is left
+     * behind.
+     */
     private void compileAndRun(String name, String code) throws Exception {
         Path source = Files.writeString(temp.resolve(name + ".java"), code);
         List<Path> jars = Stream.concat(Stream.of(BuildArtifacts.COMMAND, temp), JUNIT_JARS.stream())

@@ -24,9 +24,9 @@ final class TourScript {
     private TourScript() {}
 
     /**
-     * Runs the tour script.
+     * Runs the example script {@code examples/tour.kv}.
      *
-     * @param kvctl a runner that is configured to find the cluster without any options
+     * @param kvctl a command runner that is configured to find the cluster without any options
      */
     static void run(Kvctl kvctl, Path temp, List<String> nodes, NodeController controller) throws Exception {
         StringBuilder pending = new StringBuilder();

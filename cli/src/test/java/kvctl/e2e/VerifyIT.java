@@ -59,8 +59,8 @@ final class VerifyIT {
     }
 
     /**
-     * Runs a sample of the cases: one that cuts links, one that kills nodes and migrates shards, and two workloads.
-     * {@code SimulatedCasesTest} runs all of them.
+     * Runs a sample of the {@code kvctl verify} test cases: one that cuts links, one that kills nodes and migrates
+     * shards, and two workloads. {@code SimulatedCasesTest} runs all of them.
      */
     @Test
     void casesPassAndLeaveClusterUnchanged() throws Exception {
@@ -101,7 +101,7 @@ final class VerifyIT {
                 .as("piped output is tab-separated")
                 .startsWith("name\tsuite\tverdict\t")
                 .contains("\nReElection\traft\tfail\t")
-                // The second message appears if the leader was elected between two polls.
+                // The second alternative in the pattern matches if the leader was elected between two polls.
                 .containsPattern("one leader among |leader within ");
         assertThat(result.err()).contains("isolate n", "rerun the failed cases: kvctl verify raft/ReElection");
         assertThat(captureState()).isEqualTo(initialState);
@@ -130,7 +130,8 @@ final class VerifyIT {
         Kvctl.CommandResult result = kvctl.runScript(script).succeeds();
         assertThat(result.out().lines()).hasSize(1);
         assertThat(result.err())
-                // This case finishes with all followers isolated and its output pipe closed.
+                // The FollowerFailure test case finishes with all followers isolated and the command's output pipe
+                // closed.
                 .contains("raft/FollowerFailure  ")
                 .doesNotContain("raft/ReElection  ");
         assertThat(captureState()).isEqualTo(initialState);

@@ -189,8 +189,8 @@ final class VisualizationIT {
     }
 
     /**
-     * The leader's page shows the progress of all followers. Each follower serves its own page, which opens when that
-     * node is clicked.
+     * The leader's web UI shows the replication progress of all followers. Each follower serves its own web UI, which
+     * opens when that node is clicked.
      */
     @Tag("alone")
     @Test

@@ -78,7 +78,7 @@ final class BootstrapRecord {
         }
         String copyText = readOrEmpty(copyFile);
         String storedText = matchesTopology(copyText) ? copyText : readOrEmpty(file);
-        // The older format has no controller and storage lines; persist() adds them.
+        // The older file format has no "controller" and "storage" lines; persist() adds them.
         boolean isOldFormat = storedText.equals(membershipText);
         boolean wouldDiscardDiskData = isOldFormat && isInMemory && Files.exists(dataDirectory.resolve("env"));
         if (!storedText.equals(expectedText) && !isOldFormat || wouldDiscardDiskData) {

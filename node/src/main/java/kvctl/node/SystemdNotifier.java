@@ -26,7 +26,7 @@ final class SystemdNotifier {
      */
     static final int MAX_PROGRESS_CHECKS = 360;
 
-    /** Sends a notification to the service manager, or is null if no service manager is listening. */
+    /** The function that sends a notification to the service manager, or null if no service manager is listening. */
     private final BiConsumer<String, String> sender;
 
     private final LongSupplier progress;

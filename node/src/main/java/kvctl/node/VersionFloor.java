@@ -23,13 +23,16 @@ import kvctl.text.UserException;
 public final class VersionFloor {
     private static final long EPOCH_MS = Instant.parse("2020-01-01T00:00:00Z").toEpochMilli();
 
-    /** The amount added to the highest known version to get the new floor when the clock is behind that version. */
+    /**
+     * The amount added to the highest known key version to get the minimum version after a restore, if the minimum
+     * derived from the clock would be lower.
+     */
     private static final long FALLBACK_INCREMENT = 1_000_000_000;
 
     private VersionFloor() {}
 
     /**
-     * Returns the version floor for a restore at the given time.
+     * Returns the version floor (the lowest key version to assign) for a restore at the given time.
      *
      * @param knownVersion the highest version or floor that is known to have been used
      * @throws UserException if the clock is more than a century ahead
@@ -46,12 +49,18 @@ public final class VersionFloor {
         return clockFloor > knownVersion ? clockFloor : knownVersion + FALLBACK_INCREMENT;
     }
 
-    /** Returns the file that holds a node's version floor as a decimal number. */
+    /**
+     * Returns the file that holds, as a decimal number, a node's version floor: the lowest key version to assign after
+     * a restore.
+     */
     public static Path file(Path dataDirectory) {
         return BootstrapRecord.resolveMetadataFile(dataDirectory, "version-floor");
     }
 
-    /** Returns a node's version floor, or 0 if the node was never restored from a checkpoint. */
+    /**
+     * Returns a node's version floor (the lowest key version to assign after a restore), or 0 if the node was never
+     * restored from a checkpoint.
+     */
     public static long read(Path dataDirectory) throws IOException {
         Path file = file(dataDirectory);
         if (Files.notExists(file)) {

@@ -95,7 +95,7 @@ final class GatewayTimeoutTest {
         try (Jedis jedis = connectJedis(4000)) {
             assertThatThrownBy(() -> {
                         while (true) {
-                            // Retried until it fails, because n2 may have been the group's leader.
+                            // Append until a write fails, because n2 may have been the group's leader.
                             jedis.append(LOG_KEY, ".");
                         }
                     })

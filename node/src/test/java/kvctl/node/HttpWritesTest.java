@@ -173,7 +173,7 @@ final class HttpWritesTest {
         assertThat(send(request(3, "/set?key=reused&value=1" + id))).isEqualTo("200 ok");
     }
 
-    /** The first attempt matches the second listed version; the retry matches none. */
+    /** The first attempt matches the second version listed in {@code If-Match}; the retry matches none. */
     @Test
     void retryWithSeveralVersionsInIfMatchGetsOriginalResult() throws Exception {
         String version = sendAndGetEtag(request(1, "/set?key=listed&value=1"));

@@ -76,8 +76,8 @@ class InMemoryStorageTest {
         int first = leader % 3 + 1;
         int second = first % 3 + 1;
         await().atMost(Duration.ofSeconds(
-                        20)) // Wait until the follower has the data, because a replica that never had any has nothing
-                // to lose.
+                        20)) // Wait until the follower has the data. A replica that never had any data has nothing to
+                             // lose.
                 .until(() -> cluster.replica(first, 1).lastApplied()
                         >= cluster.replica(leader, 1).commitIndex());
         cluster.stop(first);

@@ -40,8 +40,8 @@ class NodeArgumentsTest {
     }
 
     /**
-     * If the flag were lost, the node would consider itself a founding member of the cluster, with voting rights that
-     * it never had.
+     * If the topology's {@code added} flag were lost, the node would consider itself a founding member of the cluster,
+     * with voting rights that it never had.
      */
     @Test
     void M11_advertisedAddressPreservesAddedFlagOfNode() {

@@ -156,7 +156,7 @@ final class PeerTrafficProxy implements AutoCloseable {
             startDaemonThread(() -> forward(outbound, inbound, isPeer ? new Link(link.to, link.from) : null));
             forward(inbound, outbound, isPeer ? link : null);
         } catch (IOException e) {
-            // One side is unavailable. The other side sees its connection close.
+            // One end of the proxied connection is unavailable. The other end sees its connection close.
         } finally {
             openConnections.get(link).remove(inbound);
         }

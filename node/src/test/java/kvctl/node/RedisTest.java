@@ -470,7 +470,8 @@ final class RedisTest {
             }
             pipeline.sync();
             for (int i = 0; i < 50; i++) {
-                pipeline.get("none"); // After these small replies, the node no longer expects large ones.
+                // After these small replies, the node no longer expects large replies on this connection.
+                pipeline.get("none");
             }
             pipeline.sync();
             List<Response<byte[]>> values = new ArrayList<>();

@@ -58,7 +58,7 @@ final class CounterexampleShrinker {
     static Verdict shrink(Verdict original, List<Operation> operations, Budget budget) {
         CounterexampleShrinker shrinker = new CounterexampleShrinker(original.key(), operations, budget);
         shrinker.truncateEnd();
-        // The version check gives a more concise reason than the search.
+        // Checking by version order explains a violation more concisely than the linearization search does.
         Verdict verdict = VersionOrderChecker.check(original.key(), shrinker.window);
         shrinker.truncateStart();
         shrinker.dropReadOnlyOperations();
@@ -83,8 +83,8 @@ final class CounterexampleShrinker {
     }
 
     /**
-     * Returns the recorded operations as the checker treated them: an operation whose response lies outside the window
-     * has an unknown outcome.
+     * Maps the operations of the shrunk history back to the originally recorded ones, but leaves the outcome unknown
+     * where shrinking cut off the response, as the checker saw it.
      */
     private List<Operation> withCheckedOutcomes(List<Operation> reduced) {
         return reduced.stream()
@@ -95,13 +95,14 @@ final class CounterexampleShrinker {
     }
 
     /**
-     * Returns the recorded operations with the responses that they actually received, even those outside the window.
+     * Maps the operations of the shrunk history back to the originally recorded ones, including responses that
+     * shrinking had cut off.
      */
     private List<Operation> withRecordedOutcomes(List<Operation> reduced) {
         return reduced.stream().map(op -> recorded.get(op.call())).toList();
     }
 
-    /** Truncates the window at the earliest response by which the history is already non-linearizable. */
+    /** Shortens the counterexample to end at the earliest response by which the history is already non-linearizable. */
     private void truncateEnd() {
         long[] ends = window.stream()
                 .filter(Operation::isDone)
@@ -128,8 +129,8 @@ final class CounterexampleShrinker {
     }
 
     /**
-     * Truncates the window to start at the latest invocation from which it is still non-linearizable. Short windows are
-     * tried first, because they are quick to check.
+     * Shortens the counterexample to start at the latest invocation from which it is still non-linearizable. Short
+     * suffixes are tried first, because they are quick to check.
      */
     private void truncateStart() {
         List<Operation> all = window;

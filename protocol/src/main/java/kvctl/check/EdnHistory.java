@@ -36,7 +36,8 @@ final class EdnHistory {
             if (opens || closes) {
                 text.next();
                 inVector = opens;
-                isClosed = closes; // A concatenated file may follow the closing bracket.
+                // Several history files may have been concatenated, so more events may follow the closing bracket.
+                isClosed = closes;
                 continue;
             }
             int line = text.line();

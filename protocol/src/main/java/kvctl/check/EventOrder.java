@@ -18,14 +18,14 @@ import java.util.Set;
  */
 record EventOrder(List<Event> events, long[] timesNs, String warning) {
     /**
-     * The threshold for recognizing nanosecond timestamps: a nanosecond clock has a finer resolution than this, and the
-     * average gap between events is at least this long.
+     * The threshold for deciding that a history's timestamps come from a nanosecond clock: the clock's resolution must
+     * be finer than this, and the average gap between events at least this long.
      */
     private static final long COARSE_CLOCK_TICK_NS = 1_000;
 
     /**
-     * The longest plausible delay between an event and the writing of its line. If a line is later than this, line
-     * order says nothing about event order.
+     * The longest plausible delay between an event and the writing of its line to the history file. If a line was
+     * written later than this, line order says nothing about event order.
      */
     private static final long MAX_LOGGING_DELAY_NS = 10_000_000;
 

@@ -128,7 +128,8 @@ final class HistoryLexer extends SourceReader {
             c = next();
         }
         if (smartQuote != 0 && (c == EOF || Character.isLetterOrDigit(peek()))) {
-            // The quote that closed this string was really the opening quote of the next one.
+            // A typographic quote was meant to end this string, so the parser ran on to the next string's opening quote
+            // or to the end of the input.
             throw new HistoryFormatException(
                     smartQuoteLine,
                     smartQuoteColumn,

@@ -73,7 +73,8 @@ final class JsonHistory {
             if (opens || closes) {
                 text.next();
                 inArray = opens;
-                isClosed = closes; // A concatenated file may follow the closing bracket.
+                // Several history files may have been concatenated, so more events may follow the closing bracket.
+                isClosed = closes;
                 continue;
             }
             int line = text.line();

@@ -15,15 +15,15 @@ import java.util.Optional;
  * @param perFaultMin the minimum number of operations invoked during each of these intervals
  */
 public record MinimumLoad(long readsMin, long writesMin, long troubledMin, List<Span> faults, long perFaultMin) {
-    /** No minimum load: every history is sufficient. */
+    /** The setting that requires no minimum number of operations, so every history is sufficient for a verdict. */
     public static final MinimumLoad ANY = new MinimumLoad(0, 0, 0, List.of(), 0);
 
     /** A time interval on the history's clock. Both ends are inclusive. */
     public record Span(long fromNs, long toNs) {}
 
     /**
-     * Returns a one-line description of the first minimum that the history does not meet, or an empty result if it
-     * meets them all.
+     * Returns a one-line description of the first required operation count that the history does not reach, or an empty
+     * result if it reaches them all.
      */
     public Optional<String> missing(History history) {
         long reads = 0;

@@ -66,7 +66,8 @@ public final class Recorder {
     }
 
     /**
-     * Sends and records a CAS that expects a value rather than a version, for clusters that run an external program.
+     * Sends and records a CAS that expects a value rather than a version, for clusters whose nodes run a user's
+     * external program.
      */
     public CompletableFuture<Result> casValue(KvClient client, int process, byte[] key, byte[] expected, byte[] value) {
         PendingInvocation invocation = recordInvocation(Call.casValue(
@@ -117,7 +118,7 @@ public final class Recorder {
         if (result.mayBeLost()) {
             return call.unknown(); // A write that may still be lost can take effect at any later time, or never.
         }
-        // External programs have no versions; they report only whether the key exists.
+        // A user's external program, run in place of kvctl's store, reports no versions, only whether the key exists.
         boolean hasVersion =
                 result.done() ? result.version() != 0 : result.version() == 0 || call.expectedValue() == null;
         long version = hasVersion ? result.version() : Operation.NOT_TOLD;

@@ -23,11 +23,11 @@ record Register(ValueKnowledge known, String value, long version, boolean exact)
 
     /** How much the model knows about the register's value. */
     enum ValueKnowledge {
-        /** The entire value is known. */
+        /** The key's entire value is known. */
         ALL,
         /** The key is known to exist, but only a suffix of its value is known. */
         SUFFIX,
-        /** Nothing is known, not even whether the key exists. */
+        /** Nothing is known about the key's value, not even whether the key exists. */
         NOTHING
     }
 

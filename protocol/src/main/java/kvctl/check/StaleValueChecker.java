@@ -71,7 +71,7 @@ final class StaleValueChecker {
 
     private final ValueSummary[] summaries;
 
-    /** The appends whose preceding value has already been checked. */
+    /** The append operations for which the key's value before the append has already been checked. */
     private final Set<Call> checkedAppends = new HashSet<>();
 
     private StaleValueChecker(String key, List<Operation> operations) {

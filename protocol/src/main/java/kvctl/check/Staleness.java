@@ -155,9 +155,9 @@ public final class Staleness {
     }
 
     /**
-     * Returns the operation that identifies the version a read observed, or null if that version must be older than
-     * that of {@code minimum}. A read of a missing key is attributed to the first delete at or after the minimum
-     * version. If there is no minimum, it may also have observed the initial state.
+     * Returns the operation whose version a read observed, or null if the read must have seen a version older than that
+     * of {@code minimum}. A read of a missing key is attributed to the first delete at or after the minimum version. If
+     * there is no minimum, it may also have observed the initial state.
      */
     private Operation findObservedVersion(Operation read, Operation minimum) {
         long version = minimum == null ? 0 : minimum.version();

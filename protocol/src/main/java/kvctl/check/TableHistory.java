@@ -25,7 +25,7 @@ final class TableHistory {
     /** The columns that may contain spaces when they are the last column of a space-separated table. */
     private static final Set<String> FREE_TEXT_COLUMNS = Set.of("value", "error");
 
-    /** The columns that can affect the verdict. */
+    /** The columns of a history table that can affect the result of the linearizability check. */
     private static final Set<String> SIGNIFICANT_COLUMNS =
             Set.of("process", "type", "f", "key", "value", "time", "version", "expected-version");
 

@@ -58,8 +58,8 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
     public record Jump(long fromNs, long toNs, long gainMs) {}
 
     /**
-     * Returns an approximation of this history as gets and CAS operations on the hash tags. It is suitable for
-     * statistics and visualization, but not for checking.
+     * Approximates this history as single-key gets and CAS operations, with each hash tag (<code>{tag}</code>) as a
+     * key. The result is suitable for statistics and visualization, but not for checking.
      */
     public History outline() {
         return new History(

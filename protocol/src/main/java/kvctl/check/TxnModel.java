@@ -15,7 +15,7 @@ import kvctl.protocol.Txn;
 record TxnModel(Map<String, KeyState> keyStates, long version) {
     static final TxnModel EMPTY = new TxnModel(Map.of(), 0);
 
-    /** The earliest expiry time of a key without a TTL. */
+    /** The expiry time that stands for "never", used for a key without a TTL. */
     static final long NEVER = Long.MAX_VALUE;
 
     /**

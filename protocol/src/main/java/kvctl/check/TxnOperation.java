@@ -79,8 +79,8 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
     }
 
     /**
-     * Approximates this operation as a get or CAS on its hash tag. The result is suitable for statistics and
-     * visualization, but not for checking.
+     * Approximates this operation as a single-key get or CAS, with the hash tag (<code>{tag}</code>) of its keys as the
+     * key. The result is suitable for statistics and visualization, but not for checking.
      */
     Operation toRegisterOperation() {
         Call call = txn == null

@@ -51,8 +51,8 @@ final class TxnSearch {
         final BitSet appliedUnknowns;
 
         /**
-         * The number of completed operations in this prefix. {@code firstRemainingId} is the id of the first one that
-         * is not in it.
+         * The number of completed operations in this partial linearization. {@code firstRemainingId} is the id of the
+         * first completed operation that is not in it.
          */
         final int length;
 

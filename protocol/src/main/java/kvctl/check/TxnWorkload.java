@@ -36,8 +36,8 @@ public final class TxnWorkload {
     public static final List<String> NAMES = List.of(LOCK, "a", "b", "n", "s");
 
     /**
-     * The number of writes with an unknown outcome after which a hash tag is replaced by a new one, because each of
-     * them can double the search space.
+     * The number of writes with an unknown outcome after which the workload moves to fresh keys under a new hash tag
+     * (<code>{tag}</code>), because each such write can double the checker's search space.
      */
     private static final int MAX_UNKNOWN_WRITES_PER_TAG = 6;
 
@@ -209,7 +209,8 @@ public final class TxnWorkload {
             Txn unchanged = Txn.when(versionUnchanged(a), valueUnchanged(b));
             return switch (random.nextInt(6)) {
                 case 0 -> unchanged;
-                // The transaction is rejected after its first write if {@code b} does not hold an integer.
+                // If {@code b} does not hold an integer, the increment fails and the transaction is rejected after its
+                // put.
                 case 1 -> Txn.of(Write.put(a, value), Write.incr(b, 1));
                 case 2 -> Txn.of(Write.put(a, value), Write.put(b, value), Write.publish(key("news"), value));
                 case 3 -> {

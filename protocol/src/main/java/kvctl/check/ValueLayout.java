@@ -24,7 +24,8 @@ record ValueLayout(boolean keyed, boolean versioned) {
     record Parts(Object key, Object version, Object value) {}
 
     /**
-     * Infers the value layout from invocations, which must all agree. A null field means that there is no evidence yet.
+     * Infers from the invocations, which must all agree, whether a history's values are preceded by a key or a version.
+     * A null field means that there is no evidence yet.
      */
     private static final class LayoutDetector {
         private Boolean keyed;

@@ -37,7 +37,10 @@ public record Verdict(
         OK,
         /** No valid order of the operations is consistent with the observed responses. */
         VIOLATED,
-        /** The check was inconclusive: the search exhausted its budget, or the history had too little load. */
+        /**
+         * The check was inconclusive: the search exhausted its budget, or the history had too few operations to be
+         * meaningful.
+         */
         UNKNOWN
     }
 

@@ -210,10 +210,11 @@ final class VersionOrderChecker {
      * completed before another was invoked never gets a later position.
      */
     private Verdict checkMissingKeyReads() {
-        // Maps the earliest start of each period in which the key is missing to the operation whose response is the
-        // latest end of that period.
+        // For each period in which the key is missing, maps its earliest possible start time to the operation by whose
+        // response the period must have ended.
         TreeMap<Long, Operation> absent = new TreeMap<>();
-        Operation firstCompleted = null; // The operation that completed first among all those on later versions.
+        // Among the operations that wrote or read a later version of the key, the one that completed first.
+        Operation firstCompleted = null;
         for (VersionEntry versionEntry : versions.descendingMap().values()) {
             boolean isKeyAbsent = versionEntry.write == null
                     ? versionEntry.readers.isEmpty()

@@ -25,7 +25,7 @@ final class Call implements Runnable {
 
     /** The lifecycle state of a call. */
     enum State {
-        /** The call has not been admitted yet, because too many other calls are in flight. */
+        /** The call is queued in the client and has not started yet, because too many other calls are in flight. */
         QUEUED,
         /** The call is waiting for the client to receive its first shard map. */
         AWAITING_MAP,
@@ -78,8 +78,8 @@ final class Call implements Runnable {
     final boolean isWrite;
 
     /**
-     * Whether this is a configuration change, which has no session tag. Once sent it may take effect, and every retry
-     * carries the same id.
+     * Whether this call is a configuration change, which belongs to no deduplication session. Once sent it may take
+     * effect, and every retry carries the same id.
      */
     final boolean isConfigChange;
 
@@ -101,7 +101,7 @@ final class Call implements Runnable {
     /** The time at which the dispatcher next processes this call, unless a response or another event arrives first. */
     long nextCheckMs;
 
-    /** The index of this call in the dispatcher's list of active calls, or -1 if it has not been admitted. */
+    /** The index of this call in the dispatcher's list of active calls, or -1 if it has not been started. */
     int activeIndex = -1;
 
     int shardId = -1;
@@ -110,13 +110,19 @@ final class Call implements Runnable {
     Request.Tag tag;
     Request request;
 
-    /** The client's watermark for the shard when this call was first sent. A read must not return older data. */
+    /**
+     * The newest state of the shard that the client had seen when this call was first sent. A read must not return
+     * older data.
+     */
     Seen watermark;
 
     /** Whether the caller supplied the request id, in which case the write may already have been sent earlier. */
     boolean hasCallerRequestId;
 
-    /** Whether the cluster runs an external program, which cannot be queried for the outcome of an earlier write. */
+    /**
+     * Whether the cluster's nodes run a user's external program instead of kvctl's store. Such a program cannot be
+     * queried for the outcome of an earlier write.
+     */
     boolean targetsExternalProgram;
 
     /** Whether the client issued this call itself to refresh the shard map. Such calls are invisible to the user. */
@@ -201,8 +207,8 @@ final class Call implements Runnable {
     }
 
     /**
-     * Builds the protocol request and records the client's current watermark for the shard. A write must already have
-     * its tag.
+     * Builds the protocol request and records the newest state of the shard that the client has seen so far. A write
+     * must already have its request id.
      */
     void buildRequest(Seen currentWatermark) {
         watermark = currentWatermark;

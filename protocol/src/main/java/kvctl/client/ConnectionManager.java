@@ -14,7 +14,8 @@ import kvctl.protocol.ShardMap;
 
 /**
  * Manages the client's connections to nodes and its cached cluster metadata: the latest shard map, the last known
- * leader of each group, and the watermark of each shard. It is confined to the transport's event loop.
+ * leader of each group, and the newest state that the client has seen of each shard (its watermark). It is confined to
+ * the transport's event loop.
  */
 final class ConnectionManager {
     /** Callbacks through which the dispatcher is notified of shard map changes, connection changes and responses. */
@@ -50,8 +51,8 @@ final class ConnectionManager {
     private ShardMap map;
 
     /**
-     * The session watermarks, indexed by shard id. The array and its elements are null until a response has been
-     * recorded.
+     * The newest state of each shard that this client has seen (its session watermark), indexed by shard id. The array
+     * and its elements are null until a response has been recorded.
      */
     private Seen[] watermarks;
 
@@ -187,8 +188,8 @@ final class ConnectionManager {
     }
 
     /**
-     * Compares two node lists field by field. A short-lived CLI command gets here if it contacts two nodes, and
-     * bootstrapping a record's generated {@code equals} would take longer than its request.
+     * Compares two node lists field by field. This avoids the record's generated {@code equals}, whose first use would
+     * take longer than the whole request of a short-lived CLI command that contacts two nodes.
      */
     private static boolean areSameNodes(List<ShardMap.Node> left, List<ShardMap.Node> right) {
         boolean same = left.size() == right.size();
@@ -223,8 +224,9 @@ final class ConnectionManager {
     }
 
     /**
-     * Returns the loopback address that may be forwarded to a remote node, or null if there is none to try. If several
-     * nodes in the map share the port that is known to be forwarded, that port leads to only one of them.
+     * Returns the loopback address that may be port-forwarded to a remote node, or null if there is none to try. If
+     * several nodes in the shard map use the port that is known to be forwarded, only the node already reached through
+     * it gets that address.
      */
     private String forwardedAddressOf(ShardMap.Node node) {
         boolean isRemote = forwardedEndpoint != null && !isLoopbackHost(node.host());
@@ -383,9 +385,9 @@ final class ConnectionManager {
     }
 
     /**
-     * Handles a connection failure. If a forwarded loopback port refused the connection or led to the wrong node, this
-     * falls back to the node's address in the shard map. A lost connection causes no fallback, because a port forwarder
-     * may close it when the node behind it is down.
+     * Handles a connection failure. If a forwarded loopback port led to the wrong node, or refused the connection while
+     * only one port is known to be forwarded, this falls back to the node's address in the shard map. A lost connection
+     * causes no fallback, because a port forwarder may close it when the node behind it is down.
      */
     private void onConnectionFailed(NodeLink node, Transport.Closed kind, String reason) {
         boolean triedForwardedPort =
@@ -416,7 +418,7 @@ final class ConnectionManager {
         node.problem = reason;
         node.problemKind = kind;
         if (kind != Transport.Closed.SILENT) {
-            // Only the old connection was unresponsive; a new one may work immediately.
+            // Clear the node's unresponsive mark: it applied to the old connection, and a new one may work immediately.
             node.suspectUntilMs = Long.MIN_VALUE;
         }
         List<Call> unsentCalls = new ArrayList<>(node.unsentCalls);

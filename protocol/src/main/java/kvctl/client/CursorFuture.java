@@ -13,16 +13,24 @@ import java.util.concurrent.TimeoutException;
  * caller may never look at it again.
  */
 final class CursorFuture<T> extends CompletableFuture<T> {
-    /** The cursor's result. The future may hold something else if the caller completed it first. */
+    /**
+     * The result that the watch or scan produced. The future may hold something else if the caller completed it first.
+     */
     private volatile T offered;
 
-    /** The caller has read the result or attached a callback. This overrides {@link #abandoned}. */
+    /**
+     * Whether the caller has read this future's result or attached a callback. If so, the result counts as received
+     * even if {@link #abandoned} is set.
+     */
     private volatile boolean claimed;
 
-    /** A wait timed out, was interrupted or was cancelled. */
+    /** Whether the caller gave up on this future: its wait timed out, was interrupted or was cancelled. */
     private volatile boolean abandoned;
 
-    /** True while a timeout is being set, whose internal callback does not pass the result to the caller. */
+    /**
+     * True while {@code orTimeout} or a similar method runs. The callback that it attaches internally must not count as
+     * the caller receiving the result.
+     */
     private volatile boolean settingTimeout;
 
     private final Runnable onClaim;
@@ -36,13 +44,16 @@ final class CursorFuture<T> extends CompletableFuture<T> {
         this.onClaim = onClaim;
     }
 
-    /** Completes this future with the cursor's result, unless the caller has completed or cancelled it. */
+    /**
+     * Completes this future with the result that the watch or scan produced, unless the caller has already completed or
+     * cancelled it.
+     */
     void offer(T result) {
         offered = result;
         complete(result);
     }
 
-    /** Returns whether the caller has the cursor's result, so that the cursor may move past it. */
+    /** Returns whether the caller has received this read's result, so that the watch or scan may advance past it. */
     boolean isReceived() {
         return isCallerInterested()
                 && isDone()
@@ -51,13 +62,15 @@ final class CursorFuture<T> extends CompletableFuture<T> {
                 && super.join() == offered;
     }
 
-    /** Returns whether the result is received and a later cancellation can no longer change that. */
+    /**
+     * Returns whether the caller has received this read's result, and a later cancellation can no longer change that.
+     */
     boolean isConsumed() {
         return claimed && isReceived();
     }
 
     /**
-     * Ends this read because the next one begins.
+     * Ends this read of the watch or scan, because the caller is starting the next one.
      *
      * @return whether the caller received the result
      * @throws IllegalStateException if the caller is still waiting for it

@@ -17,9 +17,9 @@ import kvctl.protocol.ShardMap;
  * unmodified.
  *
  * <p>A call is in one {@link Call.State} at a time, but it may have several attempts pending at different nodes, all
- * with the same tag. The first successful response wins. An attempt is in doubt until it is definitely rejected, and a
- * write that fails while an attempt is in doubt has an unknown outcome (HAZARDS E10, E11). Every call has a time at
- * which it is next checked, and a single timer serves all calls.
+ * with the same request id. The first successful response wins. An attempt is in doubt until it is definitely rejected,
+ * and a write that fails while an attempt is in doubt has an unknown outcome (HAZARDS E10, E11). Every call has a time
+ * at which it is next checked, and a single timer serves all calls.
  */
 final class Dispatcher implements ConnectionManager.EventListener {
     /**
@@ -157,8 +157,8 @@ final class Dispatcher implements ConnectionManager.EventListener {
     }
 
     /**
-     * Assigns a write the next tag of its shard's session. Returns false if the session's window is full, in which case
-     * the call is queued on the session.
+     * Assigns a write the next request id of its shard's deduplication session. Returns false if the session has too
+     * many writes in flight, in which case the call is queued on the session.
      */
     private boolean tryAssignTag(Call call) {
         Session session = sessions.get(call.shardId);
@@ -307,7 +307,7 @@ final class Dispatcher implements ConnectionManager.EventListener {
 
     private void onNotLeader(Call call, NodeLink node, int hint, long nowMs) {
         connections.invalidateLeader(call.groupId, node);
-        // The hint may name the leader of a different group, which the node believes to own the shard.
+        // The leader hint may name a node of a different group, which the responding node believes to own the shard.
         boolean hintIsMember = call.groupId == Call.NO_GROUP || connections.isMember(call.groupId, hint);
         if (hint != 0 && !hintIsMember) {
             refreshMap(nowMs);
@@ -315,7 +315,8 @@ final class Dispatcher implements ConnectionManager.EventListener {
         NodeLink hinted = hint == node.nodeId || !hintIsMember ? null : connections.linkById(hint);
         boolean hintIsHealthy = CallRouter.isHealthy(hinted, nowMs);
         boolean leaderIsHealthy = CallRouter.isHealthy(connections.linkById(connections.leaderId(call.groupId)), nowMs);
-        // Keep a healthy known leader, whether it was hinted or responded itself, until it denies being the leader.
+        // Ignore the hint while the cached leader is healthy. That leader is kept until it reports that it no longer
+        // leads.
         boolean leaderChanged = hintIsHealthy && !leaderIsHealthy && connections.setLeader(call.groupId, hint);
         NodeLink leader = connections.linkById(connections.leaderId(call.groupId));
         if ((hintIsHealthy || leaderIsHealthy)
@@ -346,8 +347,8 @@ final class Dispatcher implements ConnectionManager.EventListener {
     }
 
     /**
-     * Handles a write whose session the nodes have evicted. If no other attempt is in doubt, the write was not applied
-     * and is retried with a new tag. Otherwise its outcome is unknown (HAZARDS E4).
+     * Handles a write whose deduplication session the nodes have evicted. If no other attempt may have been applied,
+     * the write is retried with a new request id. Otherwise its outcome is unknown (HAZARDS E4).
      */
     private void onSessionExpired(Call call, long rememberedFromMs) {
         call.inDoubtAttempts--;
@@ -428,7 +429,8 @@ final class Dispatcher implements ConnectionManager.EventListener {
             return;
         }
         if (isWaiting) {
-            // An attempt may still be pending at the old owner. Both have the same tag, so it is safe if both arrive.
+            // An attempt may still be pending at the shard's old owner. The retry has the same request id, so it is
+            // safe if both arrive.
             route(call);
         }
     }
@@ -553,7 +555,8 @@ final class Dispatcher implements ConnectionManager.EventListener {
             refreshMapForShard(call, nowMs);
         }
         if (call.wrongGroupCount > 0 && call.state != Call.State.BACKOFF) {
-            // This group is unresponsive, and the migration's other group may be serving the shard.
+            // The call's current group is unresponsive. If the shard is migrating, the other group involved may be
+            // serving it.
             router.switchMigrationGroup(call);
         }
         route(call);
@@ -596,7 +599,7 @@ final class Dispatcher implements ConnectionManager.EventListener {
 
     private void admitQueued() {
         if (admitting) {
-            return; // Avoid recursion when an admitted call finishes immediately; the outer loop continues.
+            return; // Avoid recursion when a dequeued call finishes immediately; the outer loop continues.
         }
         admitting = true;
         while (!closed && !queued.isEmpty() && active.size() < config.maxInFlight()) {

@@ -70,7 +70,8 @@ final class ErrorMessages {
         }
         boolean isCleanConflict = code == KvException.Code.CONFLICT && call.inDoubtAttempts <= 1;
         if (call.hasCallerRequestId && (code == KvException.Code.BAD_REQUEST || isCleanConflict)) {
-            // Any earlier attempt with this id was rejected in the same way.
+            // Any earlier attempt with this request id was rejected in the same way, so the write was definitely not
+            // applied.
             return KvException.notApplied(code, refused.message());
         }
         boolean isClusterWide = code == KvException.Code.BAD_REQUEST || code == KvException.Code.CONFLICT;
@@ -331,7 +332,7 @@ final class ErrorMessages {
         String waited = formatWaitTime(call, nowMs);
         boolean allUnreachable = down.stream().allMatch(node -> errorCodeOf(node) == KvException.Code.UNREACHABLE);
         if (down.size() == replicas.size() && (allUnreachable || call.lastRejectionCode == null)) {
-            // A node that rejected the call earlier is only busy.
+            // A node that rejected this call earlier and has since timed out is busy, not unreachable.
             return KvException.notApplied(
                     KvException.Code.UNREACHABLE,
                     subject + " can't be reached: " + describeNodeProblems(down) + ". " + waited);

@@ -90,9 +90,9 @@ public final class KvClient implements AutoCloseable {
     }
 
     /**
-     * Returns a view of this client with different read consistency. The view shares this client's connections and
-     * session watermarks, and is closed together with it. Even a stale read never returns data older than what this
-     * client has already read or written.
+     * Returns a view of this client with different read consistency. The view shares this client's connections and its
+     * record of the newest data it has seen, and is closed together with it. Even a stale read never returns data older
+     * than what this client has already read or written.
      *
      * @param newReads the read options, or null for the default in the cluster's topology, which is linearizable unless
      *     configured otherwise
@@ -103,7 +103,8 @@ public final class KvClient implements AutoCloseable {
 
     /**
      * Returns a view of this client with a different write acknowledgement level. A compare-and-set always waits for a
-     * majority. The view shares this client's connections and session watermarks, and is closed together with it.
+     * majority. The view shares this client's connections and its record of the newest data it has seen, and is closed
+     * together with it.
      *
      * @param newAck the acknowledgement level, or null for the default in the cluster's topology, which is a majority
      *     unless configured otherwise
@@ -114,8 +115,8 @@ public final class KvClient implements AutoCloseable {
 
     /**
      * Returns a view of this client whose requests all share one deadline, {@code timeMs} from now. No further request
-     * is sent once {@code cancelled} returns true. The view shares this client's connections and session watermarks,
-     * and is closed together with it.
+     * is sent once {@code cancelled} returns true. The view shares this client's connections and its record of the
+     * newest data it has seen, and is closed together with it.
      */
     public KvClient during(long timeMs, BooleanSupplier cancelled) {
         return new KvClient(this, reads, ack, new SharedDeadline(transport.nowMs() + timeMs, cancelled));

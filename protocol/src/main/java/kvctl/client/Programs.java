@@ -27,8 +27,8 @@ public final class Programs {
     }
 
     /**
-     * Sends a message to a node's external program. The body must be a JSON object, and the future completes with the
-     * body of the program's reply.
+     * Sends a message to the user's external program that a node runs. The body must be a JSON object, and the future
+     * completes with the body of the program's reply.
      */
     public static CompletableFuture<String> send(KvClient client, int nodeId, String body) {
         return client.sendToNode(

@@ -54,7 +54,7 @@ public record Reads(Freshness.Level level, long maxAgeMs, int from) {
         String lower = text.toLowerCase(Locale.ROOT);
         if (lower.startsWith(STALE_PREFIX)) {
             long maxAgeMs = DurationText.parseMsDefaultSeconds(lower.substring(STALE_PREFIX.length()));
-            // An age of 0 would mean unbounded staleness.
+            // Reject a maximum age of 0, which would mean unbounded staleness.
             return maxAgeMs < 1 || maxAgeMs > MAX_STALENESS_MS ? null : stale(maxAgeMs);
         }
         return switch (lower) {

@@ -51,8 +51,8 @@ public record RequestId(long sessionMs, long sessionRandom, long seq) {
     }
 
     /**
-     * Converts this id to a protocol tag. The tag acknowledges no earlier writes, because the retrying client cannot
-     * know which of their responses arrived.
+     * Converts this id to its wire form, a {@link Request.Tag}. The tag acknowledges no earlier writes, because the
+     * retrying client cannot know which of their responses arrived.
      */
     Request.Tag toTag() {
         return new Request.Tag(sessionMs, sessionRandom, seq, 1);

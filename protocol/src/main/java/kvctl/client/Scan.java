@@ -99,7 +99,9 @@ public final class Scan {
                 false, () -> (merged.isEmpty() ? mergeMore() : completedFuture()).thenApply(ignored -> merged));
     }
 
-    /** Moves past the previous result if the caller received it, and starts the next read. */
+    /**
+     * Starts the scan's next read. The scan first advances past the previous read's result if the caller received it.
+     */
     private <T> CompletableFuture<T> startRead(boolean counts, Supplier<CompletableFuture<T>> fetch) {
         if (reader != null && reader.finishRead()) {
             merged = new ArrayList<>();
@@ -122,7 +124,10 @@ public final class Scan {
         return next;
     }
 
-    /** Adds the next rows to {@link #merged}, and completes with false if there are none. */
+    /**
+     * Fetches the next rows from the shards and appends them to {@link #merged} in key order. The future yields false
+     * if no rows are left.
+     */
     private CompletableFuture<Boolean> mergeMore() {
         return remainingLimit <= 0
                 ? CompletableFuture.completedFuture(false)
@@ -221,7 +226,10 @@ public final class Scan {
         pageRows = Math.max(MIN_PAGE_ROWS, Math.min(MAX_PAGE_ROWS, PREFETCH_ROWS / cursors.size()));
     }
 
-    /** Fetches a page for each shard whose next key is unknown, and then the evicted rows that come next. */
+    /**
+     * Fetches a page for each shard that has no buffered rows, then fetches again any rows that were evicted from the
+     * buffer and come next in key order.
+     */
     private CompletableFuture<Void> fillBuffers() {
         List<ShardCursor> needed = cursors.stream()
                 .filter(cursor -> cursor.rows.isEmpty() && cursor.hasMore && !cursor.hasEvicted)
@@ -268,7 +276,10 @@ public final class Scan {
         return row.key().length + row.value().length;
     }
 
-    /** Returns the shard cursor with the lowest evicted key, or null if no row is evicted. */
+    /**
+     * Returns the cursor of the shard that has the lowest key among the rows evicted from the scan's buffer, or null if
+     * no row is evicted.
+     */
     private ShardCursor cursorWithLowestEvictedKey() {
         return cursors.stream()
                 .filter(cursor -> cursor.hasEvicted)

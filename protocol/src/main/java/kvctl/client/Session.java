@@ -47,9 +47,9 @@ final class Session {
     }
 
     /**
-     * Creates the replacement for this session after the nodes have evicted it. The new timestamp may have to be ahead
-     * of the local clock, because those of other sessions are. In that case it is placed well above the eviction
-     * threshold, since the session with the lowest timestamp is evicted next.
+     * Creates the replacement for this deduplication session after the nodes have evicted it. Nodes evict the session
+     * with the oldest timestamp first, so if other clients' clocks are ahead, the new timestamp must be ahead of the
+     * local clock too. It is then placed well above the eviction threshold.
      *
      * @param rememberedFromMs the node's eviction threshold, or 0 if an older release did not report it, in which case
      *     the timestamp is advanced in exponentially growing steps

@@ -55,7 +55,10 @@ public final class Watch implements AutoCloseable {
     /** The shards whose responses were dropped because the buffer was full, and that must be polled again. */
     private final ArrayDeque<Integer> postponed = new ArrayDeque<>();
 
-    /** The postponed shard that is currently being polled again. Its response is buffered regardless of its size. */
+    /**
+     * The shard that is being polled again after its response was dropped because the buffer was full. Its new response
+     * is buffered regardless of its size.
+     */
     private int resumedShard = NO_SHARD;
 
     private UnaryOperator<KeyEvent> interner = UnaryOperator.identity();
@@ -65,7 +68,10 @@ public final class Watch implements AutoCloseable {
     /** The future of the latest {@link #nextAsync}. */
     private CursorFuture<List<KeyEvent>> reader;
 
-    /** The events offered to {@link #reader}. They are kept until the caller is known to have received them. */
+    /**
+     * The events with which the pending read ({@link #reader}) was completed. They are kept until the caller is known
+     * to have received them.
+     */
     private Batch batch;
 
     /** The shards whose latest request failed and is being retried. */
@@ -135,8 +141,9 @@ public final class Watch implements AutoCloseable {
     }
 
     /**
-     * Passes each event through the function when the watch buffers it, in the order of delivery, and keeps the equal event that the
-     * function returns. A program with many watches can use this to share their events and to count their memory.
+     * Sets a function that interns events. The watch passes each event to it when buffering the event, in delivery
+     * order, and keeps the equal event that it returns. An application with many watches can use this to share event
+     * objects and to account for their memory.
      */
     public synchronized void internEvents(UnaryOperator<KeyEvent> function) {
         interner = function;
@@ -259,8 +266,8 @@ public final class Watch implements AutoCloseable {
     }
 
     /**
-     * Polls one postponed shard again if the buffer has space. Only one is polled at a time, because all but one of
-     * several large responses would be dropped again.
+     * If the buffer has space, polls again one of the shards whose response was dropped because the buffer was full.
+     * Only one is polled at a time, because all but one of several large responses would be dropped again.
      */
     private void resumePostponedShard() {
         if (resumedShard == NO_SHARD && bufferedBytes <= MAX_BUFFERED_BYTES && !postponed.isEmpty()) {
@@ -291,7 +298,8 @@ public final class Watch implements AutoCloseable {
         if (isTransient && elapsedMs >= pollTimeoutMs && awaitingFirstResponse.isEmpty()) {
             unavailable.set(shardIndex);
             lastFailure = failure;
-            clearResumedShard(shardIndex); // Other postponed shards must not wait for this shard to recover.
+            // Other shards that are waiting to be polled again must not wait for this shard to recover.
+            clearResumedShard(shardIndex);
             resumePostponedShard();
             pollShard(shardIndex);
         } else {
@@ -307,7 +315,9 @@ public final class Watch implements AutoCloseable {
             takeBatch(responses.peek());
         }
         if (reader == null || reader.isDone()) {
-            return; // takeBatch() sends a request, and its immediate failure re-enters this method.
+            // The read may be complete by now: takeBatch() sends a poll, and if that fails immediately, this method is
+            // re-entered.
+            return;
         }
         if (batch != null) {
             reader.offer(batch.events());
@@ -317,7 +327,10 @@ public final class Watch implements AutoCloseable {
         }
     }
 
-    /** Drops the references to events that the caller has, so that a slow caller does not keep large values alive here. */
+    /**
+     * Drops the references to events that the caller has already received, so that the watch does not keep large values
+     * in memory while a slow caller processes them.
+     */
     private synchronized void releaseConsumedBatch() {
         if (reader != null && reader.isConsumed()) {
             reader = null;

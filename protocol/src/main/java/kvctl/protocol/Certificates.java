@@ -321,7 +321,8 @@ public final class Certificates {
         List<String> args = new ArrayList<>();
         args.add(Path.of(System.getProperty("java.home"), "bin", "keytool").toString());
         args.addAll(List.of("-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-genkeypair", "-alias", name));
-        // Key stretching would take a third of the time, and the key store password is not secret anyway.
+        // Disable key stretching: it would take a third of keytool's run time, and the key store password is not secret
+        // anyway.
         for (String use : List.of("keyPbe", "certPbe", "mac")) {
             args.add("-J-Dkeystore.pkcs12." + use + "IterationCount=1");
         }

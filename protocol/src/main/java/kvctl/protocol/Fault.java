@@ -97,8 +97,8 @@ public sealed interface Fault {
     }
 
     /**
-     * Limits the combined bandwidth of all connections on the link to {@code bytesPerS} bytes per second. It applies
-     * only to external programs that listen on their own port.
+     * Limits the combined bandwidth of all connections on the link to {@code bytesPerS} bytes per second. This fault
+     * applies only to a user's external program that listens on its own port.
      */
     record Throttle(int from, int to, int bytesPerS) implements OfLink {
         public Throttle {
@@ -163,8 +163,8 @@ public sealed interface Fault {
     }
 
     /**
-     * Returns whether this rule lies on the path between the two nodes, that is, on a link between them or inside
-     * either node.
+     * Returns whether this fault rule affects communication between the two nodes, that is, whether it applies to a
+     * link between them or to either node.
      */
     default boolean parts(int a, int b) {
         return this instanceof OfLink ? a != b && concerns(a) && concerns(b) : concerns(a) || concerns(b);

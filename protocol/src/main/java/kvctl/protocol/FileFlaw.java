@@ -64,8 +64,8 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
     }
 
     /**
-     * Returns whether this process can read and write the path. Read-only table files and missing files also pass,
-     * because the storage engine removes write permission from finished tables and may delete files at any time.
+     * Returns whether this process can read and write the path. Read-only Xodus data files ({@code .xd}) and missing
+     * files also pass, because Xodus removes write permission from finished files and may delete files at any time.
      */
     private static boolean isAccessible(Path path) {
         boolean isWritable = Files.isWritable(path) || path.toString().endsWith(".xd");

@@ -24,7 +24,8 @@ public final class Frames {
     public static final int KIND_FAILURE = 6;
 
     /**
-     * Marks a length field that has a check value. Such a field consists of this bit, six check bits, and the length.
+     * The flag bit that marks a frame's length field as having a checksum. Such a field consists of this bit, six
+     * checksum bits, and the length.
      */
     private static final int LENGTH_CHECK_FLAG = 1 << 31;
 
@@ -77,8 +78,8 @@ public final class Frames {
     }
 
     /**
-     * Returns the length field with a check value modulo 61. No power of two is a multiple of 61, so a single flipped
-     * bit is always detected.
+     * Returns a frame's length field with a checksum of the length (modulo 61) in its high bits. No power of two is a
+     * multiple of 61, so a single flipped bit is always detected.
      */
     private static int withLengthCheck(int length) {
         return LENGTH_CHECK_FLAG | (length % 61 + 1) << LENGTH_CHECK_SHIFT | length;

@@ -55,7 +55,8 @@ public record Hello(
     public static final int KEEPS_TIME = 5;
 
     /**
-     * The first protocol version in which nodes store fingerprints of writes and assign new versions to restored keys.
+     * The first protocol version in which nodes store a content hash of each write for deduplication, and assign new
+     * versions to keys restored from a backup.
      */
     public static final int SHARD_UPGRADE_VERSION = 6;
 
@@ -89,7 +90,10 @@ public record Hello(
         return placedAt(nodeId);
     }
 
-    /** Returns whether the sender is a node that has marked itself as a late joiner with {@link #fromLate}. */
+    /**
+     * Returns whether the sending node declared, with {@link #fromLate}, that it is joining late and holds no state
+     * that conflicts with a previous data directory.
+     */
     public boolean late() {
         return role == Role.PEER && at == nodeId;
     }

@@ -20,15 +20,20 @@ public sealed interface HelloReply extends Frame {
 
     /** The reason why a handshake was rejected. */
     enum Code {
-        /** The node belongs to another cluster. */
+        /**
+         * The node rejects the connection because it belongs to a different cluster than the one that the sender
+         * expects.
+         */
         WRONG_CLUSTER,
         /** The two sides have no protocol version in common. */
         WRONG_VERSION,
-        /** The peer is not in the topology, or its data directory has an incarnation that is known to be obsolete. */
+        /**
+         * The connecting node is not in the topology, or its data directory's incarnation id is known to be obsolete.
+         */
         WRONG_IDENTITY,
-        /** Too many connections. */
+        /** The node rejects the connection because it has too many open connections. */
         BUSY,
-        /** The node is about to stop. */
+        /** The node rejects the connection because it is shutting down. */
         STOPPING,
         /** The sender's credentials do not grant the access that it needs. */
         FORBIDDEN

@@ -44,7 +44,10 @@ public final class Limits {
      */
     public static final long MAX_TTL_MS = 1L << 60;
 
-    /** Highest version to which a restore may raise a shard. Later versions stay below 2^53, so they are exact in JavaScript. */
+    /**
+     * The highest version number that restoring a backup may give a shard. It leaves room for later versions to stay
+     * below 2^53, so that JavaScript represents them exactly.
+     */
     public static final long MAX_RESTORED_VERSION = 1L << 52;
 
     /** The maximum number of writes that one client session may have in flight at a time (HAZARDS E3). */

@@ -30,7 +30,7 @@ public enum Op {
         this.hasValue = hasValue;
     }
 
-    /** Returns the first byte of this operation's Raft log entries, or 0 for a read, which is not logged. */
+    /** Returns the type byte that starts this operation's Raft log entries, or 0 for a read, which is not logged. */
     public int logCode() {
         return logCode;
     }

@@ -34,8 +34,8 @@ public record PortOwner(String address, long userId, String inode) {
     private static final String LOOPBACK_REGEX = "(0{16}FFFF0000)?.{6}7F|0{24}01000000";
 
     /**
-     * The read buffer size for the socket tables. It is smaller than one line, because the kernel looks up as many
-     * sockets as it takes to fill the buffer.
+     * The buffer size for reading the socket tables in {@code /proc/net}. It is smaller than one line, because the
+     * kernel looks up as many sockets as it takes to fill the buffer.
      */
     private static final int READ_BUFFER_BYTES = 128;
 
@@ -146,7 +146,8 @@ public record PortOwner(String address, long userId, String inode) {
             return isOwnedByUserOrRoot(
                     currentUserId, exact == null ? findListeners(port) : List.of(exact), address.getAddress());
         } catch (UnknownHostException e) {
-            return true; // The host cannot be resolved, so the secret will not be sent anywhere.
+            // The host name cannot be resolved, so the access token cannot be sent to an untrusted process.
+            return true;
         } catch (IOException e) {
             return false;
         }

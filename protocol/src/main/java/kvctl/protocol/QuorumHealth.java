@@ -45,7 +45,7 @@ public record QuorumHealth(int leaderId, int connectedVoters, int memberCount, i
                 group.nodeIds().size(),
                 leader != null && replicas.get(leader).term() == 0
                         ? 1
-                        // A leader in term 0 was not elected, like a Redis master, and needs no majority.
+                        // A leader in term 0 was not elected (a Redis master is an example), so it needs no majority.
                         : group.majority(),
                 allRolesUnknown(replicas.values()));
     }
@@ -69,8 +69,8 @@ public record QuorumHealth(int leaderId, int connectedVoters, int memberCount, i
     }
 
     /**
-     * Returns whether at least one replica responded and all responding replicas are external programs that do not
-     * report roles.
+     * Returns whether at least one replica responded and all responding replicas run a user's external program that
+     * does not report Raft roles.
      */
     public static boolean allRolesUnknown(Collection<? extends Voice> replicas) {
         return !replicas.isEmpty() && replicas.stream().allMatch(replica -> replica.is(Role.UNTOLD));

@@ -95,14 +95,17 @@ public sealed interface Request {
             return sessionMs == 0;
         }
 
-        /** Returns the send time in epoch milliseconds. Valid only for a request id created by {@link #named}. */
+        /**
+         * Returns the time at which the client sent the write, in epoch milliseconds. Valid only for a request id with
+         * an idempotency key (see {@link #named}).
+         */
         public long sentMs() {
             return seq >>> CONTENT_HASH_BITS;
         }
 
         /**
-         * Returns the low bits of the hash of the write's content. Valid only for a request id created by
-         * {@link #named}.
+         * Returns the low bits of the hash of the write's content. Valid only for a request id with an idempotency key
+         * (see {@link #named}).
          */
         public long what() {
             return seq & CONTENT_HASH_MASK;
@@ -353,8 +356,8 @@ public sealed interface Request {
     record SteerMoves(Boolean paused, long bytesPerS) implements Request {}
 
     /**
-     * A request that concerns a node's host. A node that predates these request types closes the connection instead of
-     * responding.
+     * A request that concerns the machine that a node runs on, such as its health report. A node that predates these
+     * request types closes the connection instead of responding.
      */
     sealed interface OfMachine extends Request {}
 
@@ -411,9 +414,10 @@ public sealed interface Request {
     sealed interface OfPrograms extends Request {}
 
     /**
-     * A compare-and-set by value for external programs, which have no key versions: writes {@code value} if the key's
-     * current value is {@code expected}. Like a {@link Write}, it takes effect at most once. If the comparison fails,
-     * the response is {@link Response.Unchanged}, with version 0 if the key does not exist and version 1 otherwise.
+     * A compare-and-set by value for a user's external program, which has no key versions: writes {@code value} if the
+     * key's current value is {@code expected}. Like a {@link Write}, it takes effect at most once. If the comparison
+     * fails, the response is {@link Response.Unchanged}, with version 0 if the key does not exist and version 1
+     * otherwise.
      */
     record CasValue(Tag tag, byte[] key, byte[] expected, byte[] value) implements OfPrograms {
         @Override
@@ -423,8 +427,8 @@ public sealed interface Request {
     }
 
     /**
-     * Delivers a client message to the external program. The response is a {@link Response.Value} that contains the
-     * body of the program's reply.
+     * Delivers a client message to the user's external program that the node runs. The response is a
+     * {@link Response.Value} that contains the body of the program's reply.
      *
      * @param body a JSON object, encoded as UTF-8
      */

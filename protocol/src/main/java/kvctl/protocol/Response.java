@@ -189,9 +189,10 @@ public sealed interface Response {
     record VersionReply(String version) implements Response {}
 
     /**
-     * The response to a configuration change, or to a dry run of one.
+     * The response to a cluster configuration change, or to a dry run of one.
      *
-     * @param why a one-line explanation of why fewer migrations would not suffice; empty if no shard is migrated
+     * @param why a one-line explanation of why the change cannot be made with fewer shard migrations; empty if no shard
+     *     is migrated
      */
     record Reconfigured(Configuration before, Configuration after, String why) implements Response {}
 
@@ -250,8 +251,9 @@ public sealed interface Response {
         }
 
         /**
-         * Returns the earliest session start time that the shard has not evicted, or 0 if an older node did not report
-         * it. Valid only for SESSION_EXPIRED.
+         * Returns the earliest time, in epoch milliseconds, at which a client session may have been opened without
+         * counting as evicted from the shard's session table. Returns 0 if an older node did not report it. Valid only
+         * for SESSION_EXPIRED.
          */
         public long rememberedFromMs() {
             return leaderId * MINUTE_MS;
@@ -279,7 +281,10 @@ public sealed interface Response {
         LOST_LEADERSHIP(7, false),
         /** The node is shutting down, so the write may or may not be applied. */
         STOPPING(8, false),
-        /** The current configuration is not the expected one, or another change is in progress. Nothing was changed. */
+        /**
+         * The request conflicts with the current state: for example, it expected a different cluster configuration, or
+         * another change is in progress. Nothing was changed.
+         */
         CONFLICT(9, true),
         /** The token in the client's hello does not authorize this request. Nothing was changed. */
         FORBIDDEN(10, true),

@@ -26,7 +26,8 @@ public enum Role {
      */
     NEW(false),
     /**
-     * The role is unknown, because the node runs an external program that does not report roles and may not have any.
+     * The role is unknown, because the node runs a user's external program that does not report roles and may not have
+     * any.
      */
     UNTOLD(true),
     /** A role that this release does not recognize, reported by a node of a later release. */

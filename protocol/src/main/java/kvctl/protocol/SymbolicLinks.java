@@ -14,12 +14,14 @@ public final class SymbolicLinks {
         Path target = path;
         while (Files.isSymbolicLink(target)) {
             try {
-                // Lets the operating system reject loops, and links that this user may not follow.
+                // Accessing the file makes the operating system reject symbolic link loops, and links that this user
+                // may not follow.
                 Files.size(target);
             } catch (NoSuchFileException e) {
-                // The link is dangling, and the caller creates its target.
+                // The symbolic link is dangling, which is allowed because the caller will create its target.
             }
-            // Not normalized: ".." is relative to the real directory of the link.
+            // The path is deliberately not normalized, because ".." in a link's target is relative to the link's real
+            // directory.
             target = target.resolveSibling(Files.readSymbolicLink(target));
         }
         return target;

@@ -163,7 +163,8 @@ public final class Tls {
             return load(directory, null);
         }
         try {
-            // Nodes would reject an expired certificate without giving a reason.
+            // Check for expiry on the client, because nodes would reject an expired certificate without giving a
+            // reason.
             readCertificates(certificateFile).get(0).checkValidity();
             return load(directory, CLIENT);
         } catch (CertificateExpiredException e) {

@@ -46,19 +46,21 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
      * constants, and add new ones at the end.
      */
     public enum Test {
-        /** Holds if the key has the given version, where version 0 means that the key does not exist. */
+        /** The condition holds if the key has the given version, where version 0 means that the key does not exist. */
         VERSION_IS,
         VERSION_IS_NOT,
-        /** Holds if the key exists and has the given value. */
+        /** The condition holds if the key exists and has the given value. */
         VALUE_IS,
-        /** Holds if the key has a different value or does not exist. */
+        /** The condition holds if the key does not have the given value, or does not exist. */
         VALUE_IS_NOT,
         /**
-         * Holds if the key exists and its remaining TTL is less than the given number of milliseconds. A key without a
-         * TTL counts as having {@link Long#MAX_VALUE}.
+         * The condition holds if the key exists and its remaining TTL is less than the given number of milliseconds. A
+         * key without a TTL counts as having {@link Long#MAX_VALUE}.
          */
         TTL_BELOW,
-        /** Holds if the key exists and its remaining TTL is greater than the given number of milliseconds. */
+        /**
+         * The condition holds if the key exists and its remaining TTL is greater than the given number of milliseconds.
+         */
         TTL_ABOVE
     }
 

@@ -7,7 +7,7 @@ import java.util.Map;
  * that status and diagnostics responses have in common.
  */
 public interface Voice {
-    /** Returns the replica's role, in the form of {@link Role#word}. */
+    /** Returns the name of the replica's role, as returned by {@link Role#word}. */
     String role();
 
     long term();
@@ -20,8 +20,8 @@ public interface Voice {
     }
 
     /**
-     * Returns whether the replica needs a leader but knows of none. Always false for an external program that does not
-     * report roles.
+     * Returns whether the replica needs a leader but knows of none. Always false if the node runs a user's external
+     * program that does not report roles.
      */
     default boolean lacksLeader() {
         return leaderId() == 0 && !is(Role.UNTOLD);

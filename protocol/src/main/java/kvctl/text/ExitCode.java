@@ -19,7 +19,10 @@ public enum ExitCode {
     NO_QUORUM(5, "no leader or majority in time; nothing was applied"),
     /** A write was sent but received no response, so it may or may not have been applied. */
     UNKNOWN_OUTCOME(6, "a write got no response; it may or may not be applied"),
-    /** The current state does not meet a precondition of the command. */
+    /**
+     * The command failed because of a conflict, such as a version mismatch, a name that is in use, or another change in
+     * progress.
+     */
     CONFLICT(7, "version mismatch, name in use, or another change in progress"),
     /** The topology, a port or a data directory cannot be used. */
     CONFIG(8, "invalid topology, port in use, unusable file or directory"),

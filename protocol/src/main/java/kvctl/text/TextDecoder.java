@@ -108,7 +108,9 @@ public final class TextDecoder extends Reader {
         }
         advancePosition();
         if (chars.hasRemaining()) {
-            return true; // A decoding error after these characters is reported once they have been consumed.
+            // Return the decoded characters first. A decoding error that follows them is reported once they have been
+            // read.
+            return true;
         }
         if (result.isError()) {
             String value = String.format(Locale.ROOT, "0x%02X", bytes.get(bytes.position()));

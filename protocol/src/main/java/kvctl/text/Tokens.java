@@ -4,9 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Parses an access token file, which has one token per line. The first token is presented to other nodes and all tokens
- * are accepted, so a cluster can rotate its tokens one node at a time. A line that starts with {@code #} is a comment,
- * unless it is the only line, because a token may start with that character.
+ * Parses an access token file, which has one token per line. A client or node presents the first token when it
+ * connects, and all tokens are accepted, so a cluster can rotate its tokens one node at a time. A line that starts with
+ * {@code #} is a comment, unless it is the only line, because a token may start with that character.
  */
 public final class Tokens {
     private Tokens() {}

@@ -145,7 +145,9 @@ class EventOrderTest {
                 .hasMessageStartingWith("line 1, column 13: ");
     }
 
-    /** Events after the first array, or after a second header line, are part of the history. */
+    /**
+     * In concatenated history files, the events after the first array or after a second header line must also be read.
+     */
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '`', textBlock = """
             [{"process":0,"type":"invoke","f":"write","value":1},{"process":0,"type":"ok","f":"write"}] | [{"process":1,"type":"invoke","f":"read"},{"process":1,"type":"ok","f":"read","value":2}]

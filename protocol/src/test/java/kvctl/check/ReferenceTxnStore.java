@@ -150,7 +150,7 @@ final class ReferenceTxnStore {
         return new Answer(Outcome.COMMITTED, null, newVersion, sum);
     }
 
-    // --- brute force ---
+    // --- brute-force linearizability check ---
 
     static boolean isLinearizable(List<TxnOperation> history) {
         List<TxnOperation> relevant = history.stream()

@@ -17,11 +17,11 @@ class StaleValueCheckerTest {
 
     /** The kind of writes that the clients perform on the single key. */
     private enum Workload {
-        /** Puts of unique values. */
+        /** The clients write with puts, each with a unique value. */
         PUT,
-        /** Appends, as in the key-value service of many university courses. */
+        /** The clients append to the key, as in the key-value service of many university courses. */
         APPEND,
-        /** Puts and CAS operations on a small set of numbers. */
+        /** The clients write with puts and CAS operations, using a small set of numbers as values. */
         CAS
     }
 

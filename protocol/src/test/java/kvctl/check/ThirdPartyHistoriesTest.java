@@ -181,8 +181,8 @@ class ThirdPartyHistoriesTest {
     }
 
     /**
-     * A value may contain spaces, so only the invocations show where it starts. In a space-separated table it may
-     * contain commas too.
+     * In a history table a value may contain spaces, so the column where it starts must be inferred from the invocation
+     * rows. In a space-separated table it may contain commas too.
      */
     @Test
     void separatorSpacesAreDistinguishedFromSpacesInValues() throws IOException {

@@ -132,7 +132,7 @@ class KvClientTest {
                 .contains("repeat with --request-id " + id + " (it takes effect at most once), or check: "
                         + "kvctl get k");
         cluster.dropResponses = false;
-        // This write must not push the id out of the deduplication window.
+        // A further write must not push the timed-out write's request id out of the server's deduplication window.
         net.awaitResult(client.appendAsync(utf8("k"), utf8("x")));
         KvClient other = KvClient.builder().endpoints(List.of("127.0.0.1:1001")).build(net);
         net.awaitResult(other.appendAsync(utf8("k"), utf8("1"), RequestId.parse(id.toString())));
@@ -341,8 +341,8 @@ class KvClientTest {
     }
 
     /**
-     * Models a write that has an idempotency key from its first attempt, and is rejected because some nodes still run
-     * an older release.
+     * Models a write that carries a user-chosen idempotency key, and is rejected because some nodes still run an older
+     * release.
      */
     @Test
     void E10_conflictOnWriteWithIdempotencyKeyIsReportedAsNotApplied() {

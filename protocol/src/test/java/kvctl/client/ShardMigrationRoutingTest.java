@@ -115,7 +115,7 @@ class ShardMigrationRoutingTest {
         Result result = net.awaitResult(client.putAsync(utf8("k"), utf8("1")));
         assertThat(result.groupId()).isEqualTo(2);
         assertThat(result.attempts()).isEqualTo(2);
-        // One request each to the source and the target, and one map refresh.
+        // Expect three requests: one each to the migration's source and target groups, and one shard map refresh.
         assertThat(net.sentRequests - before).isEqualTo(3);
     }
 

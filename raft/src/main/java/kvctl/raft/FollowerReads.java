@@ -17,8 +17,8 @@ final class FollowerReads {
     private static final long NO_READ_INDEX = -1;
 
     /**
-     * The upper bound of the random first request token. A random start ensures that replies to requests from before a
-     * restart are ignored (HAZARDS C2).
+     * The upper bound of the random token that identifies the first ReadIndex request. A random start ensures that
+     * replies to requests from before a restart are ignored (HAZARDS C2).
      */
     private static final long MAX_FIRST_TOKEN = 1L << 48;
 

@@ -66,8 +66,8 @@ final class LeaderState {
     private long leaseRoundStartMs;
     private long leaseRoundIndex;
     /**
-     * The start time of the latest lease round that a quorum has acknowledged. No other node had become leader by that
-     * time.
+     * The start time of the lease, which is that of the latest renewing heartbeat round that a quorum has acknowledged.
+     * No other node had become leader by that time.
      */
     private long leaseStartMs = ReadFreshness.NEVER;
 
@@ -380,8 +380,8 @@ final class LeaderState {
 
     void recordReply(Progress progress, long replyRound, boolean countsInQuorum, long nowMs) {
         progress.lastContactMs = nowMs;
-        // Only a reply to a newer round makes the follower count toward quorums again, because a delayed reply may come
-        // from the node's previous replica (HAZARDS D11).
+        // Only a reply to a newer heartbeat round makes the follower count toward quorums again, because a delayed
+        // reply may come from a replica that the follower's node has since lost (HAZARDS D11).
         progress.reportedEligible = countsInQuorum && (progress.reportedEligible || replyRound > progress.ackedRound);
         progress.ackedRound = Math.max(progress.ackedRound, replyRound);
     }
@@ -399,7 +399,7 @@ final class LeaderState {
     void handleAppendEntriesReply(Progress progress, AppendEntriesReply reply) {
         progress.voteRefusalMs = reply.voteRefusalMs();
         if (reply.round() == 0) {
-            return; // Round 0 rejects a message from an older term, so it says nothing about the current term.
+            return; // A reply with heartbeat round 0 is the rejection of a message from an older term, so ignore it.
         }
         if (reply.success()) {
             handleAppendSuccess(progress, reply);
@@ -409,7 +409,7 @@ final class LeaderState {
         } else if (progress.mode != Progress.Mode.SNAPSHOT && reply.conflictIndex() < progress.nextIndex) {
             long last = log.lastIndexOfTermAtMost(reply.conflictIndex(), reply.conflictTerm());
             boolean inLog = reply.conflictIndex() >= log.start().index() && log.term(last) <= reply.conflictTerm();
-            // An index before the log start triggers a snapshot.
+            // If the logs can match only before the start of the leader's log, the follower is sent a snapshot.
             progress.becomeProbe(inLog ? last + 1 : log.start().index());
         }
     }
@@ -426,10 +426,12 @@ final class LeaderState {
         if (caughtUp) {
             progress.becomeReplicate();
         } else if (progress.mode == Progress.Mode.SNAPSHOT && index >= progress.snapshotIndex) {
-            // The follower has installed this snapshot, but the log has been compacted further in the meantime.
+            // The follower has installed this snapshot, but it needs a newer one because the leader has compacted its
+            // log further in the meantime.
             progress.becomeSnapshot(++lastSnapshotTransferId);
         } else if (progress.mode == Progress.Mode.PROBE && reply.round() > progress.requestRound) {
-            progress.awaitingReply = false; // The probe was lost.
+            // The follower answered a later heartbeat round, so the probing AppendEntries was lost.
+            progress.awaitingReply = false;
         }
     }
 
@@ -556,8 +558,8 @@ final class LeaderState {
     // --- leader lease (thesis §6.4.1) ---
 
     /**
-     * Records the start time of the newest heartbeat round for lease renewal, unless an earlier lease round is still
-     * awaiting acknowledgement.
+     * Starts a lease renewal by recording the newest heartbeat round and its start time, unless an earlier renewal is
+     * still awaiting acknowledgement.
      */
     void startLeaseRound(long commitIndex, long nowMs) {
         if (leaseRound == 0) {
@@ -589,7 +591,10 @@ final class LeaderState {
         return leaseStartMs;
     }
 
-    /** Returns an index that covers every write acknowledged by any leader before {@link #leaseStartMs}. */
+    /**
+     * Returns a log index at or above that of every write that any leader acknowledged before the lease started
+     * ({@link #leaseStartMs}).
+     */
     long leaseStartIndex() {
         return leaseStartIndex;
     }

@@ -99,7 +99,10 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         return withLearners.equals(this) ? new Members(target, outgoing, List.of()) : withLearners;
     }
 
-    /** Returns the members except those whose node has a different replica in {@code target}. */
+    /**
+     * Returns the members, except those that are being replaced because {@code target} lists the same node with a
+     * different replica id.
+     */
     private static List<Member> withoutReplaced(List<Member> members, List<Member> target) {
         return members.stream()
                 .filter(member -> target.contains(member) || findByNodeId(target, member.nodeId()) == null)
@@ -221,7 +224,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
                 return members;
             }
         } catch (BufferUnderflowException e) {
-            // The input is truncated, which is reported below.
+            // The input is truncated; the exception below reports it as invalid.
         }
         throw new IllegalArgumentException("invalid membership configuration: " + bytes.length + " bytes");
     }

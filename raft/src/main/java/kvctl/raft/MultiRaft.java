@@ -14,9 +14,9 @@ import kvctl.raft.Ready.OutgoingMessage;
  *
  * <pre>
  *   receive / propose / read ...   pass in all queued input
- *   prepare(now)                   fire timers; send messages that need no disk write
+ *   prepareIteration(now)          fire timers; send messages that need no disk write
  *   save()                         write one durable commit for all groups
- *   finish(now)                    send the remaining messages; apply entries; run callbacks
+ *   finishIteration(now)           send the remaining messages; apply entries; run callbacks
  * </pre>
  *
  * <p>The table at the top of {@code raft/HAZARDS.md} specifies this order. The same class runs in production and in the
@@ -166,7 +166,7 @@ public final class MultiRaft {
 
     /**
      * Reports time that has passed, or may have passed, without being counted in {@code nowMs}, such as a process
-     * pause. Leases and data ages include this time (HAZARDS C7).
+     * pause. Lease expiry and the staleness of reads take this time into account (HAZARDS C7).
      */
     public void addSkippedTime(long ms) {
         replicas.values().forEach(replica -> replica.raft.addSkippedTime(ms));
@@ -209,7 +209,10 @@ public final class MultiRaft {
         return false;
     }
 
-    /** Makes every leader with unannounced commits send its next heartbeat in the current event-loop iteration. */
+    /**
+     * Makes every leader whose followers have not been sent its latest commit index send a heartbeat in the current
+     * event-loop iteration.
+     */
     public void announceCommits(long nowMs) {
         for (Replica replica : replicas.values()) {
             if (replica.hasUnannouncedCommits()) {
@@ -291,7 +294,10 @@ public final class MultiRaft {
         return unsaved;
     }
 
-    /** Persists the hard state, log entries and snapshots of all groups that the rest of this iteration depends on. */
+    /**
+     * Persists the hard state, log entries and snapshots of all groups. The rest of the event-loop iteration relies on
+     * them being durable.
+     */
     public void save() {
         if (hasUnsavedState()) {
             store.save(saves);

@@ -45,8 +45,8 @@ final class Progress {
     /** The time of the follower's last reply in this term. */
     long lastContactMs;
     /**
-     * True while a probe or snapshot chunk is in flight. The next one is sent once the follower replies to it or to a
-     * later message.
+     * True while a probing AppendEntries or a snapshot chunk is in flight to the follower. The next one is sent once
+     * the follower replies to it or to a later message.
      */
     boolean awaitingReply;
     /**
@@ -72,7 +72,7 @@ final class Progress {
     long snapshotIndex;
 
     private long chunkSentMs;
-    /** The heartbeat round in which the last probe or snapshot chunk was sent. */
+    /** The heartbeat round in which the leader last sent this follower a probing AppendEntries or a snapshot chunk. */
     long requestRound;
 
     Progress(int nodeId, long nextIndex, long nowMs) {

@@ -30,7 +30,9 @@ record Quorum(List<Integer> voters, List<Integer> outgoing) {
         return hasMajority(voters, agrees) && (outgoing.isEmpty() || hasMajority(outgoing, agrees));
     }
 
-    /** Returns true if the voters that do not match {@code rejects} are too few to form a quorum. */
+    /**
+     * Returns true if a quorum can no longer be reached, because too many voters match the predicate {@code rejects}.
+     */
     boolean isImpossible(IntPredicate rejects) {
         return !isReached(nodeId -> !rejects.test(nodeId));
     }

@@ -63,7 +63,7 @@ final class Raft {
      */
     private long leaderCommit;
 
-    // State from which the next Ready is built.
+    // Pending output for the next Ready: the state to persist and the messages to send in this event-loop iteration.
     private HardState savedHardState;
     private Store.LogStart newLogStart;
     private StateMachine.SnapshotSink pendingSnapshot;
@@ -396,8 +396,8 @@ final class Raft {
             becomeFollower(currentTerm, nowMs);
         }
         if (leaderId != leader) {
-            // Pick a new random timeout. Otherwise only replicas with long timeouts would remain once the others have
-            // been leader.
+            // Pick a new random election timeout. Replicas with short timeouts become leader first, so otherwise the
+            // remaining followers would all have long timeouts.
             electionTimer.rerandomize();
         }
         leaderId = leader;
@@ -580,7 +580,8 @@ final class Raft {
                 || hasEntriesToApply(lastApplied);
     }
 
-    // --- real time for leases and data ages; timers use nowMs, which may exclude process pauses (HAZARDS C7, C9) ---
+    // --- time including process pauses, for leases and staleness; timers use nowMs, which may exclude them (HAZARDS
+    // C7, C9) ---
 
     void addSkippedTime(long ms) {
         skippedMs += ms;

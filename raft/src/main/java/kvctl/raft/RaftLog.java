@@ -80,8 +80,8 @@ final class RaftLog {
     }
 
     /**
-     * Records that a recovering replica has replicated its lost entries again. Any entry now in the log may have been
-     * applied before the restart.
+     * Records that a replica that lost data has finished recovering its log from the leader. From now on, every entry
+     * in the log is treated as possibly applied before the restart.
      */
     void onRecoveryFinished() {
         maxAppliedBeforeRestart = lastIndex();

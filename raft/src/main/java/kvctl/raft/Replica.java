@@ -22,7 +22,10 @@ final class Replica {
     private final Store store;
     private final RaftConfig config;
     private final ArrayDeque<PendingProposal> proposals = new ArrayDeque<>();
-    /** Leader-acknowledged proposals, which complete as soon as their entries are durable locally. */
+    /**
+     * Proposals that need only the leader's acknowledgement, and so complete as soon as their entries are durable
+     * locally.
+     */
     private final List<PendingProposal> leaderAckProposals = new ArrayList<>();
 
     final ReadCoordinator reads;
@@ -154,7 +157,9 @@ final class Replica {
         List<Object> replies = machine.apply(entries);
         storeMembers();
         if (incomingSnapshot != null && machine.lastApplied() >= incomingSnapshot.lastIncludedIndex) {
-            abortIncomingSnapshot(); // The snapshot is obsolete because another leader still had the entries.
+            // The incoming snapshot is obsolete, because the entries that it covers have since arrived from another
+            // leader.
+            abortIncomingSnapshot();
         }
         List<Runnable> completions = new ArrayList<>();
         for (int i = 0; i < replies.size(); i++) {
@@ -201,8 +206,8 @@ final class Replica {
     }
 
     /**
-     * Completes the reads and leader-acknowledged proposals that are ready. If leadership has been lost, fails pending
-     * proposals and closes outgoing snapshots.
+     * Completes the reads that are ready, and the proposals that need only the leader's acknowledgement. If leadership
+     * has been lost, fails pending proposals and closes outgoing snapshots.
      */
     void completeCallbacks() {
         reads.completeReads();
@@ -218,7 +223,10 @@ final class Replica {
         }
     }
 
-    /** Completes the leader-acknowledged proposals, whose entries this iteration's save has made durable. */
+    /**
+     * Completes the proposals that need only the leader's acknowledgement, now that this event-loop iteration has made
+     * their entries durable.
+     */
     private void completeLeaderAckProposals() {
         if (leaderAckProposals.isEmpty()) {
             return;
@@ -299,7 +307,7 @@ final class Replica {
         private long lastRetainedIndex;
 
         private long retainedBytes;
-        /** The follower's match index when it was last sent retained entries. */
+        /** The follower's match index when it was last sent entries that were retained for it during log compaction. */
         private long matchIndex;
 
         OutgoingSnapshot(long transferId, StateMachine.SnapshotSource source, int chunkBytes) {
@@ -337,8 +345,8 @@ final class Replica {
         }
 
         /**
-         * Retains compacted entries that the follower will need after the snapshot. Once any entry has been skipped, no
-         * later ones are retained.
+         * Keeps entries that are being compacted from the log and that the follower will need after the snapshot. Once
+         * one such entry could not be kept, later ones are not kept either, because they would follow a gap.
          */
         void retainEntries(List<Entry> dropped, RaftConfig.Limits limits) {
             List<Entry> newEntries = dropped.stream()
@@ -356,8 +364,8 @@ final class Replica {
         }
 
         /**
-         * Records that the follower is being sent the retained entries after {@code index}. This counts as a retry
-         * unless its match index has advanced.
+         * Records that the follower is being sent the entries after {@code index} that were retained for it during log
+         * compaction. This counts as a retry unless the follower's match index has advanced.
          */
         void onRetainedEntriesSent(long index) {
             retries = index > matchIndex ? 0 : retries + 1;

@@ -41,7 +41,7 @@ final class VoterEligibility {
 
     /**
      * Returns true if this replica may start an election. A voter that is being removed still may until its removal is
-     * committed, because it could be the only one that has all entries (M5).
+     * committed, because it could be the only one that has all entries (HAZARDS M5).
      */
     boolean canCampaign(long commitIndex) {
         return !recovering && log.memberHistory().anyMatchSince(commitIndex, members -> members.isVoter(self));
@@ -60,8 +60,8 @@ final class VoterEligibility {
     }
 
     /**
-     * Returns false if the node's log has conflicted with locally committed entries and its replica has not been
-     * replaced since.
+     * Returns true if this replica may accept the given node as leader. It may not if that node's log has conflicted
+     * with locally committed entries and the node's replica has not been replaced since.
      */
     boolean canFollow(int nodeId) {
         return divergentLeaders.isEmpty() || !divergentLeaders.contains(memberOnNode(nodeId));

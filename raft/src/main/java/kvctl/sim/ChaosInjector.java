@@ -215,8 +215,8 @@ public final class ChaosInjector {
     }
 
     /**
-     * Injects a fault from {@code generator} at random intervals until fault injection stops, and counts each one. Does
-     * nothing if {@code meanMs} is 0.
+     * Injects a fault from {@code generator} at random intervals with mean {@code meanMs} until fault injection stops,
+     * and adds each one to the fault count. Does nothing if {@code meanMs} is 0.
      *
      * @param generator may return null to skip an injection
      */

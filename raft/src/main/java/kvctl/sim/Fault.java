@@ -12,7 +12,10 @@ import java.util.random.RandomGenerator;
  * @param steps the steps of the fault, applied in order at the same virtual time
  */
 public record Fault(Kind kind, String description, List<Step> steps) {
-    /** Returned by an {@link Action} that needs no repair, or that arranges its own. */
+    /**
+     * The no-op repair task, returned by an {@link Action} whose fault needs no repair or that schedules the repair
+     * itself.
+     */
     public static final Runnable NO_REPAIR = () -> {};
 
     /** The types of fault that the simulator can inject. */
@@ -127,7 +130,10 @@ public record Fault(Kind kind, String description, List<Step> steps) {
                 randomDuration(rng.nextBoolean() ? firstMeanMs : secondMeanMs).applyAsLong(rng);
     }
 
-    /** Creates a fault for which no repair is scheduled, because it needs none or arranges its own. */
+    /**
+     * Creates a fault for which no repair is scheduled, because it needs none or its action schedules the repair
+     * itself.
+     */
     public static Fault withoutRepair(Kind kind, String description, Action action) {
         return of(kind, description, rng -> 0, action);
     }

@@ -83,7 +83,10 @@ public final class FaultSchedule {
         permanentFaults.add(new InjectedFault(nextNumber(), kind, description, ALWAYS, 0));
     }
 
-    /** Starts recording a new series of periodically injected faults. */
+    /**
+     * Starts recording a new series, the list of injection attempts of one periodic fault generator, and returns that
+     * list.
+     */
     List<Injection> newSeries() {
         List<Injection> series = new ArrayList<>();
         allSeries.add(series);
@@ -91,7 +94,7 @@ public final class FaultSchedule {
     }
 
     List<Injection> seriesAt(int number) {
-        // The recorded run failed before this series started.
+        // The run being replayed failed before it started this series of faults.
         return number < allSeries.size() ? allSeries.get(number) : List.of();
     }
 

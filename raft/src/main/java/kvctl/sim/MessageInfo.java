@@ -9,7 +9,10 @@ import kvctl.raft.Message;
  * one-line description for the trace.
  */
 final class MessageInfo {
-    /** The approximate size, in the real codec, of the frame header, group id, sender id and fixed fields. */
+    /**
+     * The approximate size in bytes of a Raft message's frame header, group id, sender id and fixed fields in the
+     * production wire format.
+     */
     private static final int HEADER_BYTES = 48;
 
     private MessageInfo() {}

@@ -109,9 +109,11 @@ public final class SimCluster {
     }
 
     /**
-     * Returns the largest log size that the invariant checker accepts. While a snapshot is in flight, a leader
-     * postpones compaction until its log is four times the usual limit (HAZARDS S6). There is no bound if an event-loop
-     * iteration applies fewer bytes than the leader accepts, because applying can then fall behind indefinitely.
+     * Returns the largest log size that the invariant checker accepts. The bound is five times the compaction
+     * threshold, plus an allowance for uncommitted and in-flight entries. It also holds during a snapshot transfer,
+     * because the entries that the follower still needs are retained outside the log (HAZARDS S6). There is no bound if
+     * an event-loop iteration applies fewer bytes than the leader accepts, because applying can then fall behind
+     * indefinitely.
      */
     private static long maxLogBytes(RaftConfig.Limits limits) {
         return limits.maxApplyBytes() < limits.maxUncommittedBytes()
@@ -119,7 +121,7 @@ public final class SimCluster {
                 : 5 * limits.snapshotBytes() + 2 * limits.maxUncommittedBytes() + limits.maxMessageBytes();
     }
 
-    // --- wiring ---
+    // --- creating and connecting replicas ---
 
     private void addReplicas(SimNode node, MultiRaft multiRaft, long nowMs) {
         pendingRequests.put(node.nodeId(), 0);

@@ -98,7 +98,7 @@ public final class SimNode extends SimProcess {
         terminate("crash; " + disk.crash(diskOutcome));
     }
 
-    /** Stops the process gracefully: pending requests are completed and no write is torn. */
+    /** Stops the process gracefully: pending proposals and reads are failed, and no write is torn. */
     void stop() {
         multiRaft.stop();
         crash(SimDisk.CrashOutcome.INTACT);
@@ -146,7 +146,8 @@ public final class SimNode extends SimProcess {
     }
 
     private void handleDiskFailure() {
-        // Entries committed and applied in this iteration may have reached the disk, so the checker must see them.
+        // Entries committed and applied in this iteration may have reached the disk, so the invariant checker must see
+        // them.
         listener.afterStep(this);
         crash(SimDisk.CrashOutcome.INTACT);
         listener.onDiskFailed(this);

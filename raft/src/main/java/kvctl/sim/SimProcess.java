@@ -35,7 +35,10 @@ public abstract class SimProcess {
 
     private Phase phase = Phase.DOWN;
     private boolean paused;
-    /** The rest of an iteration whose disk write completed while the process was paused; null if there is none. */
+    /**
+     * The remaining work of an event-loop iteration whose disk write completed while the process was paused; null if
+     * there is none.
+     */
     private Runnable deferredContinuation;
 
     private int incarnation;
@@ -116,8 +119,8 @@ public abstract class SimProcess {
     }
 
     /**
-     * Returns true if the clock was ever set back, which simulates time passing while the clock is stopped. The data
-     * ages that the process reports cannot be checked after that (HAZARDS C7).
+     * Returns true if the clock was ever set back, which simulates time passing while the clock is stopped. After that,
+     * the staleness that the process reports for its local reads cannot be checked (HAZARDS C7).
      */
     final boolean clockWasSetBack() {
         return clockWasSetBack;

@@ -155,7 +155,7 @@ class ElectionPaperTest {
         assertThat(harness.status().leaderId()).isEqualTo(2);
     }
 
-    // --- rules from the hazards list ---
+    // --- election safety rules from HAZARDS.md ---
 
     @Test
     void R1_voteIsPersistedBeforeReplyIsSent() {

@@ -108,7 +108,10 @@ class FollowerReadTest {
                 .isEmpty();
     }
 
-    /** A reply to a ReadIndex request from before a restart says nothing about the current state. */
+    /**
+     * A reply to a ReadIndex request that was sent before a restart must be ignored, because its read index may be
+     * stale.
+     */
     @Test
     void C2_readIndexReplyWithUnknownTokenOrOldTermIsIgnored() {
         RaftHarness harness = startFollower();

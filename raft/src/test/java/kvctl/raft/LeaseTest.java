@@ -90,7 +90,10 @@ class LeaseTest {
         assertThat(harness.tryLeaseRead()).isFalse();
     }
 
-    /** A delayed TimeoutNow can start an election much later, even while followers still hear from this leader (C7). */
+    /**
+     * A delayed TimeoutNow can start an election much later, even while followers still hear from this leader (HAZARDS
+     * C7).
+     */
     @Test
     void R14_C7_sendingTimeoutNowRevokesLeaseForRestOfTerm() {
         RaftHarness harness = startLeader();
@@ -111,7 +114,9 @@ class LeaseTest {
         assertThat(harness.tryLeaseRead()).as("in another term").isTrue();
     }
 
-    /** The timer clock excludes process pauses, but the lease must include them. */
+    /**
+     * The clock that drives Raft's timers excludes process pauses, but a pause must still count toward lease expiry.
+     */
     @Test
     void C7_processPauseExpiresLease() {
         RaftHarness harness = startLeader();
@@ -174,8 +179,8 @@ class LeaseTest {
     // --- staleness bounds ---
 
     /**
-     * The age of the data is measured from when the ReadIndex request was sent, not from the reply, and assumes the
-     * fastest permitted clock.
+     * A follower's staleness is measured from when it sent the ReadIndex request, not from the reply, and assumes the
+     * maximum permitted clock drift.
      */
     @Test
     void C10_followerStalenessIsMeasuredFromLastReadIndexRequest() {

@@ -93,7 +93,10 @@ class MembersPaperTest {
                 .isNull();
     }
 
-    /** The previous leader stopped while the group was in joint consensus. */
+    /**
+     * The previous leader stopped while the group was in joint consensus, so the new leader must complete the
+     * membership change.
+     */
     @Test
     void M1_newLeaderCompletesInterruptedJointConsensus() {
         Members first = Members.of(List.of(1, 2, 3));
@@ -280,8 +283,8 @@ class MembersPaperTest {
     }
 
     /**
-     * Regression test for a simulator finding: the leader and an empty replica were both voters, and neither could
-     * elect the other.
+     * Regression test for a simulator finding: the leader and a replica with an empty log were both voters, and neither
+     * could win the other's vote.
      */
     @Test
     void M5_learnerIsNotPromotedUntilItKnowsItIsAMember() {

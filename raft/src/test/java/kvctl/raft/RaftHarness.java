@@ -240,8 +240,8 @@ final class RaftHarness implements Outbox, Store {
     }
 
     /**
-     * Starts the replica like {@link #start}, but without backdating the start, so it is still in the period in which
-     * it refuses to vote.
+     * Starts the replica as if it had restarted just now, so it is still in the initial period in which it refuses to
+     * vote. {@link #start} skips that period.
      */
     RaftHarness startWithoutBackdating() {
         return start(0);
@@ -256,8 +256,8 @@ final class RaftHarness implements Outbox, Store {
                 ELECTION_MIN_MS,
                 ELECTION_MAX_MS,
                 limits);
-        // Backdate the start so that the replica already grants votes, but let its first election timeout expire as if
-        // it had started now.
+        // Start the replica with a start time in the past, so that its initial period of refusing votes is over. Its
+        // first election timeout still expires as if it had started now.
         multiRaft.addGroup(GROUP, config, machine, shortestTimeouts(agoMs), nowMs - agoMs);
         return this;
     }

@@ -435,14 +435,14 @@ class ReplicationPaperTest {
     @Test
     void D20_replicaIgnoresLeaderThatConflictsWithCommittedEntries() {
         for (AppendEntries other : List.of(
-                appendEntries(3, 2, 2, List.of(), 2), // conflicting previous entry
-                appendEntries(3, 1, 1, entries(2, 3), 2), // conflicting new entry
+                appendEntries(3, 2, 2, List.of(), 2), // the previous log entry's term conflicts with a committed entry
+                appendEntries(3, 1, 1, entries(2, 3), 2), // the appended entry's term conflicts with a committed entry
                 appendEntries(
                         3,
                         1,
                         1,
                         List.of(Entry.command(2, 1, "other".getBytes(UTF_8))),
-                        2))) { // same index and term, different content
+                        2))) { // the appended entry has the index and term of a committed entry, but different content
             RaftHarness harness = new RaftHarness(3).start();
             harness.receive(2, appendEntries(1, 0, 0, entries(1, 1, 1), 2));
             assertThat(harness.receive(2, other)).as("%s", other).isEmpty();
@@ -479,8 +479,8 @@ class ReplicationPaperTest {
     }
 
     /**
-     * Two diverged logs can have the same terms, so the leader's probe repeats an entry to let the follower compare its
-     * content.
+     * Two diverged logs can have the same terms, so the leader's probe (the AppendEntries that looks for the last
+     * matching entry) resends an entry to let the follower compare its content.
      */
     @Test
     void D20_probeResendsLastEntryExpectedToMatch() {

@@ -199,8 +199,8 @@ class SnapshotPaperTest {
     }
 
     /**
-     * A single snapshot must suffice, however large it is and however much is written during the transfer, and the
-     * in-memory log must stay short.
+     * A follower must catch up with a single snapshot, regardless of its size and of how much is written during the
+     * transfer, and the leader's in-memory log must stay short.
      */
     @Test
     void S6_S12_writesDuringTransferAreSentAfterItWithoutGrowingLog() {
@@ -272,7 +272,7 @@ class SnapshotPaperTest {
 
     /**
      * Retained entries are limited to a multiple of the log's size limit. Beyond that, the follower is sent a new
-     * snapshot instead.
+     * snapshot, which is expected to be smaller than the entries that follow the first one.
      */
     @Test
     void A1_entriesRetainedForFollowerHaveByteLimit() {

@@ -12,9 +12,10 @@ import kvctl.raft.RaftStatus;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests rows of the fault matrix on a single Raft group, with recovery time limits expressed in election timeouts.
- * {@link InvariantChecker} checks the safety properties after every event, for example that no acknowledged write is
- * lost and no read is stale. {@link ConnectivityTest} covers more rows.
+ * Tests how a single Raft group copes with crashes, network faults, slow disks, clock errors and overload, with
+ * recovery time limits expressed in election timeouts. {@link InvariantChecker} checks the safety properties after
+ * every event, for example that no acknowledged write is lost and no read is stale. {@link ConnectivityTest} covers
+ * more faults.
  */
 class RaftFaultsTest {
     private static final int ELECTION_TIMEOUT_MS = 600;

@@ -22,8 +22,8 @@ class SimulatorSeedsTest {
     private static final int THREADS = 2;
 
     /**
-     * The default number of seeds. The larger number, used when {@code kvctl.rounds} is set, finds every bug seeded by
-     * {@code mutants.txt}. Some seeds are {@linkplain #shouldRunSeed skipped}.
+     * The default number of seeds. The larger number, used when the property {@code kvctl.rounds} is set, finds every
+     * bug that mutation testing injects from {@code mutants.txt}. Some seeds are {@linkplain #shouldRunSeed skipped}.
      */
     private static final int DEFAULT_SEED_COUNT = System.getProperty("kvctl.rounds") == null ? 150 : 500;
 
@@ -69,8 +69,8 @@ class SimulatorSeedsTest {
     }
 
     /**
-     * Skips three out of four of the seeds with the highest write rate. Each takes as long as five other seeds without
-     * exercising more elections or faults.
+     * Returns false for three out of four of the seeds whose generated workload has the highest write rate. Each of
+     * those takes as long as five other seeds without exercising more elections or faults.
      */
     private static boolean shouldRunSeed(long seed) {
         return seed % 4 == 0

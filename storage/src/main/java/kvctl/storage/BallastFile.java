@@ -30,7 +30,8 @@ final class BallastFile {
     }
 
     /**
-     * Deletes the ballast file if free space is low, or creates it if free space is ample.
+     * Deletes the ballast file, which reserves disk space for emergencies, if free space is low, or creates it if free
+     * space is ample.
      *
      * @param freeBytes the free disk space, excluding the space that the ballast file occupies
      */
@@ -39,7 +40,8 @@ final class BallastFile {
             try {
                 createOrDelete();
             } catch (IOException e) {
-                // The ballast is best effort: without it, a full disk merely stops the node sooner.
+                // Reserving disk space is best effort: without the ballast file, a full disk merely stops the node
+                // sooner.
                 exists = Files.exists(file);
             }
         }

@@ -48,7 +48,8 @@ final class DataDirectory implements AutoCloseable {
             files.recoverLogEnd();
             boolean hasLogsInEngine = hardStateFile != null && hardStateFile.format() <= Format3Upgrader.FORMAT;
             if (hasLogsInEngine && files.hasCorruptTail()) {
-                // Must come first: Xodus is about to truncate its log, after which the loss is undetectable.
+                // Mark the replicas before opening Xodus, which truncates its corrupt log and so makes the data loss
+                // undetectable.
                 hardStateFile.markAllRecovering();
             }
             XodusEngine engine = new XodusEngine(env, config, files);

@@ -41,7 +41,8 @@ final class FileMetadataStore implements MetadataStore {
             file.setLength(2L * SLOT_BYTES);
             DataDirectory.syncDirectory(dir);
         }
-        file.getFD().sync(); // The node acts on what a killed process wrote, so that must be durable first.
+        // A killed process may have left unsynced data, which must be durable before the node acts on it.
+        file.getFD().sync();
         try (RandomAccessFile markFile =
                 new RandomAccessFile(dir.resolve("mark").toFile(), "rw")) {
             mappedMark = markFile.getChannel().map(FileChannel.MapMode.READ_WRITE, 0, MARK_BYTES);

@@ -25,7 +25,8 @@ final class FileTrailer {
     static final int PAGE_BYTES = 64 << 10;
 
     /**
-     * Each trailer slot occupies its own disk block. Its content fits in one sector, which the disk writes atomically.
+     * The size of each of the two checksum trailer slots. A slot occupies its own disk block, and its content fits in
+     * one sector, which the disk writes atomically.
      */
     private static final int SLOT_BYTES = 4 << 10;
 
@@ -40,12 +41,15 @@ final class FileTrailer {
     private int length;
     private int tailChecksum;
 
-    /** Creates the trailer of a file that has never been synced. */
+    /** Creates the checksum trailer of a Xodus log file that has never been synced. */
     FileTrailer(long address) {
         this.address = address;
     }
 
-    /** Returns the readable trailers of a file, newest first. The list is empty if the file has never been synced. */
+    /**
+     * Returns the readable checksum trailers of a Xodus log file, newest first. The list is empty if the file has never
+     * been synced.
+     */
     static List<FileTrailer> read(Path path, long address) throws IOException {
         List<FileTrailer> trailers = new ArrayList<>();
         try (RandomAccessFile file = new RandomAccessFile(path.toFile(), "r")) {
@@ -104,7 +108,8 @@ final class FileTrailer {
     }
 
     /**
-     * Returns true if this is the file's first trailer, in which case no sync of the file is known to have succeeded.
+     * Returns true if this is the first checksum trailer written to the file, in which case no sync of the file is
+     * known to have succeeded.
      */
     boolean isFirst() {
         return sequenceNumber == 1;
@@ -115,7 +120,10 @@ final class FileTrailer {
         return length;
     }
 
-    /** Reduces the synced length in memory. The file is updated when the next trailer is written. */
+    /**
+     * Reduces the synced file length that this checksum trailer records, in memory only. The file is updated when the
+     * next trailer is written.
+     */
     void truncateTo(int validLength) {
         length = validLength;
     }

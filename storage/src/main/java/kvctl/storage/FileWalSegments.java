@@ -70,7 +70,7 @@ final class FileWalSegments implements WalSegments {
             }
             faults.interceptIo("allocateJournal", () -> file.getFD().sync());
         } catch (IOException e) {
-            Files.deleteIfExists(tempPath); // A partial file would use up the little space that is left.
+            Files.deleteIfExists(tempPath); // The disk may be almost full, so do not leave a partial file behind.
             throw e;
         }
         Files.move(tempPath, path, StandardCopyOption.ATOMIC_MOVE);

@@ -77,7 +77,8 @@ final class Format2Upgrader {
             file.setLength(XodusLogFiles.FILE_BYTES + FileTrailer.BYTES);
             int tailCrc = FileTrailer.computeChecksum(bytes, tail, length - tail);
             trailer.writeNext(file, length, tailCrc);
-            // Write it twice: recovery treats a lone first trailer as possibly belonging to an interrupted sync.
+            // Write the checksum trailer twice, because recovery assumes that a file's first trailer may belong to an
+            // interrupted sync.
             trailer.writeNext(file, length, tailCrc);
             file.getFD().sync();
         }

@@ -37,7 +37,8 @@ final class Format3Upgrader {
      * Copies the logs and hard state of all groups into a new write-ahead log, then rewrites the metadata rows in the
      * current format.
      *
-     * @param mark the old durability mark; the new write-ahead log starts after this position
+     * @param mark the log position that the old format recorded as durable; the new write-ahead log starts after this
+     *     position
      */
     void upgrade(WalSegments segments, long mark) {
         segments.deleteAllFiles();

@@ -146,7 +146,8 @@ final class GroupLogIndex {
      */
     void replayEntry(long prevLogTerm, Entry entry, long segment, long applied) {
         if (containsEntry(new LogStart(entry.index(), entry.term()))) {
-            return; // This entry is a rewritten duplicate, as are the entries that follow it.
+            // The log already has this entry: it and the entries after it were copied from an older WAL segment.
+            return;
         }
         LogStart previous = new LogStart(entry.index() - 1, prevLogTerm);
         if (!containsEntry(previous)) {

@@ -95,16 +95,16 @@ final class LogManager {
     }
 
     /**
-     * Stores the WAL's durable position as the durability mark. This must be the last step, so that a crash cannot hide
-     * data loss that was detected at startup.
+     * Records, outside the WAL, the position up to which the WAL is durable (the durability mark). This must be the
+     * last step, so that a crash cannot hide data loss that was detected at startup.
      */
     void updateDurableMark() {
         metadataStore.writeDurableMark(wal.durablePosition());
     }
 
     /**
-     * Records the commit indexes, seals the last batch and updates the durability mark. Periodic maintenance calls
-     * this, so that it also happens when nothing is being appended.
+     * Writes the commit indexes to the WAL, appends an empty batch that proves the last batch durable, and records the
+     * WAL's durable position. Periodic maintenance calls this, so that it also happens when nothing is being appended.
      */
     void sealWhenIdle() {
         groups.forEach(this::recordCommitIndex);

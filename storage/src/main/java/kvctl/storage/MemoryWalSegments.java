@@ -33,8 +33,8 @@ final class MemoryWalSegments implements WalSegments {
     private record UndoRecord(int file, int offset, byte[] previousBytes) {}
 
     /**
-     * Creates the segments with hooks that run before each write and each sync. Either hook may throw to inject a
-     * failure.
+     * Creates in-memory WAL segments with hooks that run before each write and each sync. Either hook may throw to
+     * inject a failure.
      */
     MemoryWalSegments(Runnable beforeWrite, Runnable beforeSync) {
         this.beforeWrite = beforeWrite;

@@ -33,7 +33,8 @@ public final class NodeMetadata {
         if (first == null && second == null) {
             return null;
         }
-        byte[] value = decode(name, first); // The first copy is written first, so it is never the older one.
+        // Writes update the first copy before the second, so the first is never the older one.
+        byte[] value = decode(name, first);
         value = value == null ? decode(name, second) : value;
         if (value == null) {
             throw storage.fail(storage.lostFileException(name));

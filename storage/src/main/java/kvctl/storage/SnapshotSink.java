@@ -46,8 +46,8 @@ final class SnapshotSink implements StateMachine.SnapshotSink, SnapshotChunk.Rec
             storage.applyAtomically(() -> {
                 long rowsBefore = receivedRows;
                 SnapshotChunk.decode(chunkCount, chunk, this);
-                // Delete more garbage rows than were received, or the remains of repeatedly restarted transfers would
-                // fill the disk.
+                // Delete more rows of abandoned tables than were received, or repeatedly restarted snapshot transfers
+                // would fill the disk.
                 storage.garbageCollector.deleteBatch((int) (2 * (receivedRows - rowsBefore)));
             });
             chunkCount++;

@@ -40,9 +40,10 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
     private boolean closed;
 
     /**
-     * Creates a snapshot of the given view.
+     * Creates a snapshot of the given view of a group's tables.
      *
-     * @param uniqueGeneration an unused generation, under which the retained log entries are stored
+     * @param uniqueGeneration an unused generation number, which names the table for the log entries retained during
+     *     the transfer
      */
     SnapshotSource(Storage storage, StoredGroup group, long uniqueGeneration, StorageEngine.ReadView view) {
         this.storage = storage;
@@ -97,7 +98,7 @@ final class SnapshotSource implements StateMachine.SnapshotSource {
                 rowCount++;
                 full[0] = chunkWriter.size() >= maxBytes;
                 if (full[0]) {
-                    from = Arrays.copyOf(key, key.length + 1); // The smallest key after this one.
+                    from = Arrays.copyOf(key, key.length + 1); // Resume at the smallest key greater than this one.
                 }
                 return !full[0];
             });

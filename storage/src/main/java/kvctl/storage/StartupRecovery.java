@@ -24,7 +24,7 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
     private final SortedSet<Integer> groupIds = new TreeSet<>();
 
     /**
-     * Creates the recovery for one startup.
+     * Prepares the crash recovery of a node's storage at startup.
      *
      * @param knownGroupIds the groups that exist in the tables
      * @param groups returns the group with a given id, creating it if the tables do not have it
@@ -111,7 +111,8 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
             }
         }
         if (changed) {
-            hardStateFile.write(); // Must come first, so that another crash here cannot hide the data loss.
+            // Write the hard state file before the WAL, so that another crash here cannot hide the data loss.
+            hardStateFile.write();
         }
         if (wal != null) {
             latest.forEach((groupId, hardState) -> updateWal(wal, groupId, hardState));

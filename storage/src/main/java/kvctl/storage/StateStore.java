@@ -22,7 +22,8 @@ final class StateStore {
     private static final int MAX_FLUSH_DEFERRALS = 4;
 
     /**
-     * The write load counts as light while the active memtable is at most the flush threshold divided by this value.
+     * The write load counts as light, so that periodic flushes are not deferred, while the size of the active memtable
+     * is at most the flush threshold divided by this value.
      */
     private static final int LIGHT_LOAD_DIVISOR = 16;
 
@@ -196,7 +197,7 @@ final class StateStore {
         if (active.sizeBytes() <= flushThresholdBytes / LIGHT_LOAD_DIVISOR || ++flushDeferrals >= MAX_FLUSH_DEFERRALS) {
             startFlush();
         }
-        // Otherwise the read transaction of an idle node would pin files that the cleaner has emptied.
+        // Otherwise the read transaction of an idle node would pin files that Xodus's log cleaner has emptied.
         engine.refreshReadView();
         if (maintenanceTask == null || maintenanceTask.isDone()) {
             if (maintenanceTask != null) {

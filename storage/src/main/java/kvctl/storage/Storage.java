@@ -128,7 +128,8 @@ public final class Storage implements Store {
     /**
      * Opens a storage on a simulated disk. See {@link MemoryDisk} for the faults that can be injected.
      *
-     * @param incarnation the incarnation to use if the disk is new; otherwise the stored one is retained
+     * @param incarnation the id that identifies this disk's data, used if the disk is new; otherwise the stored id is
+     *     retained
      */
     public static Storage openSimulated(
             MemoryDisk disk, StorageIdentity identity, long incarnation, StorageConfig config) {
@@ -165,7 +166,8 @@ public final class Storage implements Store {
         if (row != null && codec.decodeFormat(row) <= Format3Upgrader.FORMAT) {
             new Format3Upgrader(state, codec, hardStateFile).upgrade(segments, metadataStore.readDurableMark());
         }
-        hardStateFile.markUpgraded(); // Must come last: until then, a restart repeats all upgrade steps.
+        // Mark the upgrade complete last: until then, a restart repeats all upgrade steps.
+        hardStateFile.markUpgraded();
         loadGroups();
         recover();
         if (row == null) {
@@ -586,8 +588,8 @@ public final class Storage implements Store {
     }
 
     /**
-     * Returns the random id that was chosen when the data directory was created. A different incarnation means a
-     * different replica (HAZARDS D11).
+     * Returns the incarnation, a random id that was chosen when the data directory was created. A different incarnation
+     * means a different replica (HAZARDS D11).
      */
     public long incarnation() {
         return hardStateFile.incarnation();

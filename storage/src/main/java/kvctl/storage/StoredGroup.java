@@ -35,14 +35,18 @@ final class StoredGroup {
     }
 
     /**
-     * Returns the generation in the name of a state machine table or of a format 3 log table, or -1 for any other name.
+     * Returns the generation number (the version of a group's set of tables) in the name of a state machine table or of
+     * a log table of on-disk format 3, or -1 for any other name.
      */
     static long parseGeneration(String table) {
         String[] parts = table.split("/", 4);
         return parts.length < 3 ? -1 : Long.parseLong(parts[2]);
     }
 
-    /** Returns true if the table belongs to the current generation of the group. */
+    /**
+     * Returns true if the table holds the group's current state, that is, if its name has the group's current
+     * generation number.
+     */
     static boolean isLiveTable(String table, StoredGroup group) {
         return group != null && table.startsWith(group.tablePrefix(group.stateGeneration));
     }

@@ -13,8 +13,8 @@ final class TableGarbageCollector {
     private static final byte[] MIN_KEY = new byte[0];
 
     /**
-     * The maximum number of bytes deleted per call. A row limit alone is not enough, because rows have to be read to be
-     * deleted.
+     * The maximum number of bytes of dropped tables deleted in one batch. A row limit alone is not enough, because rows
+     * have to be read to be deleted.
      */
     static final long MAX_BATCH_BYTES = 8 << 20;
 

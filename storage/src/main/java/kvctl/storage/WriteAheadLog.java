@@ -40,7 +40,10 @@ public final class WriteAheadLog {
          */
         default void onEntry(int groupId, long prevLogTerm, Entry entry, long segment) {}
 
-        /** Receives a log start record: the group's log either contains this entry or restarts after it. */
+        /**
+         * Receives a log start record. The group's log is to be kept if it contains the given entry, and otherwise
+         * restarts empty after it.
+         */
         default void onLogStart(int groupId, LogStart start) {}
 
         default void onGroupReset(int groupId) {}
@@ -298,7 +301,10 @@ public final class WriteAheadLog {
                 .putInt(hardState.votedFor());
     }
 
-    /** Appends a log start record, which says that the group's log either contains this entry or restarts after it. */
+    /**
+     * Appends a log start record for the given index and term. On replay, the group's log is kept if it contains that
+     * entry, and otherwise restarts empty after it.
+     */
     void appendLogStart(int groupId, LogStart start) {
         startRecord(RECORD_LOG_START, groupId, 16).putLong(start.index()).putLong(start.term());
     }
@@ -422,8 +428,8 @@ public final class WriteAheadLog {
     }
 
     private void preallocateIfNeeded() {
-        if (freeFiles.isEmpty()
-                && files.hasAmpleDiskSpace()) { // If space is low, rely on a checkpoint to release a file in time.
+        if (freeFiles.isEmpty() && files.hasAmpleDiskSpace()) {
+            // If space is low, rely on the next checkpoint to free an old segment file for reuse in time.
             preallocation = preallocation == null ? new BackgroundTask<>(files::addFile) : preallocation;
             worker.execute(preallocation);
         }
@@ -455,7 +461,9 @@ public final class WriteAheadLog {
     void releaseSegmentsBefore(long firstNeeded) {
         firstNeededSegment = Math.max(firstNeededSegment, firstNeeded);
         if (segments.firstKey() < firstNeededSegment - RETAINED_SEGMENTS) {
-            preambleWriter.run(); // The preamble may have changed since the current segment was started.
+            // Append the hard states and log starts again, because they may have changed since the current segment was
+            // started.
+            preambleWriter.run();
         }
         while (segments.firstKey() < firstNeededSegment - RETAINED_SEGMENTS) {
             releasedFiles.add(segments.pollFirstEntry().getValue());

@@ -31,12 +31,12 @@ import jetbrains.exodus.log.LogConfig;
  */
 final class XodusEngine implements StorageEngine {
     /**
-     * The cleaner runs when the percentage of live data in the files falls below this value. The value is low because
-     * the cleaner competes with the writer, and disk space is cheaper than latency.
+     * Xodus's log cleaner runs when the percentage of live data in the files falls below this value. The value is low
+     * because the cleaner competes with the writer, and disk space is cheaper than latency.
      */
     private static final int MIN_UTILIZATION_PERCENT = 33;
 
-    /** When free disk space falls below this value, the cleaner reclaims space aggressively. */
+    /** When free disk space falls below this value, Xodus's log cleaner reclaims space aggressively. */
     private static final long LOW_SPACE_THRESHOLD_BYTES = 128 << 20;
 
     private static final int LOW_SPACE_MIN_UTILIZATION_PERCENT = 85;
@@ -88,17 +88,20 @@ final class XodusEngine implements StorageEngine {
                 .setMemoryUsage(config.cacheBytes())
                 .setLogCacheShared(false)
                 .setLogDurableWrite(false) // Syncs are explicit; see sync().
-                .setLogFileSize(XodusLogFiles.FILE_BYTES >> 10) // In KiB; a 4 MiB value must fit.
+                .setLogFileSize(XodusLogFiles.FILE_BYTES >> 10) // The file size is in KiB; a 4 MiB value must fit.
                 .setLogCachePageSize(FileTrailer.PAGE_BYTES)
                 .setManagementEnabled(false)
                 .setEnvGatherStatistics(false)
-                .setEnvMonitorTxnsExpirationTimeout(0) // The monitor would abort an idle node's read transaction.
+                // Xodus's transaction monitor would abort an idle node's read transaction.
+                .setEnvMonitorTxnsExpirationTimeout(0)
                 .setEnvCloseForcedly(true)
                 .setEnvTxnReplayMaxCount(0)
                 .setGcMinUtilization(MIN_UTILIZATION_PERCENT)
-                .setGcStartIn(isSpaceLow ? 0 : 10_000) // In ms; the cleaner starts by reading all data.
-                .setGcRunEvery(10) // In seconds; also runs when there are no writes.
-                .setGcTransactionTimeout(10); // How long the cleaner may block the writer, in ms.
+                // The log cleaner's start delay, in ms; it begins by reading all data.
+                .setGcStartIn(isSpaceLow ? 0 : 10_000)
+                // The interval of Xodus's log cleaner, in seconds; it also runs when there are no writes.
+                .setGcRunEvery(10)
+                .setGcTransactionTimeout(10); // How long Xodus's log cleaner may block the writer, in ms.
     }
 
     /** Returns the end address of the Xodus log. */
@@ -163,8 +166,8 @@ final class XodusEngine implements StorageEngine {
     }
 
     /**
-     * Ends the current read transaction. An open transaction prevents the deletion of files that the cleaner has
-     * emptied.
+     * Ends the current read transaction. An open transaction prevents the deletion of files that Xodus's log cleaner
+     * has emptied.
      */
     @Override
     public void refreshReadView() {
@@ -262,8 +265,8 @@ final class XodusEngine implements StorageEngine {
                     .setGcRunPeriod(isSpaceLow ? 500 : 5_000)
                     .setGcFilesDeletionDelay(isSpaceLow ? 0 : 5_000);
         }
-        boolean suspendCleaner = isSpaceLow
-                && openViewCount.get() > 0; // Open views pin all files, so cleaning would only fill the disk.
+        // Open read views pin all files, so garbage collection would only fill the disk.
+        boolean suspendCleaner = isSpaceLow && openViewCount.get() > 0;
         if (suspendCleaner && !env.getGC().isSuspended()) {
             env.suspendGC();
         } else if (!suspendCleaner && env.getGC().isSuspended()) {

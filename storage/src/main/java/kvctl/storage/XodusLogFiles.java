@@ -29,8 +29,8 @@ import jetbrains.exodus.log.LogUtil;
  */
 final class XodusLogFiles extends AbstractDataWriter implements DataReader, DiskFaults {
     /**
-     * The size of a Xodus log file. It must fit the largest row (a 4 MiB value), but stay small because the cleaner
-     * blocks the writer while it processes one file.
+     * The size of a Xodus log file. It must fit the largest row (a 4 MiB value), but stay small because Xodus's log
+     * cleaner blocks the writer while it processes one file.
      */
     static final int FILE_BYTES = 9 << 19;
 
@@ -111,12 +111,16 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
                 ballast.adjustToFreeSpace(free);
             }
             freeBytes = isReported ? free : Long.MAX_VALUE;
-            freeSpaceCheckedNs = nowNs; // Set last, because another thread may read the cached value.
+            // Set the timestamp last, because another thread may read the cached free space.
+            freeSpaceCheckedNs = nowNs;
         }
         return faults.freeBytes(freeBytes);
     }
 
-    /** Returns the total size of the files deleted since startup, which is the space that the cleaner has reclaimed. */
+    /**
+     * Returns the total size of the files deleted since startup, which is the space that Xodus's log cleaner has
+     * reclaimed.
+     */
     long removedBytes() {
         return removedBytes.get();
     }
@@ -184,7 +188,8 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     }
 
     /**
-     * Returns the trailer that describes the last durable sync of a file, or null if the file has never been synced.
+     * Returns the checksum trailer that describes the last durable sync of a Xodus log file, or null if the file has
+     * never been synced.
      */
     private FileTrailer findDurableTrailer(long address) throws IOException {
         List<FileTrailer> readable = FileTrailer.read(path(address), address);
@@ -196,8 +201,8 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         if (readable.isEmpty() || readable.get(0).isFirst()) {
             return null;
         }
-        // No trailer matches, although an older one was durable before the newest was written, so synced data is
-        // corrupt.
+        // No checksum trailer matches the file, although an older trailer was durable before the newest was written, so
+        // synced data is corrupt.
         FileTrailer newest = readable.get(0);
         int validLength = newest.validLength(path(address));
         if (validLength < newest.syncedLength()) {
@@ -442,7 +447,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     @Override
     public void truncateBlock(long blockAddress, long length) {
         closeQuietly(openForRead.remove(blockAddress));
-        syncDirectory(); // Later files that were deleted must not reappear after a crash.
+        syncDirectory(); // Sync the directory, so that deleted later log files do not reappear after a crash.
         runGuardedIo("truncate", () -> {
             try (RandomAccessFile logFile =
                     new RandomAccessFile(path(blockAddress).toFile(), "rw")) {
@@ -484,7 +489,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
             try {
                 closeable.close();
             } catch (Exception e) {
-                // The file has no buffered data to lose.
+                // A failure to close is harmless, because the file has no buffered data to lose.
             }
         }
     }

@@ -29,7 +29,7 @@ class DiskCorruptionTest extends DiskFixture {
     private static final int ENTRIES = 20;
     private static final int ROWS = 2_000;
 
-    // ---- D4, D10
+    // ---- lost or corrupt WAL and hard state (HAZARDS D4, D10)
 
     /** Writes thirty batches for group 1 and the hard state of group 2, then closes the storage. */
     private void writeBatches() {
@@ -102,7 +102,7 @@ class DiskCorruptionTest extends DiskFixture {
         int end = findWalEnd(firstWalSegment(dir));
         int lastBatch = 32 + 17;
         for (int i = 0; i <= 30; i++) {
-            int at = (end - 1) / 30 * i; // The last offset falls in the last batch.
+            int at = (end - 1) / 30 * i; // The last offset tested falls in the last batch of the WAL.
             Path copy = copyAsIfKilled();
             flipBit(firstWalSegment(copy), at);
             boolean keepsMark = i % 2 == 0 || at >= end - lastBatch;
@@ -292,8 +292,8 @@ class DiskCorruptionTest extends DiskFixture {
     }
 
     /**
-     * Entries that wait for a majority for several segments are read back and rewritten at runtime, which is when the
-     * corruption is found.
+     * Entries that stay uncommitted while several WAL segments fill up are read back and rewritten at runtime, which is
+     * when the corruption is found.
      */
     @Test
     void D4_corruptionAtRuntimeIsNotMistakenForEndOfWal() throws IOException {
@@ -344,7 +344,7 @@ class DiskCorruptionTest extends DiskFixture {
                 .hasMessageContaining("'kvctl node replace delhi'");
     }
 
-    // ---- D5
+    // ---- corrupt tables (HAZARDS D5)
 
     /**
      * Saves 1 MiB entries and applies all but the last, so that the write-ahead log no longer contains the first

@@ -152,7 +152,7 @@ abstract class DiskFixture {
         return FileTrailer.read(lastFile, address).get(0).syncedLength();
     }
 
-    /** Zeroes the log data of a Xodus file from the given offset on, leaving the trailer intact. */
+    /** Zeroes the log data of a Xodus file from the given offset on, leaving the checksum trailer intact. */
     static void zeroFrom(Path file, long length) throws IOException {
         try (RandomAccessFile each = new RandomAccessFile(file.toFile(), "rw")) {
             int from = (int) Math.max(0, length);

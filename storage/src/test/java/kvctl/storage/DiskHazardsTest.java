@@ -31,7 +31,7 @@ class DiskHazardsTest extends DiskFixture {
     /** The timeout is generous because a child JVM has to start. */
     private static final Duration CHILD_TIMEOUT = Duration.ofSeconds(60);
 
-    // ---- D1, D2, D6, D7
+    // ---- durability and atomicity (HAZARDS D1, D2, D6, D7)
 
     @Test
     void D1_effectsAndAppliedIndexSurviveAKillTogether() throws IOException {
@@ -56,7 +56,8 @@ class DiskHazardsTest extends DiskFixture {
             child.destroyForcibly().waitFor();
             List<String> lines = Files.readAllLines(output);
             lines.removeIf(line -> !line.matches("\\d+"));
-            long acknowledged = Long.parseLong(lines.get(lines.size() - 2)); // The last line may be truncated.
+            // Skip the last line of the killed process's output, which may be truncated.
+            long acknowledged = Long.parseLong(lines.get(lines.size() - 2));
             Storage storage = open(dir);
             RestoredState restored = storage.restore(1);
             assertThat(restored.recovering()).isFalse();
@@ -144,7 +145,7 @@ class DiskHazardsTest extends DiskFixture {
         assertThat(open(copyAsIfPowerFailed()).restore(1).logStart().index()).isPositive();
     }
 
-    // ---- D3
+    // ---- thread interrupts (HAZARDS D3)
 
     @Test
     void D3_interruptedSaveIsDurableAndPreservesInterruptStatus() throws IOException {
@@ -178,7 +179,7 @@ class DiskHazardsTest extends DiskFixture {
         assertThat(open(copyAsIfKilled()).restore(1).entries()).hasSize(2);
     }
 
-    // ---- D8, D9
+    // ---- I/O errors and directory syncs (HAZARDS D8, D9)
 
     /**
      * Writes enough data to trigger every kind of I/O operation on the write-ahead log and the tables, including those
@@ -219,8 +220,8 @@ class DiskHazardsTest extends DiskFixture {
         AtomicInteger callsUntilFailure = new AtomicInteger(Integer.MAX_VALUE);
         AtomicInteger callsAfterFailure = new AtomicInteger();
         Storage storage = Storage.open(dataDir, DELHI_IDENTITY, CONFIG, call -> {
-            if (callsUntilFailure.get() <= 0
-                    && !call.equals("allocateJournal")) { // Preallocation only writes zeros for later use.
+            if (callsUntilFailure.get() <= 0 && !call.equals("allocateJournal")) {
+                // Ignore WAL segment preallocation, which only writes zeros for later use.
                 callsAfterFailure.incrementAndGet();
             }
             if (call.equals(operation) && callsUntilFailure.decrementAndGet() == 0) {
@@ -316,7 +317,7 @@ class DiskHazardsTest extends DiskFixture {
         assertThat(ioCalls.indexOf("syncDirectory")).isGreaterThan(ioCalls.indexOf("open"));
     }
 
-    // ---- D14, D15, D16
+    // ---- log consistency, startup checks and idle snapshots (HAZARDS D14, D15, D16)
 
     @Test
     void D14_logStartBeyondAppliedIndexIsRejected() {

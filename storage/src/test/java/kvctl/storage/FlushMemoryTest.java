@@ -21,10 +21,16 @@ class FlushMemoryTest extends DiskFixture {
     private static final int KEYS = 64_000;
     private static final int VALUE_BYTES = 1_000;
 
-    /** Fewer rows than this share a page, so rows this far apart are on different pages. */
+    /**
+     * The distance between rows that guarantees that they are on different pages, because a page holds fewer rows than
+     * this.
+     */
     private static final int STRIDE = 64;
 
-    /** Makes the cleaner start at once, and clean every file with more than 15 % garbage. */
+    /**
+     * Reports low disk space, which makes Xodus's log cleaner start at once and clean every file with more than 15 %
+     * garbage.
+     */
     private static final DiskFaults LOW_DISK_SPACE = new DiskFaults() {
         @Override
         public void beforeIo(String call) {}
@@ -63,7 +69,7 @@ class FlushMemoryTest extends DiskFixture {
         }
     }
 
-    /** Runs one scenario in the child process, on twice as much data as heap. */
+    /** Runs one scenario in the child process, with a data set twice the size of the heap. */
     public static void main(String[] args) {
         Path dir = Path.of(args[0]);
         switch (args[1]) {
@@ -86,8 +92,8 @@ class FlushMemoryTest extends DiskFixture {
     }
 
     /**
-     * Deletes one of two sibling keys in many places. Each deletion merges the other sibling, with its value, into the
-     * parent node.
+     * Deletes one of two sibling keys in many places of the Patricia tree. Each deletion merges the other sibling, with
+     * its value, into the parent node.
      */
     private static void deleteScattered(Path dir) {
         try (Storage storage = Storage.open(dir, DELHI_IDENTITY, SMALL_CACHE)) {
@@ -103,15 +109,16 @@ class FlushMemoryTest extends DiskFixture {
     }
 
     /**
-     * Makes the cleaner process a file whose only live rows are tree nodes with parents that are each on a different
-     * page of a later file.
+     * Makes Xodus's log cleaner process a file whose only live rows are tree nodes with parents that are each on a
+     * different page of a later file.
      */
     private static void cleanScattered(Path dir) {
         try (Storage storage = Storage.open(dir, DELHI_IDENTITY, SMALL_CACHE, LOW_DISK_SPACE)) {
             putRows(storage, KEYS / STRIDE, i -> key(i * STRIDE, ""), 1);
             putRows(storage, KEYS / STRIDE, i -> key(i * STRIDE, "/child"), 1);
             putRows(storage, KEYS, i -> key(i, ""), VALUE_BYTES);
-            // Shrinking rows turns the first file into garbage, and enough of the others to start the cleaner.
+            // Overwriting rows with short values turns the first file into garbage, and enough of the other files to
+            // start Xodus's log cleaner.
             putRows(storage, KEYS / 10, i -> key(i, ""), 1);
             putRows(storage, KEYS / 4, i -> key(i * 4 + 1, ""), VALUE_BYTES);
             await().atMost(Duration.ofSeconds(20)).until(() -> {

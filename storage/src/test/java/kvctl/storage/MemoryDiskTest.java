@@ -64,8 +64,8 @@ class MemoryDiskTest {
     }
 
     /**
-     * The old format stays in use until a group's membership changes, so that a rolling upgrade can be rolled back
-     * until then.
+     * The old on-disk format stays in use until a group's membership changes, so that a rolling upgrade can be rolled
+     * back until then.
      */
     @Test
     void formatIsUpgradedOnlyWhenAReplicaIdIsStored() {
@@ -181,7 +181,7 @@ class MemoryDiskTest {
         assertThat(describeLog(open(disk).restore(1))).isEqualTo(describeLog(entries(6, 13, 2)));
     }
 
-    /** The segments are small in this test, so the first ones soon become obsolete. */
+    /** The WAL segments are small in this test, so the first ones soon become obsolete. */
     @Test
     void D5_corruptAppliedEntryCausesNoDataLoss() {
         Storage storage = open(disk);
@@ -342,7 +342,7 @@ class MemoryDiskTest {
                     storage.runMaintenance(i);
                 }
             } catch (StorageException e) {
-                // This is the injected failure.
+                // Expected: the test injected this failure.
             }
             testDisk.crash(testDisk.pendingTaskCount() * (write % 2));
             Storage reopened = open(testDisk);

@@ -24,7 +24,10 @@ import org.junit.jupiter.api.Test;
 class SpillTest extends DiskFixture {
     private static final int ROWS = 3_000;
 
-    /** Together the rows fill more than two files, each of which is synced when it is full. */
+    /**
+     * The value size, chosen so that the rows fill more than two Xodus log files, each of which is synced when it is
+     * full.
+     */
     private static final int VALUE_BYTES = 4_000;
 
     @Test
@@ -90,7 +93,7 @@ class SpillTest extends DiskFixture {
         }
     }
 
-    /** Writes every row in one transaction, with a value that consists of the byte {@code generation}. */
+    /** Writes every row in one transaction, filling each value with the version number {@code generation}. */
     private static void overwriteAll(Storage storage, int generation) {
         byte[] value = new byte[VALUE_BYTES];
         Arrays.fill(value, (byte) generation);
@@ -102,7 +105,10 @@ class SpillTest extends DiskFixture {
         storage.flush();
     }
 
-    /** Returns the generation of the rows, after checking that all are present and have the same one. */
+    /**
+     * Returns the version number stored in the rows, after checking that all rows are present and have the same
+     * version.
+     */
     private static int readGeneration(Storage storage) {
         List<Integer> generations = readTable(storage, "rows").values().stream()
                 .map(value -> (int) value.charAt(0))

@@ -347,8 +347,8 @@ abstract class StorageContract {
     }
 
     /**
-     * The number of retained entries is unlimited, because they are stored in a table rather than in memory. They are
-     * deleted when the snapshot is closed.
+     * The number of log entries retained for an open snapshot is unlimited, because they are stored in a table rather
+     * than in memory. They are deleted when the snapshot is closed.
      */
     @Test
     void S6_entriesAfterSnapshotAreRetainedWhileItIsOpen() {

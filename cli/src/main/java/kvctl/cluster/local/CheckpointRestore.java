@@ -36,7 +36,7 @@ public final class CheckpointRestore implements AutoCloseable {
             staging.fillFromCheckpoint(checkpoint, topology);
             ClusterDir.writeAtomically(
                     checkpointNameFile(staging.root()), checkpoint.name().getBytes(StandardCharsets.UTF_8));
-            staging.sync(); // This is the slowest step, so do it while the nodes are still running.
+            staging.sync(); // Syncing is the slowest step, so do it while the nodes are still running.
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -53,8 +53,8 @@ public final class CheckpointRestore implements AutoCloseable {
     }
 
     /**
-     * Writes the version floor, the lowest version that may be assigned after the restore, for every restored node. The
-     * file is moved into place together with the data, so no node can start without it.
+     * Writes the version floor, the lowest key version that may be assigned after the restore, for every restored node.
+     * The file is moved into place together with the data, so no node can start without it.
      */
     private void writeVersionFloor() throws IOException {
         ClusterDir restored = new ClusterDir(staging.root());
@@ -73,7 +73,9 @@ public final class CheckpointRestore implements AutoCloseable {
         try {
             return VersionFloor.read(dir.dataDir(node.name()));
         } catch (IOException e) {
-            return 0; // The restore replaces the corrupt file, and the clock still gives a floor.
+            // The restore replaces the corrupt file, and the lowest key version to assign can still be derived from the
+            // clock.
+            return 0;
         }
     }
 

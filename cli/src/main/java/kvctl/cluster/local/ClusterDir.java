@@ -118,7 +118,7 @@ public record ClusterDir(Path root) {
         try {
             return Files.readString(home.resolve(CURRENT_CLUSTER_FILE)).strip();
         } catch (IOException e) {
-            return ""; // Usually this means that no cluster was selected.
+            return ""; // A read failure usually means that no cluster was selected.
         }
     }
 

@@ -22,8 +22,8 @@ public record Launch(Optional<ProcessRef> launcher, List<String> jvmArgs, boolea
     }
 
     /**
-     * Returns a copy of these options without the launcher if that process has exited, because a node tied to it would
-     * stop immediately.
+     * Returns a copy of these launch options, without the launcher process if it has exited, because a node that must
+     * not outlive that process would stop immediately.
      */
     public Launch now() {
         return new Launch(launcher.filter(ref -> ref.life() != ProcessRef.Life.GONE), jvmArgs, insecure);

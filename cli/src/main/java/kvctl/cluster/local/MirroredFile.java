@@ -8,8 +8,9 @@ import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /**
- * Stores a small file together with a backup copy in the same directory, so that either can be corrupted or lost. The
- * primary file is written first and deleted last, so the copy is never newer than the primary.
+ * Stores a small file together with a backup copy in the same directory, so that the content survives if one of the two
+ * is corrupted or lost. The primary file is written first and deleted last, so the copy is never newer than the
+ * primary.
  */
 final class MirroredFile {
     private static final int CHECKSUM_BYTES = 4;
@@ -97,7 +98,7 @@ final class MirroredFile {
             }
             return;
         }
-        // Removing whole lines counts as an edit.
+        // Removing whole lines counts as a deliberate edit, not as corruption.
         boolean isTruncated =
                 mismatchIndex == current.length && (mismatchIndex == 0 || current[mismatchIndex - 1] != '\n');
         boolean isOneByteChanged = current.length == backup.length

@@ -82,7 +82,7 @@ public record ProgramHostDir(Path root) {
 
     /**
      * Allocates a number that no earlier consistency check on this cluster has used, so that the new check does not see
-     * their keys.
+     * the keys of earlier checks.
      *
      * @param first the number to use for the first check of a new cluster, whose external program may still have an
      *     earlier cluster's data stored elsewhere

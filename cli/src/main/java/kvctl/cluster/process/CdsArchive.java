@@ -112,7 +112,7 @@ public final class CdsArchive {
         return isNewerThanJar(nodeArchive()) ? Optional.of("-XX:SharedArchiveFile=" + nodeArchive()) : Optional.empty();
     }
 
-    /** Returns true if all three archives exist and are newer than the jar. */
+    /** Returns true if all three class data sharing (CDS) archives exist and are newer than the jar. */
     public boolean isComplete() {
         return isNewerThanJar(dataCommandArchive())
                 && isNewerThanJar(commandArchive())
@@ -142,7 +142,7 @@ public final class CdsArchive {
         try {
             ClusterDir.createDirectories(dir);
             Files.deleteIfExists(attemptMarker);
-            Files.createFile(attemptMarker); // If several commands race here, only one succeeds.
+            Files.createFile(attemptMarker); // If several commands race to create the marker file, only one succeeds.
             List<String> args = new ArrayList<>(List.of("/bin/sh", "-c", BACKGROUND_SCRIPT, "sh"));
             args.addAll(List.of(javaExecutable(), "-jar", jar.toString(), "setup"));
             new ProcessBuilder(args)
@@ -170,7 +170,7 @@ public final class CdsArchive {
             Path dataList = temp.resolve("data.list");
             recordClassLists(temp, nodeList, commandList, dataList);
             dumpArchive(nodeList, nodeArchive(), temp, "-XX:+UseSerialGC");
-            // Only with G1 does an archive also include heap objects, which commands can use.
+            // A CDS archive includes heap objects only with the G1 collector, and kvctl commands can use those objects.
             dumpArchive(commandList, commandArchive(), temp, "-XX:+UseG1GC", "-Xmx128m");
             String link =
                     Runtime.version().feature() < MIN_AOT_LINKING_VERSION ? "-Xshare:dump" : "-XX:+AOTClassLinking";
@@ -201,7 +201,8 @@ public final class CdsArchive {
             for (String line : FAST_PATH_COMMANDS) {
                 recordCommandClasses(temp, dataList, line.split(" "));
                 for (String each : Files.readAllLines(dataList)) {
-                    classes.add(each.replaceFirst(" id: \\d+$", "")); // Class ids are valid only within one list.
+                    // Strip the class ids, which are valid only within one CDS class list.
+                    classes.add(each.replaceFirst(" id: \\d+$", ""));
                 }
             }
             Files.write(dataList, classes);

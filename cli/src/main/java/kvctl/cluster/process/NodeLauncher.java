@@ -54,7 +54,10 @@ public final class NodeLauncher {
     private static final List<String> C1_ONLY_FLAGS =
             List.of("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=2");
 
-    /** The heap limit of the program host, which buffers the pending messages of all external programs. */
+    /**
+     * The heap limit of the program host, the process that runs a user's external programs and buffers all of their
+     * pending messages.
+     */
     private static final String PROGRAM_HOST_HEAP_FLAG = "-Xmx1g";
 
     private final ClusterDir dir;
@@ -111,11 +114,13 @@ public final class NodeLauncher {
             args.addAll(C1_ONLY_FLAGS);
         }
         if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(HEAP_OPTION_PATTERN))) {
-            args.removeIf(flag -> flag.startsWith("-Xms")); // The default may exceed the user's maximum heap.
+            // The default initial heap size may exceed the user's maximum heap size.
+            args.removeIf(flag -> flag.startsWith("-Xms"));
         }
         new CdsArchive(env, jarPath()).nodeJvmFlag().ifPresent(args::add);
         if (launch.jvmArgs().stream().anyMatch(arg -> arg.matches(GC_OPTION_PATTERN))) {
-            args.removeIf(flag -> flag.matches(GC_OPTION_PATTERN)); // The JVM rejects two collectors.
+            // The JVM refuses to start if two garbage collectors are selected.
+            args.removeIf(flag -> flag.matches(GC_OPTION_PATTERN));
         }
         args.addAll(launch.jvmArgs());
         return args;

@@ -170,8 +170,9 @@ public final class NodeStartup {
     }
 
     /**
-     * Returns how long the program host may need to diagnose an unresponsive external program, or 0 for ordinary nodes.
-     * The wait lasts at least this long, because the diagnosis is more useful than a plain timeout.
+     * Returns how long the program host (the process that runs external programs) may need to diagnose an unresponsive
+     * program, or 0 for ordinary nodes. The startup wait lasts at least this long, because the diagnosis is more useful
+     * than a plain timeout.
      */
     private long diagnosisTimeoutMs() {
         return topology.program() == null ? 0 : topology.program().startMs() + DIAGNOSIS_GRACE_MS;

@@ -96,8 +96,8 @@ public final class ProcessManager {
     }
 
     /**
-     * Stops the program host, and with it any external programs that are still running. The next node start launches a
-     * new host.
+     * Stops the program host, the process that runs a user's external programs, and with it any programs that are still
+     * running. The next node start launches a new host.
      */
     public void stopProgramHost() throws IOException {
         Optional<ProcessRef> host = ProgramHostDir.of(dir).runningProcess();
@@ -107,7 +107,8 @@ public final class ProcessManager {
     }
 
     /**
-     * Returns the processes that use the node's data directory but are not the process recorded in its run file.
+     * Returns the processes that use the node's data directory but are not the node's recorded process (the one in its
+     * run file).
      *
      * @param running all node processes on this machine
      */

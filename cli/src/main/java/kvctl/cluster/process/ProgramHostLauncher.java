@@ -15,8 +15,8 @@ import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 
 /**
- * Starts a node's external program through the cluster's program host, launching the host first if it is not running.
- * The caller must hold the cluster's lock.
+ * Starts a node's external program through the cluster's program host (the parent process of all such programs),
+ * launching the host first if it is not running. The caller must hold the cluster's lock.
  */
 final class ProgramHostLauncher {
     private static final long POLL_INTERVAL_MS = 5;
@@ -58,7 +58,8 @@ final class ProgramHostLauncher {
     private ProcessRef launchHost(List<String> jvmCommand) throws IOException {
         Files.write(hostDir.outFile(), new byte[0]);
         for (var node : dir.endpoints().nodes()) {
-            Files.deleteIfExists(hostDir.startFile(node.name())); // Left by an interrupted command.
+            // Delete start requests left by an interrupted command.
+            Files.deleteIfExists(hostDir.startFile(node.name()));
         }
         List<String> main = List.of("-cp", NodeLauncher.jarPath().toString(), ProgramHostMain.class.getName());
         ProcessBuilder builder = new ProcessBuilder("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh");

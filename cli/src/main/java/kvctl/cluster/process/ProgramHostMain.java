@@ -87,9 +87,9 @@ public final class ProgramHostMain {
     }
 
     /**
-     * Returns true if the host should keep running. The command that brings the cluster down deletes the launch file
-     * first and then gives the programs time to stop, so without that file the host keeps running until they have
-     * exited.
+     * Returns true if this process, which hosts the external programs, should keep running. The command that brings the
+     * cluster down deletes the launch options file first and then gives the programs time to stop, so without that file
+     * this process keeps running until they have exited.
      */
     private boolean shouldKeepRunning() {
         Optional<Launch> launch = dir.launch();
@@ -102,8 +102,8 @@ public final class ProgramHostMain {
     }
 
     /**
-     * Stops the programs gracefully and closes the host. Any program that outlives this process is killed by its guard
-     * shell.
+     * Stops the external programs gracefully and closes their host. Any program that outlives this process is killed by
+     * the helper shell that watches it.
      */
     private void shutdown() {
         try {

@@ -102,7 +102,10 @@ final class ProgramRun {
         return run;
     }
 
-    /** Returns true once all processes of this run have exited, so that the node can be started again. */
+    /**
+     * Returns true once the external program and all of its child processes have exited, so that the node can be
+     * started again.
+     */
     boolean isFinished() {
         return finished;
     }
@@ -157,7 +160,7 @@ final class ProgramRun {
                     .mapToLong(File::length)
                     .sum();
         } catch (IOException | UncheckedIOException e) {
-            return 0; // The program is modifying its files concurrently.
+            return 0; // The external program is modifying its files concurrently.
         }
     }
 
@@ -173,8 +176,9 @@ final class ProgramRun {
     }
 
     /**
-     * Copies the program's output to its log file. If writing fails, the output is still read and discarded, because
-     * the program would otherwise block on a full pipe.
+     * Copies the program's standard error to its log file, along with its standard output if the two streams are
+     * merged. If writing fails, the output is still read and discarded, because the program would otherwise block on a
+     * full pipe.
      */
     private void copyOutputToLog() {
         Path file = NodeLauncher.logFile(dir, node);

@@ -65,7 +65,7 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
         return memberNames(group).stream().filter(started::contains).toList();
     }
 
-    /** Describes what the pending groups are still missing, for the timeout error. */
+    /** Describes what the groups that are not ready yet still need, such as a leader, for the startup timeout error. */
     public String describeMissing() {
         List<String> leaderless = pendingGroups().stream()
                 .map(ShardMap.Group::name)

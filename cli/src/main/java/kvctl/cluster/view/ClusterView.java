@@ -289,7 +289,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
                 if (replica == null
                         || replica.leaderId() != leaderId
                         || Partitions.isLinkBlocked(Partitions.blockingRules(activeFaults, false), leaderId, nodeId)) {
-                    // The follower will soon notice that it is cut off.
+                    // A follower whose link from the leader is blocked will soon notice that it is cut off.
                     return (node == null ? "node " + nodeId : node.info().name()) + " does not follow "
                             + leader.info().name() + " in " + group.name();
                 }

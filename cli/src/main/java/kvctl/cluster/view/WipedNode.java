@@ -48,7 +48,10 @@ public final class WipedNode {
                 + " again; if it is lost, kvctl node replace " + node + " makes it copy everything from the others";
     }
 
-    /** Returns the message and the recovery hint on two lines, to be shown in addition to a command's normal output. */
+    /**
+     * Returns the message that a node has lost its data directory and the recovery hint on two lines, to be shown in
+     * addition to a command's normal output.
+     */
     public static String messageWithHint(String node) {
         return message(node) + "\n" + recoveryHint(node);
     }

@@ -108,7 +108,7 @@ class ReadinessTrackerTest {
         FaultStatus cut = createFault("", new Fault.Cut(1, 2));
         assertThat(trackerForStarted("n1").findObstacles(List.of(cut), false)).hasSize(1);
         addReplica("n3", "g1", "candidate", 0);
-        assertThat(trackerForStarted("n1").findObstacles(List.of(cut), false)).isEmpty(); // n3 can win.
+        assertThat(trackerForStarted("n1").findObstacles(List.of(cut), false)).isEmpty(); // n3 can win the election.
     }
 
     @Test
@@ -119,7 +119,10 @@ class ReadinessTrackerTest {
         assertThat(trackerForStarted("n1").findObstacles(List.of(delay), true)).hasSize(1);
     }
 
-    /** The wait is needed because 'cluster repair' reports afterwards that the node has all of its data. */
+    /**
+     * Startup must wait for the recovery, because 'cluster repair' reports afterwards that the node has all of its
+     * data.
+     */
     @Test
     void waitsForNodeThatIsRecoveringLostData() {
         addReplica("n1", "g1", "forgetful", 0)

@@ -28,14 +28,17 @@ public final class KnownPeers {
     /** The names of the cluster's current nodes by id, or null while only the topology is known. */
     private volatile Map<Integer, String> names;
 
-    /** The new incarnations of the nodes that lost their disk and were readmitted, by node id. */
+    /**
+     * The new incarnations (data directory identities) of the nodes that lost their disk and were readmitted, by node
+     * id.
+     */
     private volatile Map<Integer, Long> replaced = Map.of();
 
     private volatile boolean notAdmitted;
 
     private boolean acceptsNewIncarnations;
 
-    /** Creates an instance that keeps the incarnations only in memory. */
+    /** Creates an instance that keeps the peers' incarnations (data directory identities) only in memory. */
     public KnownPeers() {
         this(null);
     }
@@ -118,7 +121,10 @@ public final class KnownPeers {
         }
     }
 
-    /** Marks this node as not admitted, because another node knows it by an earlier incarnation whose disk is lost. */
+    /**
+     * Marks this node as not admitted to the cluster, because a peer remembers it with an earlier data directory
+     * (incarnation) that has been lost.
+     */
     public void markNotAdmitted() {
         notAdmitted = true;
     }
@@ -128,8 +134,8 @@ public final class KnownPeers {
     }
 
     /**
-     * Returns whether the peer was readmitted with this incarnation, which means that the cluster was bootstrapped
-     * before its current disk existed.
+     * Returns whether the peer was readmitted after a disk loss with this incarnation (data directory identity), which
+     * means that the cluster was bootstrapped before its current disk existed.
      */
     boolean wasReadmitted(int nodeId, long incarnation) {
         Long known = replaced.get(nodeId);
@@ -145,15 +151,16 @@ public final class KnownPeers {
         return isInTopology ? topology.node(nodeId).name() : null;
     }
 
-    /** Returns whether the peer is known under a different incarnation than the given one. */
+    /** Returns whether the peer is known under a different incarnation (data directory identity) than the given one. */
     public synchronized boolean hasOtherIncarnation(int nodeId, long incarnation) {
         Long known = incarnations.get(nodeId);
         return known != null && known != incarnation;
     }
 
     /**
-     * Returns whether the peer is new or still has its known incarnation, and durably records the incarnation of a new
-     * peer. While this node has no part in the cluster, it also accepts and records a changed incarnation.
+     * Returns whether the peer is new or still has its known incarnation (the identity of its data directory), and
+     * durably records the incarnation of a new peer. While this node has not joined the cluster yet, it also accepts
+     * and records a changed incarnation.
      */
     public synchronized boolean verifyOrRecordIncarnation(int nodeId, long incarnation) {
         Long known = incarnations.get(nodeId);

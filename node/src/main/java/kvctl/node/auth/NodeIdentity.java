@@ -84,7 +84,8 @@ public record NodeIdentity(
                     "%s accepts messages from nodes only with %s".formatted(node.name(), missing));
         }
         if (isPeer && !isKnownPeer(hello.nodeId(), hello.name())) {
-            // The peer may just not be known here yet, so avoid WRONG_IDENTITY, which would make it start over.
+            // This node may just not know the peer yet, so avoid WRONG_IDENTITY, which would tell the peer that it has
+            // lost its disk.
             return createRejection(
                     HelloReply.Code.WRONG_CLUSTER,
                     "cluster '%s' has no other node %d with the name '%s'"

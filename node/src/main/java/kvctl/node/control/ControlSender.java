@@ -26,7 +26,10 @@ public interface ControlSender {
         return true;
     }
 
-    /** Returns whether the given node is connected with a disk incarnation other than {@code incarnation}. */
+    /**
+     * Returns whether the given node is connected with a data directory whose identity differs from
+     * {@code incarnation}.
+     */
     default boolean isConnectedWithOtherDisk(int nodeId, long incarnation) {
         return false;
     }

@@ -46,8 +46,8 @@ public final class DiskWatermarks {
     private static final long APPEND_OVERHEAD_BYTES = 4 << 10;
 
     /**
-     * The time for which free space must stay above a watermark before the level improves. This hysteresis prevents
-     * flapping.
+     * The time for which free space must stay above a watermark before the node's free-space level improves. This
+     * hysteresis prevents flapping.
      */
     static final long RECOVERY_DELAY_MS = 500;
 
@@ -87,7 +87,7 @@ public final class DiskWatermarks {
     private long acceptedBytes;
     private final Map<Integer, Long> lastAppendAttemptMs = new TreeMap<>();
 
-    /** Creates a tracker for a node that stores its data on disk, with the default low watermark. */
+    /** Creates a free-space tracker for a node that stores its data on disk, with the default low watermark. */
     public DiskWatermarks(int nodeId, ControlSender sender) {
         this(nodeId, DISK_LOW_WATERMARK_BYTES, false, sender);
     }

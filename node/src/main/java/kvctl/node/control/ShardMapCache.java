@@ -22,7 +22,8 @@ import kvctl.storage.NodeMetadata;
  */
 public final class ShardMapCache {
     /**
-     * The interval between polls for a newer shard map. The shorter interval below applies while shards are migrating.
+     * The interval between polls for a newer shard map. {@link #MIGRATION_POLL_INTERVAL_MS} applies instead while
+     * shards are migrating.
      */
     static final long POLL_INTERVAL_MS = 2000;
 

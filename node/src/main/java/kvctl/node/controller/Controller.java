@@ -37,7 +37,7 @@ public final class Controller implements StateMachine {
     private long lastAppliedTerm;
     private ControllerState state;
 
-    /** The cached result of {@link #cachedMap}, or null if the state has changed since it was built. */
+    /** The cached shard map, or null if the state has changed since it was built. */
     private ShardMap cachedMap;
 
     /**

@@ -29,7 +29,7 @@ sealed interface ControllerCommand {
     /** Records that a group has completed the membership change requested at log index {@code requestIndex}. */
     record ReplicasPlaced(int groupId, long requestIndex) implements ControllerCommand {}
 
-    /** Readmits a node that has lost its disk, with the incarnation of its new disk. */
+    /** Readmits a node that has lost its disk to the cluster. {@code incarnation} identifies its new disk. */
     record Readmit(int nodeId, long incarnation) implements ControllerCommand {}
 
     /** The idempotency key of a request, by which a retry is recognized. */

@@ -161,7 +161,7 @@ final class ReplicaPlacement {
         return membership.withNodeRemoved(node.nodeId());
     }
 
-    // --- Descriptions ---
+    // --- User-facing descriptions of membership changes ---
 
     /**
      * Returns a one-line, user-facing description of how {@code next} differs from the current membership. The

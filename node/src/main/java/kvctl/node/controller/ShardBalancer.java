@@ -85,8 +85,8 @@ public final class ShardBalancer {
      */
     private record IdealShare(int groupId, int current, int floor, long remainder) {
         /**
-         * Orders shares by their priority for being rounded up. Only the first criterion saves moves; the others break
-         * ties.
+         * Orders the groups' fractional shard shares by their priority for being rounded up. Only the first criterion
+         * saves shard moves; the others break ties.
          */
         static final Comparator<IdealShare> ROUND_UP_PRIORITY = Comparator.comparing(
                         (IdealShare share) -> share.current <= share.floor)
@@ -99,7 +99,10 @@ public final class ShardBalancer {
             return new IdealShare(group.groupId(), current, (int) (ideal / totalWeight), ideal % totalWeight);
         }
 
-        /** Returns whether the group neither loses nor gains a shard, provided that its share is not rounded up. */
+        /**
+         * Returns whether the group neither loses nor gains a shard, provided that its fractional share of the shards
+         * is rounded down.
+         */
         boolean isUnchangedIfRoundedDown() {
             return current > 0 && current == floor;
         }

@@ -128,7 +128,8 @@ final class ConsistencyHandler {
     }
 
     /**
-     * Builds the rejection for a local read that failed because no leader told this replica how far it must catch up.
+     * Builds the rejection for a read on a follower that failed because no leader sent the log index that the replica
+     * must apply first.
      */
     Refused tooOldRejection(RequestCallback callback, long nowMs) {
         ReadFreshness staleness = raft.readFreshness(callback.groupId(), nowMs);

@@ -15,8 +15,9 @@ import kvctl.raft.MultiRaft;
  */
 final class ExpiryScheduler {
     /**
-     * The maximum number of expired rows that one round of ticks deletes in a group. Each round is followed by a pause
-     * as long as the round took, within the limits below, so that expiry does not starve clients (HAZARDS T3).
+     * The maximum number of expired rows that one round of expiry entries deletes in a group. Each round is followed by
+     * a pause as long as the round took, between {@link #MIN_PAUSE_MS} and {@link #MAX_PAUSE_MS}, so that expiry does
+     * not starve clients (HAZARDS T3).
      */
     private static final int MAX_ROWS_PER_ROUND = 64;
 
@@ -30,10 +31,15 @@ final class ExpiryScheduler {
     private final Map<Integer, ExpiryRound> rounds = new HashMap<>();
     private long nextCheckMs = Long.MAX_VALUE;
 
-    /** True if a tick was proposed that only the next event-loop iteration will send. */
+    /**
+     * True if a key expiry entry was proposed that will not be sent to followers until the next event-loop iteration.
+     */
     private boolean hasProposed;
 
-    /** Tracks a group's in-flight tick proposals and the earliest time for its next round of ticks. */
+    /**
+     * Tracks a group's in-flight proposals of key expiry entries, and the earliest time for the next round of such
+     * proposals.
+     */
     private final class ExpiryRound implements CompletionCallback {
         int inFlight;
         long startMs;
@@ -64,7 +70,10 @@ final class ExpiryScheduler {
         this.replicaManager = replicaManager;
     }
 
-    /** Proposes the tick entries that are due. Called at the end of each event-loop iteration. */
+    /**
+     * Proposes the log entries that are due to advance shard clocks and expire keys. Called at the end of each
+     * event-loop iteration.
+     */
     void proposeDueTicks(long nowMs) {
         nextCheckMs = Long.MAX_VALUE;
         for (Map.Entry<Integer, KvMachine> each : replicaManager.machines().entrySet()) {
@@ -78,7 +87,10 @@ final class ExpiryScheduler {
         hasProposed = false;
     }
 
-    /** Starts a round of ticks in the group if one is due, and returns the time at which to check the group again. */
+    /**
+     * Proposes a round of key expiry entries in the group if one is due, and returns the time at which to check the
+     * group again.
+     */
     private long startRoundIfDue(int groupId, ShardClocks clocks, long dueMs, long nowMs) {
         ExpiryRound round = roundFor(groupId);
         if (round.inFlight > 0) {
@@ -105,8 +117,8 @@ final class ExpiryScheduler {
     }
 
     /**
-     * Proposes a tick that expires the key before it is read, if its TTL has elapsed and no log entry has expired it
-     * yet.
+     * Proposes a tick (a log entry that advances the shard's clock) to expire the key before it is read, if its TTL has
+     * elapsed and no log entry has expired it yet.
      *
      * @return false if no tick was proposed, in which case the callback is never invoked
      */
@@ -119,8 +131,8 @@ final class ExpiryScheduler {
     }
 
     /**
-     * Proposes a tick that expires the key if its TTL has elapsed. Call it before proposing a write that has no
-     * timestamp of its own, so that the tick precedes the write in the log.
+     * Proposes a tick (a log entry that advances the shard's clock) to expire the key if its TTL has elapsed. Call it
+     * before proposing a write that has no timestamp of its own, so that the tick precedes the write in the log.
      */
     void expireBeforeWrite(int groupId, int shardId, byte[] key) {
         if (isOverdue(groupId, shardId, key)) {
@@ -135,10 +147,10 @@ final class ExpiryScheduler {
     }
 
     /**
-     * Proposes a shard's first timestamp if it has none yet. From then on, the shard's recent events migrate with it,
-     * in a format that older releases cannot read.
+     * Starts a shard's clock, if it has none yet, by proposing a log entry with its first timestamp. From then on, the
+     * shard's recent watch events migrate with it, in a format that older releases cannot read.
      *
-     * @return false if no tick was proposed, in which case the callback is never invoked
+     * @return false if no entry was proposed, in which case the callback is never invoked
      */
     boolean startShardClock(int groupId, int shardId, CompletionCallback callback) {
         boolean isNeeded = !clocks(groupId).usesClock(shardId)

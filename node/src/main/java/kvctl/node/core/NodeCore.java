@@ -60,16 +60,16 @@ public final class NodeCore {
         long MAX_LOG_QUEUE_BYTES = 8 << 20;
 
         /**
-         * Returns whether a peer rejects this node because it remembers the node with a different disk, or did so
-         * before it readmitted the node.
+         * Returns whether a peer rejects this node's handshake because it remembers this node with a different data
+         * directory, or did so before it readmitted this node.
          */
         default boolean isRejectedByPeer() {
             return false;
         }
 
         /**
-         * Returns whether this node and the given node have accepted each other with their original disks. Each of them
-         * remembers the other's disk.
+         * Returns whether this node and the given node have completed a handshake with their original data directories.
+         * Each of them remembers the identity of the other's directory.
          */
         default boolean hasHandshakedWith(int nodeId) {
             return true;
@@ -167,14 +167,17 @@ public final class NodeCore {
     }
 
     /**
-     * Reports that up to {@code ms} milliseconds have passed that the replica clock did not count. Call it before
-     * passing in the iteration's input.
+     * Reports that up to {@code ms} milliseconds have passed that the clock for Raft timers did not count, for example
+     * during a process pause. Call it before passing in the event-loop iteration's input.
      */
     public void reportSkippedTime(long ms) {
         raft.addSkippedTime(ms);
     }
 
-    /** Sets the version floor of a node that was restored from a checkpoint; 0 means none. Call it before the first request. */
+    /**
+     * Sets the lowest key version that a node restored from a checkpoint may assign; 0 means no minimum. Call it before
+     * the first request.
+     */
     public void setVersionFloor(long floor) {
         router.versionFloor().setFloor(floor);
     }
@@ -326,9 +329,8 @@ public final class NodeCore {
     /** Performs periodic housekeeping. Call it about once a second. */
     public void runMaintenance(long nowMs) {
         if (watermarks.shouldDropPartialSnapshots()) {
-            raft
-                    .abortIncomingSnapshots(); // A partial snapshot may occupy the very space that its remaining chunks
-                                               // need.
+            // A partial snapshot may fill the disk. Its remaining chunks may need the very space that it occupies.
+            raft.abortIncomingSnapshots();
         }
         views.closeIdleViews(nowMs);
         storage.runMaintenance(nowMs);

@@ -34,7 +34,10 @@ import kvctl.storage.Storage;
  * Group ids and replica ids are never reused, so a deleted replica is never needed again.
  */
 final class ReplicaManager implements ShardMigrator.LocalGroups {
-    /** While there are no watches, the buffer of recent events may use the heap size divided by this number. */
+    /**
+     * Until the first watch is started on this node, the buffer of recent key change events may use the heap size
+     * divided by this number.
+     */
     private static final int EVENT_BUFFER_HEAP_DIVISOR = 32;
 
     /** The node metadata key that records that the node started with an empty disk. */
@@ -88,7 +91,7 @@ final class ReplicaManager implements ShardMigrator.LocalGroups {
         if (isEmpty
                 && storage.metadata().get(BOOTSTRAPPED_KEY) == null
                 && storage.metadata().get(EMPTY_DISK_KEY) == null) {
-            // Record this before any peer can tell this node about the cluster.
+            // Record the empty disk before any peer can tell this node about the cluster.
             storage.metadata().put(EMPTY_DISK_KEY, new byte[] {1});
         }
         byte[] bootstrapRecord = storage.metadata().get(BOOTSTRAPPED_KEY);
@@ -208,7 +211,10 @@ final class ReplicaManager implements ShardMigrator.LocalGroups {
         storage.removeGroup(groupId);
     }
 
-    /** Sets the current time on the replica clock, which the state machines use to advance their shard clocks. */
+    /**
+     * Sets the current time on the replica clock (the monotonic clock for Raft timers). The state machines use it to
+     * advance the per-shard clocks that expire keys.
+     */
     void setNowMs(long replicaMs) {
         nowMs = replicaMs;
     }

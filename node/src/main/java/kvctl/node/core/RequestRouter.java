@@ -75,7 +75,7 @@ final class RequestRouter {
         return versionFloor;
     }
 
-    /** Sets the current time on the replica clock. */
+    /** Sets the current time on the replica clock, the monotonic clock that drives Raft timers. */
     void setNowMs(long replicaMs) {
         nowMs = replicaMs;
         replicaManager.setNowMs(replicaMs);
@@ -387,7 +387,8 @@ final class RequestRouter {
         int groupId = view.shardId() < shardCount() ? groupOf(view.shardId()) : ShardMap.NO_GROUP;
         boolean isLocal = replicaManager.machines().containsKey(groupId);
         if (isLocal && pending.freshness() != null && pending.freshness().level() == Freshness.Level.STALE) {
-            // Needs no leader, because a group that has lost most of its disks cannot elect one.
+            // A stale read does not involve the leader, because a group that has lost most of its disks cannot elect
+            // one.
             newCallback(pending, groupId).onSuccess(0, null);
         } else if (isLocal) {
             raft.readOnAnyReplica(groupId, newCallback(pending, groupId));
@@ -475,7 +476,7 @@ final class RequestRouter {
                 && versionFloor.isFloorPending(callback.groupId(), shardReadBy(request))) {
             pending.respond(restoringRejection(shardReadBy(request)));
         } else if (request instanceof Request.Get get) {
-            // A read waits for at most one expiry tick.
+            // A read waits for at most one log entry that expires keys.
             boolean mayWait = reply == null && callback.relaxedLevel() != Freshness.Level.STALE;
             serveGet(callback, get, mayWait);
         } else if (request instanceof Request.Watch watch) {

@@ -23,16 +23,17 @@ final class ShardViewRegistry {
     private record OpenView(ShardView view, long lastReadMs) {}
 
     /**
-     * Creates a registry with no open views.
+     * Creates a registry with no open shard snapshots.
      *
-     * @param random generates view ids that do not collide with those of other nodes or of earlier runs of this node
+     * @param random generates snapshot ids that do not collide with those of other nodes or of earlier runs of this
+     *     node
      */
     ShardViewRegistry(RandomGenerator random) {
         this.random = random;
     }
 
     /**
-     * Opens a view of the shard's current state and returns its first page. Must not be called inside a storage
+     * Opens a snapshot of the shard's current state and returns its first page. Must not be called inside a storage
      * transaction.
      */
     Response open(KvMachine machine, int shardId, long nowMs) {
@@ -44,12 +45,12 @@ final class ShardViewRegistry {
         if (view == null) {
             return new Refused(Code.WRONG_GROUP, "Shard " + shardId + " is not served here.", 0);
         }
-        long id = random.nextLong() | 1; // Never 0, because a request with id 0 opens a new view.
+        long id = random.nextLong() | 1; // Never 0, because a request with id 0 opens a new snapshot.
         openViews.put(id, new OpenView(view, nowMs));
         return readPage(id, new byte[0], nowMs);
     }
 
-    /** Returns a page of an open view, and closes the view after its last page. */
+    /** Returns a page of an open shard snapshot, and closes the snapshot after its last page. */
     Response readPage(long id, byte[] from, long nowMs) {
         OpenView found = openViews.get(id);
         if (found == null) {
@@ -68,7 +69,7 @@ final class ShardViewRegistry {
         return new Response.ViewPage(id, page);
     }
 
-    /** Closes the views that have not been read for {@link #IDLE_TIMEOUT_MS}. */
+    /** Closes the shard snapshots that have not been read for {@link #IDLE_TIMEOUT_MS}. */
     void closeIdleViews(long nowMs) {
         openViews.values().removeIf(each -> {
             boolean idle = nowMs - each.lastReadMs() >= IDLE_TIMEOUT_MS;

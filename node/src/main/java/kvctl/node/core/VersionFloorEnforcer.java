@@ -8,16 +8,17 @@ import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
 
 /**
- * Raises the versions of all shards after the node's data was restored from a checkpoint. Each leader proposes the floor, and a shard
- * is unavailable until it has applied that entry, so no client gets a version that was handed out before the restore (HAZARDS T6).
- * This also covers a group that has no majority until long after the restore. Only the node's loop thread uses this class.
+ * Raises the key versions of all shards to a minimum, the version floor, after the node's data was restored from a
+ * checkpoint. Each leader proposes the floor, and a shard is unavailable until it has applied that entry, so no client
+ * gets a version that was handed out before the restore (HAZARDS T6). This also covers a group that has no majority
+ * until long after the restore. Only the node's event loop thread uses this class.
  */
 final class VersionFloorEnforcer {
     private final MultiRaft raft;
     private final ReplicaManager replicaManager;
     private final Set<Integer> groupsWithProposal = new HashSet<>();
 
-    /** The version floor, or 0 if the node was never restored from a checkpoint. */
+    /** The lowest key version to assign after a restore, or 0 if the node was never restored from a checkpoint. */
     private long floor;
 
     VersionFloorEnforcer(MultiRaft raft, ReplicaManager replicaManager) {
@@ -29,13 +30,19 @@ final class VersionFloorEnforcer {
         floor = newFloor;
     }
 
-    /** Returns whether this node's replica serves the shard but has not applied the floor to it yet. */
+    /**
+     * Returns whether this node's replica serves the shard but has not yet raised its versions to the minimum required
+     * after a restore.
+     */
     boolean isFloorPending(int groupId, int shardId) {
         KvMachine machine = floor == 0 ? null : replicaManager.machines().get(groupId);
         return machine != null && machine.needsVersionFloor(shardId, floor);
     }
 
-    /** Proposes the floor in each group that this node leads and that has a shard without it. */
+    /**
+     * Proposes the version floor (the minimum key version after a restore) in each group that this node leads and in
+     * which a shard has not applied it yet.
+     */
     void proposeWhereNeeded() {
         if (floor == 0) {
             return;

@@ -12,7 +12,9 @@ import kvctl.protocol.Response;
  * response when its wait time is over.
  */
 final class WatchManager {
-    /** The maximum number of pending watch requests. The next constant limits how long each one waits (HAZARDS A1). */
+    /**
+     * The maximum number of pending watch requests. {@link #MAX_WAIT_MS} limits how long each one waits (HAZARDS A1).
+     */
     private static final int MAX_PENDING_WATCHES = 2048;
 
     private static final long MAX_WAIT_MS = 5000;
@@ -72,8 +74,8 @@ final class WatchManager {
             nextMs = Math.min(nextMs, watcher.deadlineMs);
             return false;
         }
-        // Report the watch's progress before any refusal: the events since its original position may be gone when it
-        // retries.
+        // Before sending any rejection, report the version that the watch has reached: the events since its original
+        // version may be gone when the client retries.
         boolean hasAdvanced =
                 response instanceof Response.Refused && watcher.afterVersion != watcher.watch.afterVersion();
         Response toSend =

@@ -13,8 +13,8 @@ final class DiagnosticLog {
     private static final int MAX_DIAGNOSTICS = 100;
 
     /**
-     * Interval in which repeated diagnostics are suppressed, because a buggy program tends to repeat its mistake in
-     * every message.
+     * Interval in which repeated diagnostics are suppressed, because a buggy external program tends to repeat its
+     * mistake in every message.
      */
     private static final long REPEAT_SUPPRESSION_MS = 5_000;
 
@@ -49,8 +49,8 @@ final class DiagnosticLog {
                     file,
                     diagnostics.stream().map(each -> each.toTsvLine() + "\n").collect(Collectors.joining()));
         } catch (IOException e) {
-            System.err.println(
-                    diagnostic.formatWithTime() + " (" + e + ")"); // Fall back to the program host's own stderr.
+            // Fall back to the stderr of this process, which hosts the external programs.
+            System.err.println(diagnostic.formatWithTime() + " (" + e + ")");
         }
         return true;
     }

@@ -56,8 +56,8 @@ public record LoggedMessage(
     }
 
     /**
-     * Truncates text from a program to {@code maxChars} characters plus an ellipsis, and replaces tabs and line breaks
-     * with spaces.
+     * Truncates text from an external program to {@code maxChars} characters plus an ellipsis, and replaces tabs and
+     * line breaks with spaces.
      */
     static String truncate(String text, int maxChars) {
         boolean splitsSurrogatePair = text.length() > maxChars && Character.isHighSurrogate(text.charAt(maxChars - 1));
@@ -67,7 +67,7 @@ public record LoggedMessage(
         return truncated.replace('\t', ' ').replace('\n', ' ').replace('\r', ' ');
     }
 
-    /** Truncates text from a program and escapes it so that it is safe to print. */
+    /** Truncates text from an external program and escapes it so that it is safe to print. */
     public static String toPrintable(String text, int maxChars) {
         return Bytes.toPrintable(Bytes.of(truncate(text, maxChars)), false);
     }

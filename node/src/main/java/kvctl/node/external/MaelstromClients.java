@@ -33,7 +33,7 @@ final class MaelstromClients {
     private long maxForgottenId;
 
     /**
-     * Registers a request with the first idle client and returns the message to send.
+     * Assigns a request to the first idle virtual Maelstrom client and returns the message to send.
      *
      * @param callback receives the reply as described in {@link InFlightRequest}
      */
@@ -97,8 +97,8 @@ final class MaelstromClients {
     }
 
     /**
-     * Accepts replies to all ids up to {@code id} without reporting an error. An earlier program host issued those ids,
-     * and a program may still have them in its log.
+     * Accepts replies to all message ids up to {@code id} without reporting an error. An earlier run of the process
+     * that hosts the external programs issued those ids, and a program may still have them in its log.
      */
     void ignoreRepliesUpTo(long id) {
         maxForgottenId = id;

@@ -25,14 +25,15 @@ import kvctl.text.Durations;
  * that a program writes and routes it to a node, a client or a service.
  */
 final class MaelstromDriver implements ProgramDriver {
-    /** The destination to which a program sends reports of its Raft state. */
+    /** The Maelstrom destination name to which an external program sends reports of its Raft state. */
     private static final String STATE_REPORT_DEST = "kvctl";
 
     private static final String FLUSH_HINT = "flush standard output after each message";
     private static final int MAX_QUOTED_CHARS = 100;
 
     /**
-     * How long to wait for output that a program may still write, such as buffered output after its input is closed.
+     * How long to wait for output that an external program may still write, such as buffered output after its input is
+     * closed.
      */
     private static final long OUTPUT_GRACE_MS = 1_000;
 
@@ -52,7 +53,7 @@ final class MaelstromDriver implements ProgramDriver {
      */
     private final Map<String, ProcessState> notYetStarted = new HashMap<>();
 
-    /** The pipes and protocol state of one program process. */
+    /** The pipes and protocol state of one process of a user's external program. */
     private static final class ProcessState {
         private final ProcessPipes pipes = new ProcessPipes();
         private final CompletableFuture<String> initResult = new CompletableFuture<>();
@@ -63,7 +64,8 @@ final class MaelstromDriver implements ProgramDriver {
         private volatile String lastLine;
 
         /**
-         * The first error in a line that was intended as a message or, until there is one, the first error in any line.
+         * The first error in an output line that the program intended as a message or, until there is one, the first
+         * error in any output line.
          */
         private volatile String firstError;
 
@@ -170,7 +172,7 @@ final class MaelstromDriver implements ProgramDriver {
         log.flush();
     }
 
-    // --- program output ---
+    // --- output of external programs ---
 
     private void handleOutputLine(ProgramNode programNode, ProcessState state, ProcessPipes.Line output) {
         String line = output.text();
@@ -285,7 +287,10 @@ final class MaelstromDriver implements ProgramDriver {
         return "'" + LoggedMessage.truncate(text, MAX_QUOTED_CHARS) + "'";
     }
 
-    /** Delivers a message from a client or a service to a program. Faults do not apply to these messages. */
+    /**
+     * Delivers a message from a client or a Maelstrom service to an external program. Injected faults do not apply to
+     * these messages.
+     */
     private void deliverDirectly(ProcessState state, long number, MaelstromMessage message) {
         Outcome outcome = state.pipes.offerInput(message.encodeLine(number)) ? Outcome.ARRIVED : Outcome.DROPPED;
         log.append(number, MessageLog.nowUs(), message.src(), message, outcome);

@@ -35,7 +35,7 @@ public final class MessageLog {
         lastSequenceNumber = currentBlock * MESSAGES_PER_BLOCK;
     }
 
-    /** Returns the message log files in a program host's directory, oldest first. */
+    /** Returns the message log files in the directory of the process that hosts external programs, oldest first. */
     public static List<Path> listFiles(Path directory) throws IOException {
         try (Stream<Path> all = Files.list(directory)) {
             return all.filter(file -> file.getFileName().toString().matches("messages-[0-9]{1,12}\\.tsv"))
@@ -46,7 +46,7 @@ public final class MessageLog {
         }
     }
 
-    /** Returns the block number in the name of a log file returned by {@link #listFiles}. */
+    /** Returns the number N in the name of a {@code messages-N.tsv} file returned by {@link #listFiles}. */
     public static long parseBlockNumber(Path file) {
         return Long.parseLong(file.getFileName().toString().replaceAll("[^0-9]", ""));
     }

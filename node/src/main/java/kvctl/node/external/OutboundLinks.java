@@ -21,7 +21,7 @@ final class OutboundLinks {
     private final Function<InFlightMessage, Outcome> delivery;
     private final Map<Integer, Link> links = new HashMap<>();
 
-    /** A message that has been sent to another program but not yet delivered or lost. */
+    /** A message that one external program has sent to another but that has not been delivered or lost yet. */
     static final class InFlightMessage {
         final long number;
         final int fromId;

@@ -26,7 +26,7 @@ import java.util.function.Consumer;
 final class ProcessPipes {
     private static final int MAX_LINE_BYTES = 16 << 20;
 
-    /** Limit on the total size of the messages that the program has not read yet. */
+    /** Limit on the total size of the messages that are queued for the external program's standard input. */
     private static final long MAX_QUEUED_INPUT_BYTES = 16 << 20;
 
     private static final int CHUNK_BYTES = 1 << 16;

@@ -23,21 +23,21 @@ public record ProgramDiagnostic(long atMs, String node, Kind kind, String text) 
 
     /** The category of a diagnostic. The constant names are stored in the diagnostics file. */
     public enum Kind {
-        /** A line of the program's output is not a valid message. */
+        /** A line of the external program's output is not a valid message. */
         OUTPUT,
-        /** The program does not reply to requests and writes no other output either. */
+        /** The external program does not reply to requests and writes no other output either. */
         SILENCE,
-        /** The program sent a message to a destination that does not exist. */
+        /** The external program sent a message to a destination that does not exist. */
         DEST,
-        /** The program sent a reply that does not match any request. */
+        /** The external program sent a reply that does not match any request. */
         REPLY,
-        /** The program exited or failed to start. */
+        /** The external program exited or failed to start. */
         END,
-        /** The program's report of its Raft state cannot be parsed. */
+        /** The Raft state that the external program reported cannot be parsed. */
         STATE,
-        /** The program's reported state violates a Raft safety rule. */
+        /** The state that the external program reported violates a Raft safety rule. */
         RAFT,
-        /** The problem is in the program host itself, not in the program. */
+        /** The problem is in kvctl's {@link ProgramHost}, not in the external program that it runs. */
         STAGE
     }
 

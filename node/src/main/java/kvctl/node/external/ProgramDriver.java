@@ -12,8 +12,8 @@ import kvctl.protocol.Response.Code;
  */
 public interface ProgramDriver {
     /**
-     * How long a driver keeps waiting for a reply after the request's deadline, so that the client times out first and
-     * reports its own error.
+     * How long to keep waiting for an external program's reply after the request's deadline, so that the client times
+     * out first and reports its own error.
      */
     long REPLY_GRACE_MS = 100;
 

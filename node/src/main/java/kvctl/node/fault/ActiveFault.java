@@ -43,7 +43,7 @@ final class ActiveFault {
         return overflowCount.get();
     }
 
-    /** Records a hit in which an item was dropped because the queue of delayed items was full. */
+    /** Records that this fault dropped an item because the queue of delayed items was full. */
     void recordOverflow() {
         recordHit();
         overflowCount.incrementAndGet();

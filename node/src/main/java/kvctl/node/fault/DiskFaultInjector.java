@@ -38,7 +38,7 @@ final class DiskFaultInjector implements DiskFaults {
 
     /**
      * Simulates a full disk by reporting no free space while that fault is active. The few writes that a node cannot
-     * avoid still use its reserved space (D12).
+     * avoid still use its reserved space (HAZARDS D12).
      */
     @Override
     public long freeBytes(long bytes) {

@@ -60,7 +60,7 @@ public final class SimFaults {
         requestHandler.handle(request, callback);
     }
 
-    // --- links ---
+    // --- network link faults ---
 
     /** Returns the link that carries messages to another node. */
     public SimulatedLink linkToNode(int nodeId) {
@@ -117,7 +117,7 @@ public final class SimFaults {
         }
     }
 
-    // --- clock ---
+    // --- clock faults ---
 
     /**
      * Gives the replicas the same clock as in a real node, which is subject to clock faults and does not count process
@@ -137,7 +137,10 @@ public final class SimFaults {
         return nowMs;
     }
 
-    /** Returns and resets the time that the replica clock has not counted. See {@link ReplicaClock#takeSkippedMs}. */
+    /**
+     * Returns and resets the elapsed time that the replicas' clock has not counted, such as process pauses. See
+     * {@link ReplicaClock#takeSkippedMs}.
+     */
     public long takeSkippedMs() {
         return clock == null ? 0 : clock.takeSkippedMs();
     }
@@ -153,7 +156,7 @@ public final class SimFaults {
         return host.nowMs() + ms;
     }
 
-    // --- disk ---
+    // --- disk faults ---
 
     /** Returns the extra time that slow-disk faults add to each sync. */
     public long syncDelayMs() {

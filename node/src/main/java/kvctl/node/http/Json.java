@@ -61,7 +61,8 @@ final class Json {
             }
         });
         byte[] document = encode(all);
-        int split = encode(head).length - "\"}\n".length(); // Split between the quotes of the empty placeholder string.
+        // Split the document between the quotes of the empty string that stands in for the large value.
+        int split = encode(head).length - "\"}\n".length();
         return new LargeJson(
                 Arrays.copyOf(document, split), value, isText, Arrays.copyOfRange(document, split, document.length));
     }

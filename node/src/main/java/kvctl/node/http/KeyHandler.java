@@ -167,7 +167,8 @@ final class KeyHandler {
         if (result.ttlMs() > 0) {
             reply.withHeader("Kvctl-Ttl-Ms", result.ttlMs());
         }
-        // During a rolling upgrade, a persist that changes nothing still reports the shard's version, not the key's.
+        // During a rolling upgrade, a PERSIST (TTL removal) that changes nothing still reports the shard's version, not
+        // the key's.
         boolean hasEtag = result.version() != 0
                 && request.operation() != Operation.DELETE
                 && request.operation() != Operation.PERSIST;

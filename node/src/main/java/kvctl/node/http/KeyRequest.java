@@ -312,7 +312,10 @@ record KeyRequest(
         return toRequestId(id, key, fingerprint.getAsLong(), epochMs);
     }
 
-    /** Converts an idempotency key to the request id of any write that is routed by the given key. */
+    /**
+     * Derives a write's request id from the client's idempotency key {@code id} and the data key that selects the
+     * write's shard.
+     */
     static RequestId toRequestId(String id, byte[] key, long fingerprint, long epochMs) {
         if (GENERATED_ID_PATTERN.matcher(id).matches()) {
             return RequestId.parse(id);

@@ -38,8 +38,8 @@ final class ServerSentEvents {
     }
 
     /**
-     * Converts a 503 response to a stream without events that has the reason as a comment. An EventSource reconnects when a stream
-     * ends, but stops permanently after any status other than 200.
+     * Converts a 503 response to an empty event stream that carries the error message as an SSE comment. A browser's
+     * EventSource reconnects when a stream ends, but stops permanently after any status other than 200.
      */
     static HttpReply toRetryResponse(HttpReply unavailable) {
         String reason = new String(unavailable.body(), UTF_8).strip().replaceAll("[\r\n]+", " ");

@@ -28,8 +28,8 @@ final class WatchStream {
     private static final List<String> PARAMETERS = List.of("key", "prefix", "after");
 
     /**
-     * The interval at which the stream sends its current position. Otherwise the client's position could fall behind
-     * the history that nodes retain. The write also detects a disconnected client.
+     * The interval at which the stream sends the watch's current resume position. Otherwise the client's position could
+     * fall behind the event history that nodes retain. The write also detects a disconnected client.
      */
     private static final long POSITION_INTERVAL_SECONDS = 2;
 
@@ -112,7 +112,10 @@ final class WatchStream {
         });
     }
 
-    /** Writes the pending events one at a time. Only the last event of a version carries the position as its id. */
+    /**
+     * Writes the pending watch events one at a time. Of the events with the same version, only the last carries the
+     * watch's resume position as its event id.
+     */
     private void writeNextEvent(String position) {
         KeyEvent event = pendingEvents.element();
         String id = pendingEvents.size() == 1 ? position : null;

@@ -30,8 +30,8 @@ record CachedResult(int kind, long number, long index, long detail, int fingerpr
     static final int TXN_TOO_LARGE = 8;
 
     /**
-     * The number of possible condition indexes. It is the multiplier that packs the shard version and a condition index
-     * into one number, so it is part of the on-disk session format.
+     * The number of possible indexes of a failed transaction condition. It is the multiplier that packs the shard
+     * version and a condition index into one number, so it is part of the on-disk session format.
      */
     private static final int MAX_CONDITIONS = 1024;
 

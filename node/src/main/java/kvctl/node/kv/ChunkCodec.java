@@ -39,16 +39,22 @@ final class ChunkCodec {
 
         void visitSession(byte[] plainKey, byte[] row);
 
-        /** Receives the shard's counters: its version, key count, size, session count and session floor. */
+        /**
+         * Receives the shard's counters: its version, key count, size, session count and session floor (the highest
+         * evicted session id).
+         */
         void visitCounters(BytesReader counters) throws ProtocolException;
 
         /**
-         * Receives the shard clock and the recent watch events of a shard that uses its clock. This record follows the
-         * counters.
+         * Receives the shard clock and the recent watch events of a shard that has used timestamps or TTLs. This record
+         * follows the counters.
          */
         void visitTime(long timeMs, RecentEvents.Tail events);
 
-        /** Receives the version floor of an upgraded shard. This record follows the counters. */
+        /**
+         * Receives the shard's version floor, the minimum key version set by a checkpoint restore. Only shards in the
+         * format of protocol version 6 have this record, which follows the counters.
+         */
         void visitVersionFloor(long versionFloor);
     }
 

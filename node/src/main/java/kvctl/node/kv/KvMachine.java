@@ -95,8 +95,8 @@ public final class KvMachine implements StateMachine {
     /**
      * Opens the state machine of a group on its tables.
      *
-     * @param initialShards the shards that the group owns in configuration 1. All replicas must pass the same set. It
-     *     is ignored once an entry has been applied.
+     * @param initialShards the shards that the group owns in the initial shard map (configuration 1). All replicas must
+     *     pass the same set. It is ignored once an entry has been applied.
      * @param events the watch event buffer that all groups of the node share
      * @param nowMs the node's clock, the same one that the Raft replicas use
      */
@@ -282,8 +282,8 @@ public final class KvMachine implements StateMachine {
     }
 
     /**
-     * Advances the shard clock to the timestamp of a log entry. A leader does not resynchronize with its own
-     * timestamps, because it would lose the time that each of them takes to commit.
+     * Advances the shard clock to the timestamp of a log entry. A leader does not reset its estimate of that clock to
+     * timestamps that it issued itself, because the estimate would fall behind by their commit latency.
      */
     private void advanceClock(Shard shard, long timestampMs) {
         shard.timeMs = Math.max(shard.timeMs, timestampMs);
@@ -364,7 +364,8 @@ public final class KvMachine implements StateMachine {
             advanceClock(shard, command.timestampMs());
         }
         if (shard.nextExpiryMs <= shard.timeMs) {
-            // This rate deletes expired rows at least as fast as new ones are written.
+            // Sweeping one more key than the command writes deletes expired rows at least as fast as new ones are
+            // written.
             keys.sweepExpired(shard, command.keys().size() + 1);
         }
         return command instanceof TxnCommand txn
@@ -446,8 +447,8 @@ public final class KvMachine implements StateMachine {
         PageReader page = readPage(shard, scan, Math.min(scan.limit(), Limits.MAX_PAGE_ROWS), false);
         return page.hasMore()
                         && page.count
-                                == 0 // Clients continue after the last row of a page, so an unfinished scan without
-                // rows cannot be returned as a page.
+                                == 0 // An unfinished scan without rows is not a page: clients resume after a page's
+                                     // last row.
                 ? new Response.Counted(0, page.nextKey, shard.version, groupId, lastApplied)
                 : new Response.Page(page.pageRows, page.hasMore(), shard.version, groupId, lastApplied);
     }
@@ -503,12 +504,13 @@ public final class KvMachine implements StateMachine {
         if (after < shard.events.completeAfter()
                 && watch.scope() == KeyEvent.Scope.KEY
                 && keys.hasVersion(shard, Shard.rowKey(shard.id, watch.watched()), after)) {
-            after = shard.events.completeAfter(); // The key is unchanged, so no discarded event concerned it.
+            // The watched key is unchanged, so none of the events evicted from the buffer concerned it.
+            after = shard.events.completeAfter();
         }
         return shard.events.readPage(watch, after, groupId, lastApplied);
     }
 
-    /** Returns the shard clocks at the current moment, as this replica estimates them. */
+    /** Returns this replica's estimates of the current time on each shard's replicated clock, by which keys expire. */
     public ShardClocks clocks() {
         reloadIfReplaced();
         return new ShardClocks(shards, keys, lastAppliedTerm, nowMs.getAsLong());
@@ -587,25 +589,37 @@ public final class KvMachine implements StateMachine {
         return session != null && (session.isStale(tag.seq()) || session.findResult(tag.seq()) != null);
     }
 
-    /** Returns whether the shard has applied an {@link UpgradeCommand} or a {@link VersionFloorCommand}. */
+    /**
+     * Returns whether the shard has been upgraded to the format of protocol version 6, by applying an
+     * {@link UpgradeCommand} or a {@link VersionFloorCommand}.
+     */
     public boolean isUpgraded(int shardId) {
         reloadIfReplaced();
         return shards.find(shardId).isUpgraded;
     }
 
-    /** Returns whether an upgraded shard has been in this group since the node started. */
+    /**
+     * Returns whether this group has, since the node started, held a shard that was upgraded to the format of protocol
+     * version 6.
+     */
     public boolean hasUpgradedShard() {
         reloadIfReplaced();
         return shards.hasUpgradedShard();
     }
 
-    /** Returns whether a {@link VersionFloorCommand} with this floor would change the shard. */
+    /**
+     * Returns whether the shard is served and has a minimum key version below {@code floor}, so that a
+     * {@link VersionFloorCommand} would change it.
+     */
     public boolean needsVersionFloor(int shardId, long floor) {
         reloadIfReplaced();
         return shards.find(shardId).needsVersionFloor(floor);
     }
 
-    /** Returns whether a {@link VersionFloorCommand} with this floor would change any shard. */
+    /**
+     * Returns whether any served shard has a minimum key version below {@code floor}, so that a
+     * {@link VersionFloorCommand} would change it.
+     */
     public boolean needsVersionFloor(long floor) {
         reloadIfReplaced();
         return shards.all().stream().anyMatch(shard -> shard.needsVersionFloor(floor));

@@ -70,7 +70,10 @@ final class KvRowCodec {
         return (long) key.length - Shard.PREFIX_BYTES + rowBytes - HEADER_BYTES;
     }
 
-    /** Returns the version of a key-value row, raised to its shard's version floor, or 0 for a null row. */
+    /**
+     * Returns the version of a key-value row, or 0 for a null row. The result for a row is at least
+     * {@code versionFloor}, the shard's minimum key version.
+     */
     static long version(byte[] row, long versionFloor) {
         return row == null ? 0 : Math.max(versionFloor, (long) LONG.get(row, RowChecksum.BYTES) & ~HAS_EXPIRY_FLAG);
     }

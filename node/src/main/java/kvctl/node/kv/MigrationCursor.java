@@ -17,10 +17,10 @@ import kvctl.protocol.ProtocolException;
 record MigrationCursor(Phase phase, long changeNumber, long copiedBytes, byte[] position) {
     private static final byte[] EMPTY = new byte[0];
 
-    /** The encoded cursor from which the first chunk is read. */
+    /** The encoded cursor from which the first chunk of a migrating shard is read. */
     static final byte[] START = EMPTY;
 
-    /** The encoded cursor after all rows of a shard whose change log is empty. */
+    /** The encoded cursor that marks the end of the migration of a shard whose change log is empty. */
     static final byte[] END = new MigrationCursor(Phase.CHANGES, 0, 0, EMPTY).toBytes();
 
     /** The phases of copying a shard. The ordinals are stored in cursors on disk, so the order must never change. */

@@ -14,7 +14,7 @@ import kvctl.storage.RowVisitor;
 final class PageReader implements RowVisitor {
     private static final byte[] EMPTY = new byte[0];
 
-    /** The fixed cost that is charged for skipping an expired row, in addition to the row's size. */
+    /** The bytes counted against a page's skip limit for each expired row, in addition to the row's size. */
     private static final int SKIPPED_ROW_OVERHEAD_BYTES = 200;
 
     final List<Response.Row> pageRows = new ArrayList<>();

@@ -147,7 +147,8 @@ public final class RecentEvents {
          */
         Tail tail(int maxBytes) {
             ArrayDeque<BufferedEvent> tail = newestEvents(completeAfter, maxBytes);
-            // If the tail was truncated, its oldest version may be missing some events, so that version is left out.
+            // If older events were cut off to fit the size limit, the oldest remaining version may be incomplete, so it
+            // is left out.
             boolean isComplete = tail.size() == buffered.size();
             long after = isComplete ? completeAfter : tail.isEmpty() ? lastVersion : tail.element().version;
             return new Tail(

@@ -15,7 +15,7 @@ import kvctl.protocol.ProtocolException;
 final class Session {
     private static final int INITIAL_CAPACITY = 4;
 
-    /** The flag that is set in the stored kind byte of a result that is followed by a fingerprint. */
+    /** The bit in a stored result's kind byte that indicates that a write fingerprint follows the result. */
     private static final int HAS_FINGERPRINT = 0x80;
 
     final SessionId id;

@@ -59,9 +59,9 @@ final class SessionTable {
      * Assigns a session start time to an idempotency key that is new to this shard, and returns the write's request id
      * in that session. The shard must have capacity for another session.
      *
-     * <p>The start time is later than the session floor. If the floor is ahead of the client's clock, it is
-     * considerably later, as for the sessions that clients open themselves. Otherwise the session would be the next one
-     * to be evicted, and a retry would be applied again.
+     * <p>The start time is later than the session floor, the highest evicted session id. If the floor is ahead of the
+     * client's clock, the start time is considerably later, as for the sessions that clients open themselves. Otherwise
+     * the session would be the next one to be evicted, and a retry would be applied again.
      */
     Request.Tag registerIdempotencyKey(Shard shard, Request.Tag tag) {
         long clientLagMs = shard.sessionFloorMs - tag.sentMs();
@@ -91,8 +91,8 @@ final class SessionTable {
     }
 
     /**
-     * Returns whether the session id is at or below the shard's session floor. Such a session may have been evicted, so
-     * its new writes cannot be distinguished from retries.
+     * Returns whether the session id is at or below the highest id that the shard has evicted. Such a session may have
+     * been evicted, so its new writes cannot be distinguished from retries.
      */
     static boolean isExpired(Shard shard, Request.Tag tag) {
         return SessionId.of(shard.id, tag).isAtMost(shard.sessionFloorMs, shard.sessionFloorRandom);

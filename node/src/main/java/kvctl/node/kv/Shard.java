@@ -13,12 +13,15 @@ final class Shard {
     private static final int FORMAT = 1;
 
     /**
-     * The row format of a shard that uses its clock. Other shards keep the original format, so that releases without
-     * TTL support can read them.
+     * The row format of a shard that has used timestamps or TTLs. Other shards keep the original format, so that
+     * releases without TTL support can read them.
      */
     private static final int FORMAT_WITH_TIME = 2;
 
-    /** The row format of an upgraded shard, which adds the version floor. */
+    /**
+     * The row format of a shard that was upgraded to protocol version 6. It adds the version floor, the minimum key
+     * version set by a checkpoint restore.
+     */
     private static final int FORMAT_UPGRADED = 3;
 
     private static final ShardState.Status[] STATUSES = ShardState.Status.values();
@@ -37,10 +40,10 @@ final class Shard {
 
     ShardState.Status status = ShardState.Status.GONE;
 
-    /** The number of the configuration that put the shard into its current status. */
+    /** The number of the shard map configuration that put the shard into its current status. */
     long configNumber;
 
-    /** The other group of the migration in progress, or 0 if there is none. */
+    /** The id of the group that this shard is migrating to or from, or 0 if there is none. */
     int peerGroupId;
 
     /** The position at which the next chunk must start while the shard is being received. */
@@ -90,7 +93,8 @@ final class Shard {
     long nextExpiryMs = KvRowCodec.NO_EXPIRY;
 
     /**
-     * The expiry index key at which the last sweep stopped, or null if an index entry may precede it. Not persisted.
+     * The expiry index key at which the last deletion of expired keys stopped, or null if an index entry may precede
+     * it. Not persisted.
      */
     byte[] nextExpiryKey;
 
@@ -117,7 +121,7 @@ final class Shard {
         return KvRowCodec.version(row, versionFloor);
     }
 
-    /** Returns whether the shard is served here and has not applied this version floor yet. */
+    /** Returns whether this group serves the shard and its minimum key version is still below {@code floor}. */
     boolean needsVersionFloor(long floor) {
         return isServed() && versionFloor < floor;
     }
@@ -259,7 +263,7 @@ final class Shard {
         return shard;
     }
 
-    /** Encodes the counters and the session floor, which migrate with the shard (HAZARDS E7). */
+    /** Encodes the shard's counters and its highest evicted session id, which migrate with the shard (HAZARDS E7). */
     void writeCounters(BytesWriter out) {
         out.varint(version);
         out.varint(keyCount);

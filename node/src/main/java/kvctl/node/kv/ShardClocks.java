@@ -10,8 +10,8 @@ import kvctl.node.kv.command.TickCommand;
  */
 public final class ShardClocks {
     /**
-     * The interval at which a shard with expiring keys gets a new timestamp. It bounds the shard time that is lost when
-     * all replicas restart, which is the time since the last timestamp.
+     * The interval at which the leader advances the clock of a shard with expiring keys. If all replicas restart, the
+     * shard clock falls behind by the time since its last timestamp, which this interval bounds.
      */
     private static final long TIMESTAMP_INTERVAL_MS = 5000;
 
@@ -55,7 +55,10 @@ public final class ShardClocks {
         return shards.find(shardId).usesClock();
     }
 
-    /** Returns whether the key is still visible but would expire with the next timestamp. */
+    /**
+     * Returns whether the key's TTL has elapsed but the key is still visible, because the shard clock has not been
+     * advanced yet.
+     */
     public boolean isExpiryOverdue(int shardId, byte[] key) {
         Shard shard = shards.find(shardId);
         long timeMs = shard.estimateTimeMs(nowMs);
@@ -73,7 +76,7 @@ public final class ShardClocks {
         return KvRowCodec.expiryMs(keys.read(shard, Shard.rowKey(shardId, key))) - shard.timeMs;
     }
 
-    /** Returns the ids of the shards that need a new timestamp now. */
+    /** Returns the ids of the shards whose clock must be advanced now by a tick command. */
     public List<Integer> shardsDueForTick() {
         List<Integer> due = new ArrayList<>();
         for (Shard shard : shards.withExpiringKeys()) {
@@ -85,8 +88,8 @@ public final class ShardClocks {
     }
 
     /**
-     * Returns the time on the node's clock at which the next shard needs a timestamp, or {@link Long#MAX_VALUE} if no
-     * key has a TTL.
+     * Returns the time on the node's clock at which the next clock tick command is due for any shard, or
+     * {@link Long#MAX_VALUE} if no key has a TTL.
      */
     public long nextTickMs() {
         long nextMs = Long.MAX_VALUE;
@@ -97,8 +100,8 @@ public final class ShardClocks {
     }
 
     /**
-     * Returns the time on the node's clock at which the shard needs its next timestamp. Periodic timestamps are aligned
-     * across shards, so that they share one disk write.
+     * Returns the time on the node's clock at which the shard's next clock tick command is due. Periodic ticks are
+     * aligned across shards, so that they share one disk write.
      */
     private static long tickDueMs(Shard shard) {
         long lastTimestampMs = shard.timeMs - shard.clockOffsetMs;

@@ -50,7 +50,10 @@ final class ShardTable {
         });
     }
 
-    /** Creates the shards that a new group owns in configuration 1. Their rows are written with the first batch. */
+    /**
+     * Creates the shards that a new group owns in the initial shard map (configuration 1). Their rows are written with
+     * the first batch.
+     */
     void createInitialShards(SortedSet<Integer> initialShards, long nowMs) {
         for (int id : initialShards) {
             Shard shard = new Shard(id);
@@ -78,7 +81,10 @@ final class ShardTable {
         return withExpiringKeys.values();
     }
 
-    /** Returns whether an upgraded shard has been in this group since the node started. */
+    /**
+     * Returns whether this group has, since the node started, held a shard that was upgraded to the format of protocol
+     * version 6.
+     */
     boolean hasUpgradedShard() {
         return hasUpgradedShard;
     }

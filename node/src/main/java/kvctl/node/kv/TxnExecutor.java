@@ -80,7 +80,10 @@ final class TxnExecutor {
         return new CachedResult(CachedResult.COMMITTED, committedVersion(txn), index, lastIncrementResult);
     }
 
-    /** Returns the version to report. After a TTL update that changed nothing, the shard's version may belong to another key. */
+    /**
+     * Returns the version to report for a committed transaction. A TTL update that changed nothing reports its key's
+     * version, because the shard's latest version may belong to another key.
+     */
     private long committedVersion(Txn txn) {
         BufferedKey key = shard.isUpgraded && txn.isTtlUpdate() ? loadKey(txn.firstKey()) : null;
         return key != null && key.oldRow != null && !key.isChanged() ? shard.versionOf(key.oldRow) : shard.version;

@@ -40,7 +40,7 @@ public final class NodeEventLog implements Outbox {
     @Override
     public void send(int groupId, int to, Message message) {
         if (message instanceof Message.AppendEntries || message instanceof Message.AppendEntriesReply) {
-            return; // Fast path: almost all messages are of these two types.
+            return; // Fast path: almost all messages are AppendEntries requests or replies.
         }
         observeMessage(message);
         if (message instanceof Message.RequestVoteReply reply) {
@@ -85,7 +85,8 @@ public final class NodeEventLog implements Outbox {
             add("steps-down", current.groupId(), before.currentTerm(), 0, 0, reason);
         }
         boolean abandonedLeader = startedElection || current.role() != RaftStatus.Role.FOLLOWER;
-        // An election before the deadline is a leadership transfer, not a sign of an unresponsive leader.
+        // An election that starts before the election timeout is a leadership transfer, not a sign of an unresponsive
+        // leader.
         if (abandonedLeader && !wasLeader && before.leaderId() != 0 && nowMs >= before.electionDeadlineMs()) {
             long silentMs = nowMs - before.electionDeadlineMs() + before.electionTimeoutMs();
             add("silence", current.groupId(), before.currentTerm(), before.leaderId(), silentMs, "");
@@ -125,7 +126,8 @@ public final class NodeEventLog implements Outbox {
     public void recordFaultChanges(Collection<String> before, Collection<String> current) {
         List<String> ids = current.stream().map(NodeEventLog::faultId).toList();
         current.stream().filter(fault -> !before.contains(fault)).forEach(fault -> add("fault", 0, 0, 0, 0, fault));
-        // A fault that was replaced under the same id, such as slow motion with a new factor, does not count as healed.
+        // A fault that was replaced under the same id, such as a clock slowdown with a new factor, does not count as
+        // healed.
         before.stream()
                 .filter(fault -> !ids.contains(faultId(fault)))
                 .forEach(fault -> add("healed", 0, 0, 0, 0, fault));

@@ -156,7 +156,7 @@ public final class NodeLoop {
         }
         inbox.drain(messages, requests, Inbox.MAX_BATCH_REQUESTS, Inbox.MAX_BATCH_BYTES);
         // Read the clock only after draining the inbox. The process may have been paused before the drain, and must not
-        // serve the new requests with a time from before the pause (C7).
+        // serve the new requests with a time from before the pause (HAZARDS C7).
         long realMs = RealClock.nowMs();
         long now = clock.read(realMs, sleepMs);
         long lateMs = realMs - lastIterationMs - Math.max(0, sleepMs);
@@ -189,7 +189,7 @@ public final class NodeLoop {
         tracer.afterPhase(RequestTracer.Phase.RESPONDED);
         outputs.flushResponses().run();
         if (eventLog.pollVoteActivity() || realMs - lastStatePollMs >= STATE_POLL_INTERVAL_MS) {
-            // Uses real time, because observers are not subject to slow motion.
+            // Uses real time, because an injected clock slowdown must not delay updates for diagnostics clients.
             lastStatePollMs = realMs;
             if (stateLogger.logChanges(now)) {
                 core.refreshMap();

@@ -11,7 +11,7 @@ import kvctl.protocol.Response;
 
 /** The counters and latency histograms of a node, accumulated since it started. Thread-safe, and cheap to update. */
 public final class NodeMetrics {
-    /** The infrequent events that are counted. */
+    /** The kinds of infrequent events for which the node keeps a counter. */
     public enum Event {
         /** A group's leader changed, or the group lost its leader. */
         LEADER_CHANGED,

@@ -48,7 +48,7 @@ final class RequestTracer {
         this.core = core;
     }
 
-    /** Passes the request to the core and starts tracing it, unless it is a write that is rejected immediately. */
+    /** Passes the request to the node core and starts tracing it, unless it is a write that is rejected immediately. */
     void handleRequest(PendingRequest pending, long realMs, long nowMs) {
         Request request = pending.request();
         boolean isWrite = request instanceof Request.Write;
@@ -138,7 +138,10 @@ final class RequestTracer {
             }
         }
 
-        /** Records the steps that the request completed in this phase, and returns true once the trace is finished. */
+        /**
+         * Records the processing steps that the traced request completed in this event-loop phase, and returns true
+         * once the trace is finished.
+         */
         boolean recordProgress(Phase phase, RaftStatus status, long nowNs) {
             boolean hasNewResponse = sink == null && !isResponseSent;
             boolean isLeader = status.role() == RaftStatus.Role.LEADER && status.currentTerm() == term;
@@ -195,7 +198,8 @@ final class RequestTracer {
                 }
                 addStep("read", 0, nowNs);
             } else if (status.lastApplied() >= index) {
-                // If not recorded yet, the leader's own disk write completed the quorum.
+                // If the commit has not been recorded yet, it was the leader's own disk write that completed the
+                // quorum.
                 addStepOnce("committed", 0, savedNs);
                 addStep("applied", 0, nowNs);
             }

@@ -193,7 +193,8 @@ public final class MembershipReconciler {
     }
 
     /**
-     * Proposes a controller command, unless a proposal for the same group or node and the same change is still pending.
+     * Proposes a controller command, unless the same change for the same group or node was already proposed within the
+     * retry delay.
      */
     private void proposeOnce(int id, long changeId, byte[] command) {
         Step step = new Step(ShardMap.CONTROLLER, id, changeId);

@@ -116,7 +116,7 @@ final class MigrationSource {
         }
     }
 
-    /** Returns whether a chunk is missing, or neither advances the cursor nor completes the shard. */
+    /** Returns whether a migration chunk is null, or neither advances the cursor nor is the shard's last chunk. */
     static boolean makesNoProgress(ShardChunk chunk) {
         return chunk == null || !chunk.isLast() && java.util.Arrays.equals(chunk.startCursor(), chunk.endCursor());
     }

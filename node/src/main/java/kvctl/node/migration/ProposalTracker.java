@@ -42,14 +42,14 @@ final class ProposalTracker {
         return nowMs;
     }
 
-    /** Sets the current time. */
+    /** Sets the current time, from which retry delays are measured. */
     void setTime(long now) {
         nowMs = now;
     }
 
     /**
-     * Starts a pass over all pending work: discards the proposals whose retry delay has elapsed and recomputes the next
-     * wake-up time.
+     * Starts a pass over the pending migration steps: forgets the proposals whose retry delay has elapsed and
+     * recomputes the next wake-up time.
      */
     void startPass() {
         nextWakeUpMs = Long.MAX_VALUE;
@@ -66,7 +66,8 @@ final class ProposalTracker {
     }
 
     /**
-     * Records an attempt at the step and returns true, unless the step was already attempted within the retry delay.
+     * Records an attempt to perform a migration step and returns true, unless the step was already attempted within the
+     * retry delay.
      */
     boolean tryStartAttempt(Step step) {
         Long untilMs = retryAtMs.get(step);

@@ -118,8 +118,8 @@ public final class ShardMigrator {
         proposals.setTime(nowMs);
         ShardMap current = map.get();
         Set<Integer> ledNow = new TreeSet<>();
-        // Count the applied migration steps too, because a new leader may apply one long after it was elected and saw
-        // the shard map.
+        // Newly applied migration steps also trigger a scan of the shards, because a new leader may apply one long
+        // after it was elected and saw the shard map.
         long stepCount = 0;
         for (Map.Entry<Integer, KvMachine> each : machines.entrySet()) {
             stepCount += each.getValue().migrationStepCount();

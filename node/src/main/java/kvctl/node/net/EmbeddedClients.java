@@ -74,7 +74,7 @@ public final class EmbeddedClients {
                         .credentials(credentials())
                         .at(self.node().id())
                         .requestTimeoutMs(Math.max(REQUEST_TIMEOUT_MS, responseTimeoutMs()))
-                        .zeroCopy(true) // The memory budget counts each value only once.
+                        .zeroCopy(true) // Avoid copies, because the memory budget counts each value only once.
                         .build(transport));
     }
 

@@ -22,12 +22,12 @@ public final class EventBudget {
     private static final Logger LOG = LoggerFactory.getLogger(EventBudget.class);
 
     /**
-     * The size of the event budget. It is well below {@link Server#MAX_TOTAL_RESPONSE_BYTES}, at which the node rejects
-     * reads.
+     * Limit on the memory used by watch and pub/sub events that clients have yet to read. It is well below
+     * {@link Server#MAX_TOTAL_RESPONSE_BYTES}, at which the node rejects reads.
      */
     static final int MAX_BYTES = 16 << 20;
 
-    /** The memory that a shared event uses in addition to its key and value. */
+    /** The memory that a watch event shared by several clients uses in addition to its key and value. */
     private static final int EVENT_OVERHEAD_BYTES = 160;
 
     /** The memory that one client's reference to an event uses. */
@@ -39,7 +39,7 @@ public final class EventBudget {
     private long usedBytes;
     private long nextSequence;
 
-    /** A reference-counted event, compared by content. */
+    /** A watch event that several clients share. It is reference-counted and compared by content. */
     private static final class SharedEvent {
         final KeyEvent event;
         int references;
@@ -103,7 +103,10 @@ public final class EventBudget {
         }
     }
 
-    /** The events that one client has yet to read, oldest first. A reservation may disconnect any client, including this one. */
+    /**
+     * Tracks the memory reserved for the events that one client has yet to read, oldest first. A reservation that
+     * exceeds the budget may disconnect any client, including this one.
+     */
     public final class Account {
         private final Channel channel;
         private final ArrayDeque<Reservation> reservations = new ArrayDeque<>();
@@ -147,7 +150,7 @@ public final class EventBudget {
         public void releaseOldest() {
             Reservation oldest = reservations.poll();
             if (oldest == null) {
-                return; // The account is closed.
+                return; // Closing the account has already released every reservation.
             }
             usedBytes -= oldest.privateBytes;
             if (oldest.shared != null && --oldest.shared.references == 0) {

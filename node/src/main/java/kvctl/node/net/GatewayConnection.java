@@ -81,7 +81,7 @@ final class GatewayConnection extends IdleStateHandler {
         registry.channels().add(ctx.channel());
         if (registry.isDraining()) {
             draining = true;
-            ctx.close(); // The port is still open, but only for clients of the native protocol.
+            ctx.close(); // During shutdown, the port stays open only for clients of kvctl's native protocol.
         }
     }
 
@@ -127,7 +127,8 @@ final class GatewayConnection extends IdleStateHandler {
     @Override
     public void read(ChannelHandlerContext ctx) throws Exception {
         if (!isFollowUpRead) {
-            // While reading was paused, the end of input may have been queued behind unread data.
+            // Restart the idle time: while reading was paused, the client's EOF may have been waiting behind unread
+            // data.
             idleSinceMs = RealClock.nowMs();
         }
         isFollowUpRead = false;
@@ -208,8 +209,8 @@ final class GatewayConnection extends IdleStateHandler {
         if (event.state() == IdleState.READER_IDLE && isClientReading) {
             super.channelIdle(ctx, event);
         } else if (event.state() == IdleState.WRITER_IDLE && !isClientReading && !event.isFirst()) {
-            // The first idle event always fires and records the write position; later ones fire only if that position
-            // has not changed.
+            // Netty's first write-idle event always fires and records the write progress; later ones fire only if there
+            // has been no progress since.
             ctx.close();
         }
     }

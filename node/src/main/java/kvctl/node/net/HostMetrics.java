@@ -84,7 +84,8 @@ public final class HostMetrics {
             lastBackupMs = Math.max(
                     0, Long.parseLong(Files.readString(backupTimeFile, US_ASCII).strip()));
         } catch (IOException | NumberFormatException e) {
-            lastBackupMs = 0; // No backup was recorded, or the file is unreadable; the next backup rewrites it.
+            // No backup time was recorded, or its file is unreadable; the next backup rewrites the file.
+            lastBackupMs = 0;
         }
     }
 

@@ -62,8 +62,8 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     private boolean ignored;
 
     /**
-     * Applies injected faults if the client is treated as co-located with another node; otherwise null. It is set
-     * before the client's first request is processed.
+     * The filter that applies injected network faults to a client that is treated as co-located with another node, or
+     * null for any other client. It is set before the client's first request is processed.
      */
     private ClientFaultFilter faultFilter;
 
@@ -128,7 +128,8 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         isAdmin = server.access().roleOf(remoteHello.token()) == AccessPolicy.Role.ADMIN;
         ctx.pipeline().get(FrameDecoder.class).completeHandshake();
         if (!server.faults().isCutTo(faultNodeId(remoteHello))) {
-            // If a fault cuts this direction, the peer knows about it and does not wait for the reply.
+            // If an injected fault blocks traffic to the peer, the peer knows that and does not wait for the hello
+            // reply.
             ctx.writeAndFlush(server.createHelloReply(remoteHello));
         }
         if (remoteHello.role() == Hello.Role.PEER) {

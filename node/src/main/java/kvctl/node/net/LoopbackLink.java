@@ -104,8 +104,8 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
         server.queuedResponseBytes().addAndGet(bytes);
         transport.execute(() -> {
             for (BufferedResponse buffered : batch) {
-                server.queuedResponseBytes()
-                        .addAndGet(-buffered.bytes()); // The listener accounts for whatever it retains.
+                // The listener charges any response that it keeps to the memory budget itself.
+                server.queuedResponseBytes().addAndGet(-buffered.bytes());
                 undeliveredBytes.addAndGet(-buffered.bytes());
                 if (!closed) {
                     listener.answered(buffered.correlationId(), buffered.response());

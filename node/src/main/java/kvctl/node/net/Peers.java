@@ -191,8 +191,8 @@ public final class Peers implements NodeCore.PeerTransport {
     }
 
     /**
-     * Queues a probe, which is sent like any other control message, or drops it if the probe queue is full. Any thread
-     * may call this.
+     * Queues a probe message for a peer, or drops it if the probe queue is full. It is sent like any other control
+     * (non-Raft) message. Any thread may call this.
      */
     public void sendProbe(int to, long number) {
         probes.offer(new Probe(to, number));
@@ -286,12 +286,15 @@ public final class Peers implements NodeCore.PeerTransport {
         private volatile Channel channel;
         private volatile String rejectionReason = "";
 
-        /** True if the peer knows, or knew, this node by a different incarnation (data directory). */
+        /**
+         * True if the peer knows, or knew, this node with a different data directory, for example from before this
+         * node's disk was wiped.
+         */
         private volatile boolean incarnationRejected;
 
         /**
-         * True once the peer has accepted this node's original incarnation and has itself presented the expected
-         * identity.
+         * True once the handshake has confirmed both identities: the peer recognizes this node's data directory as the
+         * original one (not wiped), and is itself the expected node.
          */
         private volatile boolean identityConfirmed;
 
@@ -349,8 +352,8 @@ public final class Peers implements NodeCore.PeerTransport {
         }
 
         /**
-         * Buffers a control message in the log lane, so that a chunk of a migrating shard cannot delay votes and
-         * heartbeats (HAZARDS A3).
+         * Buffers a control (non-Raft) message together with the bulk log traffic, so that a chunk of a migrating shard
+         * cannot delay votes and heartbeats (HAZARDS A3).
          */
         void bufferMessage(ControlMessage controlMessage) {
             LinkFaultRules rules = faults.messageRulesTo(peer.id());
@@ -557,7 +560,7 @@ public final class Peers implements NodeCore.PeerTransport {
                 return;
             }
             if (faults.isCutFrom(peer.id()) && openChannel != null && channel == null) {
-                openChannel.close(); // The connection is waiting for a hello reply that cannot arrive.
+                openChannel.close(); // The connection is waiting for a hello reply that an injected partition blocks.
             }
             backoffMs = MIN_BACKOFF_MS;
             startConnecting();
@@ -601,7 +604,7 @@ public final class Peers implements NodeCore.PeerTransport {
             Hello hello = self.createHello(link.peer);
             ctx.writeAndFlush(notAdmitted ? hello.fromLate() : hello);
             if (faults.isCutFrom(link.peer.id())) {
-                // Only the inbound direction is cut: no hello reply can arrive, but the outbound direction must keep
+                // Only traffic from the peer is blocked: no hello reply can arrive, but sending to the peer must keep
                 // working. The peer's identity is then unverified, but messages from it are accepted only on the
                 // connection that it opens itself.
                 ctx.pipeline().get(FrameDecoder.class).completeHandshake();

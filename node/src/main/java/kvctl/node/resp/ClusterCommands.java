@@ -72,7 +72,8 @@ final class ClusterCommands {
     }
 
     /**
-     * Returns true if a leader or shard owner has changed since the client connected or last requested the slot map.
+     * Returns true if a leader or shard owner has changed since the client connected or last requested the Redis
+     * Cluster slot map.
      */
     static boolean hasStaleSlotMap(ClusterView cluster, RespSession session) {
         return session.knownChangeCount != cluster.routingChangeCount();

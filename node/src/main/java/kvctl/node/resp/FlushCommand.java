@@ -64,8 +64,9 @@ final class FlushCommand {
     }
 
     /**
-     * Returns an error unless the connection sees exactly the shards that this node leads, which {@code DBSIZE} counts.
-     * Otherwise the client may mean either set: one would delete keys of other masters, the other would leave keys behind.
+     * Returns an error unless the shards that {@code SCAN} lists on this connection are exactly those that this node
+     * leads, which {@code DBSIZE} counts. Otherwise the flush is ambiguous: flushing the listed shards would delete
+     * keys of other masters, and flushing only the led shards would leave listed keys behind.
      */
     private static Reply checkScope(ClusterView cluster, BitSet visible) {
         if (ClusterCommands.masterId(cluster) != 0) {

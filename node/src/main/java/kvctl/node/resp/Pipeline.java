@@ -261,7 +261,10 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
                 });
     }
 
-    /** Runs a command once no earlier write of the connection can take effect after it. */
+    /**
+     * Runs a command after resolving the connection's timed-out writes, so that none of them can take effect after the
+     * command.
+     */
     private CompletableFuture<Reply> runInOrder(QueuedCommand queued, long startMs) {
         if (gateway.clients().isPastDeadline(startMs)) {
             return CompletableFuture.completedFuture(DEADLINE_EXCEEDED_ERROR);
@@ -297,8 +300,7 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
     private void completeBatch(List<QueuedCommand> batch, List<Reply> replies, long startMs) {
         running = false;
         gateway.memory()
-                .release(batch.get(0)
-                        .reservedBytes()); // Commands in a batch of more than one never have reserved memory.
+                .release(batch.get(0).reservedBytes()); // Only a command that runs alone can have reserved memory.
         if (ctx.isRemoved()) {
             return;
         }
@@ -399,9 +401,9 @@ final class Pipeline extends ChannelInboundHandlerAdapter {
             reservedBytes += bytes;
             reader.grantBytes(bytes);
         } else {
-            reader.skipCommand(
-                    Reply.REQUEST_BUDGET_ERROR); // Waiting while holding a reservation could deadlock with other
-            // clients.
+            // Fail instead of waiting for more memory, because waiting while holding a reservation could deadlock with
+            // other clients.
+            reader.skipCommand(Reply.REQUEST_BUDGET_ERROR);
         }
         return true;
     }

@@ -49,8 +49,8 @@ final class PubSub {
     private static final int MAX_PATTERNS = 256;
 
     /**
-     * How long the message watch stays open after its last subscriber leaves. Without this delay, short-lived clients
-     * would pile up the pending requests of closed watches.
+     * How long the node's watch on pub/sub messages stays open after its last subscriber leaves. Without this delay,
+     * short-lived clients would pile up the pending requests of closed watches.
      */
     private static final long WATCH_LINGER_MS = 10_000;
 
@@ -281,8 +281,8 @@ final class PubSub {
     }
 
     private Watch ensureWatchStarted() {
-        scheduleWatchClose(); // The client may disconnect before the watch has started, which would leave the watch
-        // unused.
+        // Close the watch later if it stays unused, because the client may disconnect before the watch has started.
+        scheduleWatchClose();
         Watch current = watch;
         if (current == null) {
             current = gateway.clients().forWatches().watch(KeyEvent.Scope.MESSAGES, new byte[0], null);
@@ -292,7 +292,10 @@ final class PubSub {
         return current;
     }
 
-    /** Restarts the timer that closes the message watch if it has no subscribers after {@link #WATCH_LINGER_MS}. */
+    /**
+     * Restarts the timer that closes the node's watch on pub/sub messages if it has no subscribers after
+     * {@link #WATCH_LINGER_MS}.
+     */
     private void scheduleWatchClose() {
         if (lingerTimer != null) {
             lingerTimer.cancel(false);

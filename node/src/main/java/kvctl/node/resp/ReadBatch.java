@@ -48,7 +48,7 @@ final class ReadBatch {
     private final Map<Key, KvException> failures = new HashMap<>();
     private final Set<Key> sameVersion = new HashSet<>();
 
-    /** The log index of each group at some time after the first round. */
+    /** The log index of each Raft group, as observed at some time after the batch's first round of reads. */
     private final Map<Integer, Long> laterIndexes = new HashMap<>();
 
     private int heldBytes;
@@ -64,7 +64,10 @@ final class ReadBatch {
         this.memoryListener = memoryListener;
     }
 
-    /** Runs the reads and returns the replies to the leading commands that could be ordered. The list may be empty. */
+    /**
+     * Runs the reads and returns replies for the longest prefix of the batch whose results match a sequential
+     * execution. The list may be empty.
+     */
     CompletableFuture<List<Reply>> run() {
         return readAll(commands.stream().map(Command::key).distinct().toList(), this::storeResult, this::storeFailure)
                 .thenCompose(done -> validateOrder())
@@ -95,7 +98,8 @@ final class ReadBatch {
 
     private void storeFailure(Key key, KvException failure) {
         if (failure.code() != KvException.Code.BUSY) {
-            // Retry BUSY reads later, because the batch itself may have caused the overload.
+            // Record only failures other than BUSY. BUSY reads are retried later, because the batch itself may have
+            // caused the overload.
             failures.put(key, failure);
         }
     }
@@ -155,8 +159,8 @@ final class ReadBatch {
     }
 
     /**
-     * Returns the version that detects a change to the key. For a missing key this is the version of its whole shard,
-     * because the key may have been created and deleted again.
+     * Returns the version to compare in order to detect a change to the key. For a missing key this is the version of
+     * its whole shard, because the key may have been created and deleted again.
      */
     private static long effectiveVersion(Result result) {
         return result.response() instanceof Response.NotFound missing ? missing.shardVersion() : result.version();

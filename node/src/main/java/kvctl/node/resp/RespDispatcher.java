@@ -157,7 +157,7 @@ public final class RespDispatcher {
     }
 
     /**
-     * Runs commands that {@link #batchSize} has accepted, and returns the replies to the leading ones. The remaining
+     * Runs a batch of commands, sized by {@link #batchSize}, and returns the replies to a prefix of it. The remaining
      * commands had no effect. If the future fails, the failure applies to all commands.
      */
     CompletableFuture<List<Reply>> runBatch(RespSession session, List<Command> commands, long startMs) {

@@ -31,8 +31,8 @@ final class RespReader {
     private static final int MAX_LINE_BYTES = 64 << 10;
 
     /**
-     * The same limit as in Redis. A larger declared length is not a plausible mistake, so it is treated as a protocol
-     * error.
+     * The limit on a length declared in RESP input, the same as in Redis. A larger length is not a plausible mistake,
+     * so it is treated as a protocol error.
      */
     private static final long MAX_BULK_BYTES = 512L << 20;
 
@@ -59,8 +59,8 @@ final class RespReader {
     }
 
     /**
-     * Returns the name and arguments of the next command, which are never empty. Returns null if more input is needed,
-     * or if more memory must be {@link #grantBytes granted}.
+     * Returns the name and arguments of the next command as an array with at least one element. Returns null if more
+     * input is needed, or if more memory must be {@link #grantBytes granted}.
      */
     byte[][] read(ByteBuf in) throws RespException {
         while (neededBytes() == 0) {
@@ -201,7 +201,7 @@ final class RespReader {
                 return number;
             }
         } catch (NumberFormatException e) {
-            // Reported by the exception below.
+            // The RespException below reports the invalid number.
         }
         throw new RespException(errorMessage);
     }

@@ -65,8 +65,8 @@ final class ServerCommands {
     }
 
     /**
-     * Counts the keys for {@code DBSIZE} and {@code INFO}, in the same scope that {@link ScanCommands} lists for an up-to-date
-     * client.
+     * Counts the keys for {@code DBSIZE} and {@code INFO}, over the shards that {@code SCAN} lists for a client with a
+     * current slot map.
      *
      * @return the key count, or the negated id of a group if none of its replicas responds
      */
@@ -158,7 +158,8 @@ final class ServerCommands {
                         "total_connections_received:" + RespSession.totalConnections(),
                         "total_commands_processed:" + commandCount));
         sections.put("Replication", buildReplicationSection(status));
-        // Some Redis Cluster clients check this field before they send CLUSTER, which every node supports.
+        // Some Redis Cluster clients check cluster_enabled before they send CLUSTER commands, which every node
+        // supports.
         sections.put("Cluster", joinLines("cluster_enabled:1"));
         sections.put("Keyspace", keys <= 0 ? "" : joinLines("db0:keys=" + keys + ",expires=0,avg_ttl=0"));
         return sections;

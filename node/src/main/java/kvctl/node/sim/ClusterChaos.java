@@ -115,7 +115,8 @@ final class ClusterChaos implements ChaosInjector.Target {
 
     private Fault clockJumpFault(RandomGenerator rng) {
         int nodeId = rng.nextInt(1, nodeIds().size() + 1);
-        // Replicas cap a clock step at this value, so a longer jump would have no further effect.
+        // A replica limits each forward step of its clock to MAX_STEP_MS, so a longer jump would have no further
+        // effect.
         long ms = rng.nextLong(1, ReplicaClock.MAX_STEP_MS + 1);
         return Fault.withoutRepair(
                 Fault.Kind.CLOCK, "clock of %s jumps %d ms ahead".formatted(nodeName(nodeId), ms), target -> {

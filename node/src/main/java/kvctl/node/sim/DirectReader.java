@@ -44,7 +44,7 @@ final class DirectReader {
     private final Map<String, Long> seenVersions = new HashMap<>();
 
     /**
-     * Creates the direct reader for a cluster.
+     * Creates a checker that sends reads directly to the nodes of the given cluster.
      *
      * @param useLeases whether clock drift is small enough for lease reads to be safe
      */
@@ -167,12 +167,12 @@ final class DirectReader {
 
     // --- final checks ---
 
-    /** Returns the number of direct reads that got a response. */
+    /** Returns the number of reads sent directly to a node that got a response. */
     int responseCount() {
         return linearizableReads.size() + staleReads.size();
     }
 
-    /** Returns the clients' history extended with the direct reads that must be linearizable. */
+    /** Returns the clients' history plus the linearizable reads that were sent directly to nodes. */
     History addReadsTo(History history) {
         List<Operation> all = new ArrayList<>(history.operations());
         all.addAll(linearizableReads);

@@ -12,15 +12,15 @@ import kvctl.sim.Fault;
 public final class FaultCoverage {
     /** A kind of cluster activity whose overlap with faults is counted. */
     public enum Operation {
-        /** A client get. This and the next four constants are the client requests. */
+        /** A client's get request. This and the next four constants are the kinds of client request. */
         GET("get"),
         PUT("put"),
         APPEND("append"),
         DELETE("delete"),
         CAS("cas"),
         /**
-         * A group join. Like a leave or a move, it lasts from the request until its last shard has migrated or the
-         * request is rejected.
+         * A group joining the cluster. Like a group leaving or a shard move, it lasts from the request until its last
+         * shard has migrated or the request is rejected.
          */
         JOIN("join"),
         LEAVE("leave"),

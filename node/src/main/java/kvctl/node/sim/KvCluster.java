@@ -454,7 +454,7 @@ public final class KvCluster {
      */
     public void awaitQuiescenceAndVerify(long limitMs) {
         awaitQuiescence(limitMs);
-        // Forces rehashing, because a state that changed without a log entry is detected only by reading it again.
+        // Discard the cached state hashes, so that a replica whose state changed without a log entry is detected.
         hashCache.clear();
         shardMap().groups().forEach(this::replicasConverged);
         checkOwnershipAndKeyCounts();
@@ -568,7 +568,10 @@ public final class KvCluster {
         }
     }
 
-    /** A cached hash of a replica's state, with the counters that identify the moment at which it was computed. */
+    /**
+     * A cached hash of a replica's state, with the counters (such as the applied index) that show whether it is still
+     * current.
+     */
     private record CachedHash(int incarnation, long applied, long steps, long hash) {}
 
     /**

@@ -195,7 +195,7 @@ public final class SimServer extends SimProcess {
             try {
                 core.save();
             } catch (StorageException e) {
-                // Expected: the torn write is the last thing that the process does.
+                // Expected: the simulated power failure tears this write, just before the process dies.
             }
         }
         crash(rng.nextInt(disk.pendingTaskCount() + 1));
@@ -236,8 +236,8 @@ public final class SimServer extends SimProcess {
     }
 
     /**
-     * Simulates the peer handshake between two nodes. Returns true if they accept each other, which requires that each
-     * still has the incarnation that the other one knows, if they have met before.
+     * Simulates the peer handshake between two nodes. Returns true if they accept each other. If they have met before,
+     * this requires that each still has the same incarnation (data directory).
      */
     boolean handshakeWith(SimServer other) {
         boolean accepted = acceptsPeer(other) & other.acceptsPeer(this);
@@ -419,7 +419,7 @@ public final class SimServer extends SimProcess {
         long nowMs = faults.replicaTimeMs();
         core.finish(nowMs);
         flushOutbox();
-        // Must run before anything can fail, because peers are about to act on the messages just sent.
+        // Notify the listener before anything can fail, because peers are about to act on the messages just sent.
         listener.onIterationFinished(this);
         refreshMapOnLeaderChange(nowMs);
         if (nowMs - lastMaintenanceMs >= MAINTENANCE_INTERVAL_MS) {

@@ -141,8 +141,8 @@ final class SimTransport implements Transport {
         private final Listener listener;
 
         /**
-         * The path that applies the node's injected faults to requests. Null until the server has accepted the
-         * connection, and for a client that is not co-located with a node.
+         * The simulated link that applies the node's injected faults to requests. Null until the server has accepted
+         * the connection, and for a client that is not co-located with a node.
          */
         private SimFaults.SimulatedLink requestPath;
 
@@ -340,8 +340,7 @@ final class SimTransport implements Transport {
             if (lossDetectionScheduled) {
                 return;
             }
-            // The client must find out even if the lost frame was the notification that the server closed the
-            // connection.
+            // The client must detect the broken connection even if the lost frame was the server's close notification.
             lossDetectionScheduled = true;
             simulation.schedule(Simulation.sampleExponential(linkRandom, MEAN_LOSS_DETECTION_US), () -> {
                 if (!closed && !stopped) {

@@ -41,7 +41,8 @@ final class SimTxnWorkload {
     private static final long FAULT_FREE_LOAD_MS = 100;
 
     /**
-     * Used in place of {@link #disruptionCount} while faults may be active, when a key is allowed to outlive its TTL.
+     * A sentinel value for {@link #disruptionCount}. It means that faults may be active, so a key is allowed to outlive
+     * its TTL.
      */
     private static final long FAULTS_ACTIVE = -1;
 
@@ -237,7 +238,7 @@ final class SimTxnWorkload {
         TreeSet<String> keys = new TreeSet<>();
         workload.operations().forEach(operation -> keys.addAll(operation.keys()));
         for (String key : keys) {
-            // This runs before the final reads, which would make the leaders expire any keys that they had missed.
+            // Check expiry before the final reads, which would make the leaders expire any keys that they had missed.
             int shard = Shards.forKey(SimWorkload.bytes(key), swarm.shards());
             long leftMs = cluster.mostAdvancedReplica(shard).clocks().remainingTtlMs(shard, SimWorkload.bytes(key));
             RuleViolationException.throwUnless(

@@ -75,7 +75,7 @@ public final class SimWorkload {
         return this;
     }
 
-    /** Returns the number of direct reads that a node has served. */
+    /** Returns the number of answered reads that were sent directly to a node, bypassing the client library. */
     int directReadCount() {
         return directReads == null ? 0 : directReads.responseCount();
     }
@@ -227,7 +227,7 @@ public final class SimWorkload {
         return isUnknown;
     }
 
-    // --- single recorded requests ---
+    // --- single requests, recorded in the history ---
 
     /** Sends a put through the first client and records it in the history under a new process id. */
     public CompletableFuture<Result> put(String key, String value) {
@@ -235,7 +235,8 @@ public final class SimWorkload {
     }
 
     /**
-     * Appends the next unique element through the first client and records it in the history under a new process id.
+     * Appends a new unique element to the key's value using the first client, and records the operation in the history
+     * under a new process id.
      */
     public CompletableFuture<Result> append(String key) {
         return append(key, nextAppendElement(clients.get(0).clientId()));
@@ -323,7 +324,7 @@ public final class SimWorkload {
         appends.forEach(append -> outcomes.put(append.argument(), append.outcome()));
         for (String element : value.split(";")) {
             if (outcomes.get(element + ";") != Operation.Outcome.DONE) {
-                continue; // An append that the client gave up on may be applied after later ones.
+                continue; // An append that the client gave up on may still be applied after later appends.
             }
             String client = element.substring(0, element.indexOf('.'));
             long number = Long.parseLong(element.substring(element.indexOf('.') + 1));

@@ -158,8 +158,8 @@ final class TxnResultChecker {
     }
 
     /**
-     * Checks that every watch event has a cause, that no shard version was skipped, and that all watches received the
-     * same changes.
+     * Checks that every watch event is explained by a transaction or an expiry, that no shard version was skipped, and
+     * that all watches received the same changes.
      */
     private void checkEventSequence(WatchRecorder watcher, WatchRecorder.VersionRange range) {
         int shard = range.shard();

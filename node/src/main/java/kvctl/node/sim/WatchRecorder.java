@@ -48,8 +48,8 @@ final class WatchRecorder {
     private Watch watch;
 
     /**
-     * The watch position, one version per watched shard, at which the current gap-free ranges started. Null while no
-     * watch is established.
+     * For each watched shard, the version since which the watch has delivered events without a gap. Null while no watch
+     * is established.
      */
     private long[] rangeStart;
 

@@ -18,16 +18,22 @@ public record Program(String command, String folder, Protocol speaks, int startM
     public static final int START_MS = 10_000;
     public static final int START_MAX_MS = 600_000;
 
-    /** The name of the single group that contains all nodes of an external program. */
+    /**
+     * The name of the single group that contains all nodes when the cluster runs a user's external program instead of
+     * the built-in store.
+     */
     public static final String GROUP = "g1";
 
     /** The protocol that kvctl uses to communicate with an external program. */
     public enum Protocol {
-        /** The Maelstrom protocol: one JSON message per line on the program's standard input and output. */
+        /**
+         * The Maelstrom protocol: one JSON message per line on the standard input and output of the user's external
+         * program.
+         */
         MAELSTROM,
-        /** The Redis protocol, on a TCP port that the program listens on. */
+        /** The Redis protocol, on a TCP port that the user's external program listens on. */
         RESP,
-        /** HTTP/1.1, on a TCP port that the program listens on. */
+        /** HTTP/1.1, on a TCP port that the user's external program listens on. */
         HTTP;
 
         public String word() {
@@ -49,7 +55,7 @@ public record Program(String command, String folder, Protocol speaks, int startM
         this(command, folder, speaks, startMs, HttpPaths.DEFAULT);
     }
 
-    /** Returns true if the program listens on its own TCP port for clients and other nodes. */
+    /** Returns true if the user's external program listens on its own TCP port for clients and other nodes. */
     public boolean hasPort() {
         return speaks != Protocol.MAELSTROM;
     }
@@ -77,14 +83,17 @@ public record Program(String command, String folder, Protocol speaks, int startM
     }
 
     /**
-     * Returns true if the command contains the placeholder. Braces after a dollar sign denote a shell variable and do
-     * not count.
+     * Returns true if the external program's command line contains the placeholder. Braces after a dollar sign denote a
+     * shell variable and do not count.
      */
     private boolean hasPlaceholder(String name) {
         return command.replace("${", "").contains("{" + name + "}");
     }
 
-    /** Returns true if the command is given its node's data directory through the {@code {data}} placeholder. */
+    /**
+     * Returns true if the external program's command line receives its node's data directory through the {@code {data}}
+     * placeholder.
+     */
     public boolean keepsData() {
         return command.contains("{data}");
     }

@@ -69,7 +69,10 @@ final class TopologyReader {
     /** The id of every node that the file declares, by name, including nodes with invalid settings. */
     private final Map<String, Integer> nodeIds = new LinkedHashMap<>();
 
-    /** Maps each name that an added node has reused to the current name of the removed node that originally had it. */
+    /**
+     * For each node name that was reused by a newly added node, the name under which the removed node that first had it
+     * is now listed.
+     */
     private final Map<String, String> reusedNames = new LinkedHashMap<>();
 
     TopologyReader(String fileName, String yaml) {
@@ -342,9 +345,10 @@ final class TopologyReader {
     }
 
     /**
-     * Records whether an added node has reused the name of this removed node. Groups list their original members, so
-     * there the name must refer to the removed node. Loopback nodes are exempt, because their file may instead describe
-     * the desired state of a running cluster ({@code cluster up --apply}).
+     * Records whether a node that was added to the cluster has reused the name of this removed node. The {@code groups}
+     * section lists each group's original members, so there the name must refer to the removed node. Nodes on loopback
+     * addresses are exempt, because their topology file may instead describe the desired state of a running cluster
+     * ({@code cluster up --apply}).
      */
     private void recordNameReuse(Node removed, List<Node> nodes) {
         for (Node node : nodes) {
@@ -571,7 +575,8 @@ final class TopologyReader {
 
     private void reportProblem(Position at, String message) {
         String source = at.line() >= 1 && at.line() <= lines.length ? lines[at.line() - 1] : "";
-        // All YAML syntax and valid names are ASCII, so other characters are a likely cause.
+        // YAML syntax and valid names are all ASCII, so a non-ASCII character on the line is a likely cause of the
+        // error.
         String confusable = Confusables.describeFirstNonAscii(stripComment(source));
         String fullMessage = confusable == null ? message : message + " The line contains " + confusable + ".";
         problems.add(new Problem(fileName, Math.max(1, at.line()), Math.max(1, at.column()), fullMessage, source));

@@ -137,7 +137,7 @@ class ControllerTest {
         fixture.applyChange(leaveChange("g3"));
         ShardMap before = fixture.controller().map();
         for (byte[] command : List.of(
-                Controller.encodeShardMoved(3, 2), // belongs to an older configuration
+                Controller.encodeShardMoved(3, 2), // this report belongs to an older configuration
                 Controller.encodeShardMoved(3, 4),
                 Controller.encodeShardMoved(0, 3), // this shard is not migrating
                 Controller.encodeShardMoved(4000, 3))) {

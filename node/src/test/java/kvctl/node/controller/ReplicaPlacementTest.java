@@ -45,7 +45,8 @@ class ReplicaPlacementTest {
         assertThat(assignmentOf(G1).memberOn(3))
                 .as("the old replica may still be a member")
                 .isEqualTo(new Member(3, 0));
-        fixture.apply(Controller.encodeReplicasPlaced(G1, firstIndex)); // A stale report for the previous change.
+        // A stale completion report for the previous membership change.
+        fixture.apply(Controller.encodeReplicasPlaced(G1, firstIndex));
         assertThat(assignmentOf(G1).isComplete()).isFalse();
         fixture.apply(Controller.encodeReplicasPlaced(G1, assignmentOf(G1).requestIndex()));
         assertThat(assignmentOf(G1).outgoing()).isEmpty();
@@ -55,8 +56,8 @@ class ReplicaPlacementTest {
     }
 
     /**
-     * If the node kept its old replica id, it would restart as an initial member and vote without the state that it has
-     * lost.
+     * If the node kept its old replica id, it would restart as a founding member of the group and vote without the
+     * state that it has lost.
      */
     @Test
     void D11_outgoingReplicaThatLosesItsDiskIsDropped() {

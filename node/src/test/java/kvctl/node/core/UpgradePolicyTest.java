@@ -19,7 +19,10 @@ import kvctl.storage.StorageConfig;
 import kvctl.storage.StorageIdentity;
 import org.junit.jupiter.api.Test;
 
-/** Tests that a leader writes entries that older releases cannot read only when no node needs such a release. */
+/**
+ * Tests that a leader writes log entries in a format that older releases cannot read only if no node may still run such
+ * a release.
+ */
 class UpgradePolicyTest {
     private static final Topology TOPOLOGY =
             Topology.parse("t", "cluster: test\nshards: 2\nnodes: { n1: }\ngroups: { g1: [n1] }");

@@ -154,7 +154,8 @@ class KvMachineTest {
     }
 
     /**
-     * A session that started at the client's own time would be the lowest one, and therefore the next to be evicted.
+     * If the idempotency key's session started at the client's lagging time, it would have the lowest id and be evicted
+     * next.
      */
     @Test
     void E1_idempotencyKeyIsRetainedWhenClientClockIsBehind() {

@@ -12,11 +12,11 @@ import kvctl.protocol.Txn;
 import org.junit.jupiter.api.Test;
 
 /**
- * Verifies that log entries written by release da4996ad replay to the state that this release computed, so that old and
- * new replicas stay identical.
+ * Verifies that log entries written by an older release (commit da4996ad) replay to the same state as they did in that
+ * release, so that old and new replicas stay identical.
  */
 class LegacyLogTest {
-    /** The state hash that release da4996ad computed for the log entries in this test. */
+    /** The state hash that an older release (commit da4996ad) computed for the log entries in this test. */
     private static final long RELEASED_STATE_HASH = 8404354634298398660L;
 
     /**

@@ -157,7 +157,8 @@ class ShardMigrationTest {
     void G4_E2_writeAfterFreezeIsNeitherAppliedNorCached() {
         source.apply(append(tag(1, 1), "{a}", "x"));
         source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
-        // Apply both in one batch, as happens when a write is proposed before the freeze has been applied.
+        // Apply the freeze and the write in one batch, as happens when a write is proposed before the freeze has been
+        // applied.
         List<Object> replies = source.apply(source.entriesForCommands(
                 List.of(KvMachine.encodeFreeze(SHARD, 2), KvFixture.encodeWrite(append(tag(1, 2), "{a}", "y")))));
         assertWrongGroup(replies.get(1));
@@ -571,8 +572,8 @@ class ShardMigrationTest {
     }
 
     /**
-     * Returns a hash of the target's keys, sessions and shard metadata (including the status), but not of its last
-     * applied index.
+     * Returns a hash of the target group's keys, sessions and shard metadata (including the status), but not of its
+     * last applied index.
      */
     private long targetStateHash() {
         long[] hash = {1};

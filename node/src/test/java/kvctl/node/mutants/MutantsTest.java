@@ -117,8 +117,8 @@ class MutantsTest {
     }
 
     /**
-     * A control test: the first seeds pass when unmodified code is recompiled and reloaded, so detections are not an
-     * artifact of compiling or class loading.
+     * A control experiment: the first simulation seeds pass when unmodified code is recompiled and reloaded, so mutant
+     * detections are not an artifact of compiling or class loading.
      */
     @Tag("long")
     @Test

@@ -19,7 +19,7 @@ class OutQueueTest {
     private final OutQueue queue = new OutQueue(totalBytes);
 
     /**
-     * The event loop reads input between tasks. If a write were split across tasks, a rejection sent at that point
+     * The event loop reads input between tasks. If a write were split across tasks, an error response sent in between
      * would land in the middle of a frame.
      */
     @Test

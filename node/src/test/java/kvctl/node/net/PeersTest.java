@@ -345,7 +345,8 @@ class PeersTest {
         try (Socket socket = serverSocket.accept()) {
             assertThat(readFrame(new DataInputStream(socket.getInputStream()))).isInstanceOf(Hello.class);
             await().until(() -> peers.isConnected(2));
-            // If the peer replies despite the cut, the reply is ignored and the handshake must be repeated.
+            // If the peer replies despite the injected partition, the reply is ignored and the handshake must be
+            // repeated.
             writeFrame(socket, acceptedHelloReply(2, "n2"));
             sendFaultRequest(new Request.HealFaults("f1"));
         }

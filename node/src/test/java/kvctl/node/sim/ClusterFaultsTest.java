@@ -22,8 +22,8 @@ import kvctl.sim.Simulation;
 import kvctl.storage.MemoryDisk;
 
 /**
- * Tests entries of the fault matrix on simulated nodes with real clients: disk corruption, wiped data, bit flips in the
- * network, shard migrations and concurrent admin requests. Most tests end by checking the clients' history.
+ * Tests fault scenarios on simulated nodes with real clients: disk corruption, wiped data, bit flips in the network,
+ * shard migrations and concurrent admin requests. Most tests end by checking the clients' history.
  */
 class ClusterFaultsTest {
     private static final int GROUP = 1;
@@ -237,8 +237,8 @@ class ClusterFaultsTest {
     }
 
     /**
-     * After a restore, the abandoned log and the new log have had the same number of elections, so their terms are
-     * equal and only their lengths differ. They must still not be merged.
+     * After a restore from backup, the log of the node that was not restored and the new log have had the same number
+     * of elections, so their terms are equal and only their lengths differ. They must still not be merged.
      */
     @ForEachClusterSeed
     void D20_divergedLogsWithEqualTermsAreNotMerged(long seed) {
@@ -262,8 +262,9 @@ class ClusterFaultsTest {
     }
 
     /**
-     * The leader of the restored majority crashes. The node with the abandoned log may have more entries than the
-     * remaining restored node, which then votes for it but must not follow it.
+     * Two of three nodes are restored from old backups, and their leader then crashes. The third node's diverged log
+     * may be longer than that of the remaining restored node, which then votes for the third node but must not follow
+     * it.
      */
     @ForEachClusterSeed
     void D20_divergedLogsAreNotMergedAfterLeaderCrash(long seed) {

@@ -126,7 +126,8 @@ class MembershipChangeScenarioTest {
     }
 
     /**
-     * The controller's leader has been wiped too, so it has no record of the other wiped node's previous incarnation.
+     * Two nodes are wiped, including the controller's leader, which therefore has no record of the other node's old
+     * data directory.
      */
     @ForEachClusterSeed
     void D11_wipedNodeRejoinsEvenIfControllerLeaderNeverSawItsOldDisk(long seed) {

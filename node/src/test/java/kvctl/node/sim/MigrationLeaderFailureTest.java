@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Takes out each leader that is involved in a shard migration, at every migration step and with every kind of failure.
+ * Makes each leader that is involved in a shard migration fail, at every migration step and with every kind of failure.
  * The next leader must always complete the migration, and no write may be lost or duplicated (HAZARDS G12).
  */
 class MigrationLeaderFailureTest {
@@ -23,7 +23,7 @@ class MigrationLeaderFailureTest {
     private static final int VALUE_BYTES = 20_000;
     private static final long MIGRATION_TIMEOUT_MS = 20_000;
 
-    /** The group whose leader fails. */
+    /** The Raft group whose leader the test makes fail. */
     enum VictimGroup {
         SOURCE,
         TARGET,

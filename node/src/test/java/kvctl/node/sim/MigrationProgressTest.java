@@ -125,7 +125,7 @@ class MigrationProgressTest {
             String from = i % 2 == 0 ? "g1" : "g2";
             String to = i % 2 == 0 ? "g2" : "g1";
             cluster.reconfigure(new Change.Move(SHARD, to), SHORT_TIMEOUT_MS);
-            // Across all iterations, these delays span roughly the duration of a migration.
+            // The delay grows with each iteration, so that the pauses cover roughly the whole duration of a migration.
             cluster.simulation().runFor(i * (shared ? 1_500L : 300L));
             CompletableFuture<?> paused = admin.steerMovesAsync(true, -1);
             cluster.await("pause", () -> cluster.shardMap().steering().paused(), SHORT_TIMEOUT_MS);
@@ -211,7 +211,7 @@ class MigrationProgressTest {
     }
 
     /**
-     * The controller replica on the target node no longer follows the controller's leader, but the other replicas have
+     * The migration's target node is partitioned from the controller's leader, but the other controller replicas have
      * no reason to elect a new one.
      */
     @ParameterizedTest(name = "partitioned in both directions: {0}")
@@ -316,7 +316,7 @@ class MigrationProgressTest {
         int leader = cluster.leader(2);
         for (int node = 4; node <= 6; node++) {
             if (node != leader) {
-                // The leader stays in office for a while but cannot commit anything.
+                // The leader remains leader for a while but cannot commit anything.
                 cluster.network().cut(node, leader);
             }
         }

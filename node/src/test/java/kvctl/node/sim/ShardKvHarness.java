@@ -31,7 +31,7 @@ final class ShardKvHarness {
     /**
      * Starts the simulated cluster, initially without data groups.
      *
-     * @param maxRaftState the log size in bytes that triggers compaction, named as in the course
+     * @param maxRaftState the log size in bytes that triggers compaction, named as in MIT 6.5840
      */
     ShardKvHarness(long seed, int maxRaftState) {
         maxLogBytes = 8 * maxRaftState;
@@ -52,7 +52,7 @@ final class ShardKvHarness {
         return "10" + group;
     }
 
-    // --- configuration changes (as in the course, these return while migrations are still running) ---
+    // --- configuration changes (as in MIT 6.5840, these return while migrations are still running) ---
 
     void join(int... groups) {
         List<Change.NewGroup> newGroups = IntStream.of(groups)

@@ -55,7 +55,7 @@ class VersionFloorScenarioTest {
                 .isInstanceOfSatisfying(
                         KvException.class, e -> assertThat(e.code()).isEqualTo(KvException.Code.CONFLICT));
 
-        // Neither a migration nor a restart applies the version floor a second time.
+        // Neither a migration nor a restart raises key versions to the configured minimum a second time.
         cluster.awaitMigrations(TIMEOUT_MS);
         cluster.reconfigure(KvCluster.leaveChange("g1"), TIMEOUT_MS);
         cluster.awaitMigrations(TIMEOUT_MS);

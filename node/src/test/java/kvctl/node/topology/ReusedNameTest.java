@@ -37,8 +37,8 @@ class ReusedNameTest {
     }
 
     /**
-     * A cluster on one machine can be reconfigured from an edited file, so there a reused name refers to the node that
-     * currently has it.
+     * A cluster on one machine can be reconfigured by editing its topology file, so in such a cluster a reused node
+     * name refers to the node that currently has it.
      */
     @Test
     void reusedNameRefersToNewNodeInLocalCluster() {

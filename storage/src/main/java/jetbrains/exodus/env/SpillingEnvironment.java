@@ -31,12 +31,16 @@ import jetbrains.exodus.tree.patricia.PatriciaTree;
  */
 public final class SpillingEnvironment extends EnvironmentImpl {
     /**
-     * Number of rows, or of inner nodes that retain a page, after which a transaction spills: about 8 MiB of pages. It also bounds
-     * each step of the cleaner, which moves the live nodes of one saved tree and cannot spill in between.
+     * The number of modified rows, or of inner tree nodes that keep a page in memory, after which a transaction spills
+     * (writes its modified nodes to disk): about 8 MiB of pages. It also bounds each step of Xodus's log cleaner, which
+     * moves the live nodes of one saved tree and cannot spill in between.
      */
     private static final int SPILL_THRESHOLD = 128;
 
-    /** The stores that the running transaction has modified since it last spilled, by structure id. */
+    /**
+     * The Xodus stores that the running transaction has modified since it last spilled (wrote its modified tree nodes
+     * to disk), by structure id.
+     */
     private final Map<Integer, StoreImpl> modified = new LinkedHashMap<>();
 
     private int changesSinceCheck;
@@ -47,7 +51,8 @@ public final class SpillingEnvironment extends EnvironmentImpl {
 
     @Override
     protected StoreImpl createStore(String name, TreeMetaInfo metaInfo) {
-        // Only Patricia trees spill. The B+trees hold just a few rows per group and per file.
+        // Only Patricia trees need to write modified nodes before the commit. The B+trees hold just a few rows per
+        // group and per file.
         return metaInfo.isKeyPrefixing() ? new SpillingStore(name, metaInfo) : super.createStore(name, metaInfo);
     }
 
@@ -60,7 +65,9 @@ public final class SpillingEnvironment extends EnvironmentImpl {
         super.finishTransaction(txn);
     }
 
-    /** Records changes to a store, and returns true once for every {@link #SPILL_THRESHOLD} of them. */
+    /**
+     * Counts changes to a Xodus store, and returns true each time {@link #SPILL_THRESHOLD} changes have accumulated.
+     */
     private boolean recordChanges(StoreImpl store, int count) {
         modified.put(store.getStructureId(), store);
         changesSinceCheck += count;
@@ -82,8 +89,8 @@ public final class SpillingEnvironment extends EnvironmentImpl {
             ITree saved = save(txn.getMutableTree(store));
             txn.removeTreeMutable(store);
             txn.clearImmutableTrees();
-            // The transaction opens its new mutable tree through the store passed here, so this store returns the saved
-            // tree.
+            // Xodus opens the transaction's new mutable tree through the store passed here, so pass a store that
+            // returns the tree just saved.
             txn.getMutableTree(new StoreImpl(this, store.getName(), store.getMetaInfo()) {
                 @Override
                 ITree openImmutableTree(MetaTreeImpl metaTree) {
@@ -97,7 +104,7 @@ public final class SpillingEnvironment extends EnvironmentImpl {
     private ITree save(ITreeMutable tree) {
         Log log = getLog();
         long rootAddress;
-        synchronized (commitLock) { // The cleaner syncs and deletes files outside of transactions.
+        synchronized (commitLock) { // Xodus's log cleaner syncs and deletes files outside of transactions.
             LogTip before = log.beginWrite();
             try {
                 rootAddress = tree.save();
@@ -132,8 +139,8 @@ public final class SpillingEnvironment extends EnvironmentImpl {
         }
 
         /**
-         * Counts one modified row and spills at the threshold. A flush writes rows in key order, so a spill costs only
-         * one more copy of the path to the current row.
+         * Counts one modified row and, at the threshold, spills the modified tree nodes to disk. A memtable flush
+         * writes rows in key order, so a spill costs only one more copy of the tree path to the current row.
          */
         private void spillIfNeeded(Transaction txn) {
             if (recordChanges(this, 1)) {
@@ -142,8 +149,9 @@ public final class SpillingEnvironment extends EnvironmentImpl {
         }
 
         /**
-         * Moves the live nodes of one saved tree out of the file that is being cleaned. The cleaner does not proceed in key order,
-         * and frees space by writing each ancestor only once, so it spills only if it really retains pages of other files.
+         * Moves the live nodes of one saved tree out of the file that Xodus's log cleaner is reclaiming. The cleaner
+         * does not proceed in key order, and frees space by writing each ancestor node only once, so its transaction
+         * spills (writes its modified nodes early) only if it really keeps pages of other files in memory.
          */
         @Override
         public void reclaim(Transaction transaction, RandomAccessLoggable first, Iterator<RandomAccessLoggable> rest) {

@@ -161,8 +161,8 @@ public final class RestoreBackupCommand implements Callable<Integer> {
     }
 
     /**
-     * Raises the version of every shard to the version floor, including shards that receive no keys. This terminates
-     * all watches.
+     * Raises the version of every shard to the version floor (the lowest key version that may be assigned after the
+     * restore), including shards that receive no keys. This terminates all watches.
      */
     private void raiseShardVersions() {
         try {

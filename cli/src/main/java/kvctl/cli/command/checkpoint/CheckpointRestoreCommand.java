@@ -141,8 +141,8 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
         try {
             ProcessManager manager = new ProcessManager(dir);
             manager.kill(nodes);
-            // The program host remembers what the programs reported after the checkpoint, and would flag their restored
-            // state as a violation.
+            // The program host, the process that runs a user's external programs, remembers what they reported after
+            // the checkpoint, and would flag their restored state as a violation.
             manager.stopProgramHost();
             List<OrphanProcess> running = OrphanProcess.findAll();
             for (String node : nodes) {

@@ -87,7 +87,7 @@ final class CheckpointRestorer {
         }
         if (!started.isEmpty()) {
             if (starter.topology().program() == null) {
-                // An external program elects its leader itself, and leadership cannot be transferred.
+                // Skipped for a user's external program, which elects its own leader and cannot transfer leadership.
                 restoreLeaders(partitions);
                 advanceShardMapRevision(revision, partitions);
             }
@@ -116,7 +116,7 @@ final class CheckpointRestorer {
     private void startNodes(List<Topology.Node> nodes) throws IOException {
         NodeStartup boot = starter.launch(nodes, progress);
         if (!boot.awaitResponses(progress.elapsedMs() + waitMs, shell::isCancelled)) {
-            shell.sleep(0); // Throws the exception that reports the cancellation.
+            shell.sleep(0); // The command was cancelled, so this call throws the cancellation exception.
         }
         started.addAll(nodes);
     }
@@ -141,8 +141,8 @@ final class CheckpointRestorer {
     }
 
     /**
-     * Splits nodes into waves that can start together, by putting each node into the first wave that contains no node
-     * it is partitioned from.
+     * Splits nodes into batches (waves) that can start together, by putting each node into the first batch that
+     * contains no node it is partitioned from.
      */
     static <T> List<List<T>> groupIntoStartWaves(Collection<T> nodes, BiPredicate<T, T> arePartitioned) {
         List<List<T>> waves = new ArrayList<>();
@@ -275,8 +275,8 @@ final class CheckpointRestorer {
                 .call(client -> CompletableFuture.allOf(IntStream.range(0, missing)
                         .mapToObj(i -> client.steerMovesAsync(null, rate))
                         .toArray(CompletableFuture<?>[]::new)));
-        // The temporary limit is practically the same as the real one, so it is harmless if the command is interrupted
-        // before resetting it.
+        // The temporary migration rate limit is practically the same as the configured one, so no harm is done if the
+        // command is interrupted before resetting it.
         long temporaryRate = rate == 0 ? UNLIMITED_BYTES_PER_S : rate + 1;
         shell.connection().call(client -> client.steerMovesAsync(null, temporaryRate));
         shell.connection().call(client -> client.steerMovesAsync(null, rate));

@@ -438,7 +438,7 @@ final class CertsCommand implements Callable<Integer> {
                 names.add(address.getHostAddress());
             }
         } catch (UnknownHostException e) {
-            // The host name alone is sufficient.
+            // The host does not resolve here, so the certificate lists it by name only.
         }
         // Clients connect through loopback when a container's port is published or a port is forwarded.
         names.addAll(List.of("localhost", Topology.DEFAULT_HOST));

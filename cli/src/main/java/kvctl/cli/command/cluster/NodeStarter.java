@@ -30,9 +30,9 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
     }
 
     /**
-     * Starts nodes and waits up to {@code waitMs} for them to become ready. The new processes are tied to the cluster's
-     * launcher process if that is still alive. A node counts as started once it responds; anything that keeps it from
-     * reaching its leaders is reported as a note, not as an error.
+     * Starts nodes and waits up to {@code waitMs} for them to become ready. If the {@code cluster up} process that
+     * launched the cluster is still alive, the new processes exit when it does. A node counts as started once it
+     * responds; anything that keeps it from reaching the leaders of its groups is reported as a note, not as an error.
      */
     public void start(List<Topology.Node> nodes, long waitMs) throws IOException {
         NodeStartup boot = launch(nodes, new StartupProgressPrinter(shell));
@@ -56,8 +56,8 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
     public NodeStartup launch(List<Topology.Node> nodes, StartupProgressPrinter progress) throws IOException {
         ProcessManager manager = new ProcessManager(dir);
         if (manager.filterAlive(nodeNames(topology.present())).isEmpty()) {
-            // Gives a token to a cluster created by a release without tokens. All nodes must be down, so that they all
-            // start using it together.
+            // Creates an access token if the cluster comes from a release that had no tokens. All nodes must be down,
+            // so that they all start using the token together.
             dir.makeToken();
         }
         Launch launch = dir.launch().map(Launch::now).orElse(Launch.PLAIN);
@@ -96,8 +96,8 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
         }
         Topology initial = InitialTopology.of(topology);
         if (!initial.equals(topology) && Files.notExists(dir.appliedFile())) {
-            // Record the old topology as applied, so that the original topology file is still accepted for this
-            // cluster.
+            // Record the old topology as the last applied one, so that "cluster up" still accepts the original topology
+            // file for this cluster.
             ClusterDir.writeAtomically(dir.appliedFile(), topology.toYaml().getBytes(StandardCharsets.UTF_8));
         }
         if (manager.clearInMemoryClusterData(topology)) {
@@ -118,8 +118,8 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
     public void restart(List<Topology.Node> nodes, WhileStoppedAction whileStopped, long waitMs) throws IOException {
         stop(new ProcessManager(dir).filterAlive(nodeNames(nodes)));
         if (nodes.size() == topology.present().size()) {
-            // The external program may have been replaced, so discard the program host and the state that the previous
-            // program reported to it.
+            // The user may have replaced their external program, so stop the process that hosts it and discard the
+            // state that the previous program reported.
             new ProcessManager(dir).stopProgramHost();
         }
         whileStopped.run();

@@ -24,7 +24,7 @@ final class ProgramOptions {
     private String protocolName;
 
     /**
-     * Returns the external program that the options describe, or null if {@code --program} was not given.
+     * Returns the user's external program that the options describe, or null if {@code --program} was not given.
      *
      * @param waitMs the startup timeout from {@code --wait}, or 0 if it was not given
      */

@@ -31,14 +31,15 @@ import kvctl.text.UserException;
  */
 record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<String>> commands) {
     /**
-     * Timeout for status requests. It is long enough for a busy node to respond, because the commands are derived from
-     * the responses.
+     * Timeout for node status requests. It is long enough for a busy node to respond, because the commands that change
+     * the topology are derived from the responses.
      */
     private static final int STATUS_TIMEOUT_MS = 2_000;
 
     /**
-     * Limit on how often the difference is computed and applied. Removing a node rebalances the replicas across the
-     * remaining nodes, and the result may differ from the file.
+     * The maximum number of rounds of comparing the cluster with the topology file and applying the differences. One
+     * round may not suffice, because removing a node rebalances the replicas across the remaining nodes, and the result
+     * may differ from the file.
      */
     private static final int MAX_APPLY_ROUNDS = 3;
 

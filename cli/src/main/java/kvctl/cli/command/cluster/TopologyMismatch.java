@@ -36,8 +36,8 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
     }
 
     /**
-     * Returns a hint about {@code --apply} if only the members differ, since these can be changed while the cluster
-     * runs. Otherwise returns an empty string.
+     * Returns a hint that suggests {@code --apply} if the topologies differ only in their nodes and groups, since these
+     * can be changed while the cluster runs. Otherwise returns an empty string.
      */
     private String applyHint(UpPlan.UpRequest request) {
         boolean onlyMembers = immutableValues(stored)

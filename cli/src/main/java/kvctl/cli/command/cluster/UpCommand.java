@@ -231,7 +231,10 @@ final class UpCommand implements Callable<Integer> {
         return UpPlan.of(home, new UpPlan.UpRequest(file, clusterName, nodes, groups, basePort, requested));
     }
 
-    /** Returns the name of the cluster to start, or null to use the name in the topology file or the default. */
+    /**
+     * Returns the name of the cluster to start, or null if none was named. The name then comes from the topology file,
+     * or is that of the current cluster if no topology option was given, or else is the default.
+     */
     private String requestedClusterName(Path home) {
         if (existingName != null && name != null) {
             throw UserException.usage("Name the cluster once: '" + existingName + "' or --name " + name + ".", null);
@@ -262,7 +265,8 @@ final class UpCommand implements Callable<Integer> {
             return null;
         }
         Launch launch = createLaunch();
-        // A leftover program host has no live programs and may be configured with a different command.
+        // A program host (the process that runs a user's external programs) left over from an earlier run has no live
+        // programs and may be configured with a different command.
         manager.stopProgramHost();
         requested.checkResourcesAvailable(launch);
         Program program = requested.topology().program();
@@ -340,10 +344,11 @@ final class UpCommand implements Callable<Integer> {
         try {
             manager.kill(killNodesOnAbort ? plan.nodeNames() : List.of());
             if (killNodesOnAbort && plan.topology().program() != null) {
-                plan.dir().forgetLaunch(); // The program host exits when it sees that the launch record is gone.
+                // The process that hosts external programs exits once the launch file is gone.
+                plan.dir().forgetLaunch();
             }
         } catch (IOException e) {
-            // This process exits anyway, and the nodes that are tied to it exit with it.
+            // This process is exiting anyway, and non-detached nodes exit with it.
         }
         Runtime.getRuntime().halt(ExitCode.INTERRUPTED.code());
     }

@@ -35,8 +35,8 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean existing) {
     static final int DEFAULT_GROUPS = 2;
 
     /**
-     * Default name of a cluster that runs an external program. Such a cluster has its own default name and ports, so
-     * that it can run alongside a regular kvctl cluster.
+     * Default name of a cluster that runs a user's external program. Such a cluster has its own default name and ports,
+     * so that it can run alongside a regular kvctl cluster.
      */
     static final String DEFAULT_PROGRAM_CLUSTER_NAME = "program";
 
@@ -201,8 +201,8 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean existing) {
     }
 
     /**
-     * Stores the topology, token, endpoints and launch record of the cluster that is about to start, so that other
-     * commands can find it.
+     * Stores the topology, access token, endpoints and launch options of the cluster that is about to start, so that
+     * other commands can find it.
      */
     void persist(Launch launch) throws IOException {
         StoredTopology.write(dir, topology);
@@ -245,8 +245,9 @@ public record UpPlan(ClusterDir dir, Topology topology, boolean existing) {
     }
 
     /**
-     * Returns whether the cluster's program host is running, in which case ports are not checked. The host closes a
-     * node's port shortly after the program exits, and reports the error itself if it cannot bind the port again.
+     * Returns whether the cluster's program host, the process that runs a user's external programs, is running. If so,
+     * ports are not checked: the host closes a node's port shortly after the program exits, and reports the error
+     * itself if it cannot bind the port again.
      */
     private static boolean isProgramHostRunning(ClusterDir dir) {
         try {

@@ -20,8 +20,8 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
 /**
- * Implements {@code kvctl cas}, a compare-and-set on the version of a key. External programs have no versions, so for
- * them the command compares the value.
+ * Implements {@code kvctl cas}, a compare-and-set on the version of a key. If the cluster runs a user's external
+ * program, which has no key versions, the command compares the value instead.
  */
 @Command(
         name = "cas",

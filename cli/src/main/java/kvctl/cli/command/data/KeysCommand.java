@@ -69,7 +69,7 @@ public final class KeysCommand implements Callable<Integer> {
                             && !isNullTerminated
                             && shell.console().outIsTty());
         } else {
-            // Closed only after the last page, so that a partial result does not look complete.
+            // The writer is closed only after the last page, so that a partial result does not look complete.
             RowWriter rows = shell.openRows("keys", Column.bytes("key"));
             try {
                 for (var page = connection.await(scan.next()); !page.isEmpty(); page = connection.await(scan.next())) {

@@ -83,7 +83,7 @@ public final class ScanCommand implements Callable<Integer> {
         Column[] columns = selectFields(
                         Column.bytes("key"), Column.number("version"), Column.TTL, Column.bytes("value"))
                 .toArray(Column[]::new);
-        // Closed only after the last page, so that a partial result does not look complete.
+        // The writer is closed only after the last page, so that a partial result does not look complete.
         RowWriter rows = shell.openRows("scan", columns);
         Connection connection = shell.dataConnection();
         // Request one extra key to find out whether more keys follow the limit.

@@ -15,7 +15,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 /**
- * Implements {@code kvctl send}, which sends a Maelstrom message to a node of an external program and prints the reply.
+ * Implements {@code kvctl send}, which sends a message in the JSON protocol of Jepsen's Maelstrom to a node that runs a
+ * user's external program, and prints the reply.
  */
 @Command(
         name = "send",

@@ -85,7 +85,7 @@ public final class TtlCommand implements Callable<Integer> {
 
     /**
      * Returns whether {@code get} and {@code scan} print the remaining TTL. It is printed only in tables and JSON,
-     * because scripts rely on the released columns of CSV and TSV.
+     * because scripts rely on CSV and TSV keeping the columns of earlier releases.
      */
     static boolean showsTtlColumn(Shell shell) {
         return shell.isTableOutput() || shell.settings().format().isJson();

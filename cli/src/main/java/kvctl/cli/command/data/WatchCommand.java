@@ -205,8 +205,9 @@ public final class WatchCommand implements Callable<Integer> {
     }
 
     /**
-     * Prints a batch of events. Only the last event of a version carries the resume position, because a consumer that
-     * resumed from an earlier event would miss the remaining events of that version.
+     * Prints a batch of watch events. Of the events that share a version, only the last carries the position for
+     * resuming the watch, because a consumer that resumed from an earlier event would miss the remaining events of that
+     * version.
      */
     private void printEvents(List<KeyEvent> events, String position, RowWriter rows) {
         for (int i = 0; i < events.size(); i++) {

@@ -65,7 +65,10 @@ final class LinkFaultCommand implements Callable<Integer> {
                         (from, to) -> faultType.createRule(resolver.nodeId(from), resolver.nodeId(to), probability)));
     }
 
-    /** Returns the last argument, which is the percentage, rate or duration that follows the links. */
+    /**
+     * Returns the last argument of a fault command, which is the percentage, rate or duration that follows the network
+     * links.
+     */
     static String requireAmountArgument(String commandName, List<String> args, String example) {
         String last = args.get(args.size() - 1);
         if (args.size() < 2 || !Character.isDigit(last.charAt(0))) {

@@ -217,7 +217,7 @@ final class LinkSelector {
     Set<Link> ringCuts(long seed) {
         List<String> order = shuffledNodes(seed);
         int size = order.size();
-        int reach = (size / 2 + 1) / 2; // Number of reachable neighbors in each direction.
+        int reach = (size / 2 + 1) / 2; // Reachable neighbors in each direction around the ring.
         Set<Link> links = new LinkedHashSet<>();
         for (int a = 0; a < size; a++) {
             for (int b = 0; b < size; b++) {

@@ -12,8 +12,8 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /**
- * The {@code throttle} command, which limits the bandwidth of links between external programs that listen on their own
- * ports.
+ * The {@code throttle} command, which limits the bandwidth of links between nodes that run a user's external program
+ * and listen on their own ports.
  */
 @Command(
         name = "throttle",

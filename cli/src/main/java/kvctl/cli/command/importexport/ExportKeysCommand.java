@@ -50,8 +50,8 @@ public final class ExportKeysCommand implements Callable<Integer> {
     private static final long RESTART_NEEDED = -1;
 
     /**
-     * Determines how an export writes TTLs. A table without TTLs must keep its released columns, but its header is
-     * written before it is known whether any key has a TTL.
+     * Determines how an export writes TTLs. A table without TTLs must have the same columns as in earlier releases, but
+     * its header is written before it is known whether any key has a TTL.
      */
     private enum TtlOutputMode {
         COLUMN,

@@ -254,8 +254,8 @@ final class FormatDetector {
     }
 
     /**
-     * Decides whether leading apostrophes in cells are formula escapes. The decision relies on kvctl's own CSV of keys
-     * and values always having a version column, commas and LF line endings.
+     * Decides whether leading apostrophes in cells are escapes that stop a spreadsheet from evaluating a formula. The
+     * decision relies on the CSV that kvctl exports always having a version column, commas and LF line endings.
      */
     private FormulaUnescaper createFormulaUnescaper(char separator, boolean hasVersions, boolean hasCarriageReturn) {
         FormulaUnescaper.Origin origin;

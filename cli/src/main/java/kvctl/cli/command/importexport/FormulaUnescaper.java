@@ -20,7 +20,10 @@ final class FormulaUnescaper {
         KVCTL,
         /** The table was exported by kvctl and then saved again by a spreadsheet. */
         SPREADSHEET,
-        /** The table was last written by either kvctl or a spreadsheet, so an unquoted escape is ambiguous. */
+        /**
+         * Either kvctl or a spreadsheet last wrote the table, so a leading apostrophe in an unquoted cell may be a
+         * formula escape or data.
+         */
         UNKNOWN
     }
 
@@ -35,7 +38,10 @@ final class FormulaUnescaper {
         this.warnings = warnings;
     }
 
-    /** Returns the cell's text without its formula escape, or unchanged if its leading apostrophe is data. */
+    /**
+     * Returns the cell's text without the leading apostrophe that escapes a spreadsheet formula, or unchanged if the
+     * apostrophe is data.
+     */
     String unescape(SourceReader.Position start, String cell, boolean isQuoted) {
         if (origin == Origin.FOREIGN || !CsvFormulas.isEscaped(cell)) {
             return cell;

@@ -229,7 +229,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
         }
     }
 
-    /** Rejects an entry with a TTL if the cluster runs an external program, which does not support TTLs. */
+    /** Rejects an entry with a TTL if the cluster runs a user's external program, which does not support TTLs. */
     private void checkTtlSupported(ImportEntry entry) {
         if (entry.ttlMs() != 0 && !isTtlSupportChecked) {
             shell.requireBuiltInStore(ImportEntry.TTL_FIELD);

@@ -95,8 +95,8 @@ final class LineEntryReader implements EntryReader {
     }
 
     /**
-     * Rejects a line that starts with a shell prompt, a list marker or a quote marker. The marker would otherwise
-     * become the key of every line, and each line would overwrite the previous one.
+     * Rejects a line that starts with a shell prompt, a list marker or a quote marker. A command after a prompt is not
+     * data, and a marker would become the key of every line, so that each line would overwrite the previous one.
      *
      * @param first the first token of the line
      * @param rest the remainder of the line

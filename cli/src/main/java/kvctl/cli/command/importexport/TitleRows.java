@@ -41,7 +41,7 @@ final class TitleRows {
                 }
             }
             if (lines.get(i).chars().filter(c -> c == '"').count() % 2 != 0) {
-                return; // The following lines may be part of a quoted cell.
+                return; // After an unclosed quote, the following lines may be part of one cell.
             }
         }
     }
@@ -76,7 +76,10 @@ final class TitleRows {
         }
     }
 
-    /** Returns whether the row is a heading, or has at most one cell whichever of the separators the text uses. */
+    /**
+     * Returns whether the row is a title: either a Markdown heading, or a row with at most one non-empty cell for every
+     * candidate separator.
+     */
     private static boolean isTitle(String row, String separators) {
         return row.startsWith("# ")
                 || separators

@@ -79,8 +79,8 @@ final class LocalMembership {
     }
 
     /**
-     * Runs an action under the cluster lock with a freshly loaded topology, waiting up to {@code waitMs} for another
-     * command to release the lock.
+     * Runs an action under the cluster lock with a freshly loaded topology, waiting for another command to release the
+     * lock for {@code waitMs} or the default timeout, whichever is longer.
      */
     <T> T withLock(long waitMs, ClusterLock.LockedAction<T> action) throws IOException {
         return ClusterLock.withLock(shell, dir, waitMs, () -> false, () -> {

@@ -97,8 +97,7 @@ public final class NodeAddCommand implements Callable<Integer> {
     private boolean addLocalNode(LocalMembership cluster, long waitMs) throws IOException {
         cluster.removeLeftoverNode(name); // An earlier removal of a node with this name may have been interrupted.
         if (!wasStarted(cluster)) {
-            cluster.recordMissingNodes(); // An earlier attempt to add the node may have been interrupted before it was
-            // recorded.
+            cluster.recordMissingNodes(); // An interrupted earlier attempt may have left an added node unrecorded.
         }
         Topology.Node node = cluster.findNode(name);
         if (wasStarted(cluster)) {
@@ -177,7 +176,7 @@ public final class NodeAddCommand implements Callable<Integer> {
         } catch (KvException e) {
             if (e.code() != KvException.Code.BAD_REQUEST || !LocalMembership.isMember(shell, name)) {
                 throw e;
-            } // Otherwise an earlier attempt has already registered the node.
+            } // Otherwise the node is already a member, registered by an earlier attempt.
         }
         ShardMap map = LocalMembership.committedShardMap(shell);
         ShardMap.Node added = NodeSelector.requireNode(map, name);

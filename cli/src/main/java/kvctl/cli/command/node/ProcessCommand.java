@@ -289,7 +289,7 @@ public final class ProcessCommand implements Callable<Integer> {
             }
             case RESTART -> {
                 if (restartOptions.isAtOnce() || topology.program() != null) {
-                    // An external program cannot be asked to transfer leadership, so it gets no rolling restart.
+                    // A user's external program cannot be asked to transfer leadership, so it gets no rolling restart.
                     checkRestartKeepsData(topology, selected);
                     starter.restart(selected, () -> {}, waitMs);
                     return;
@@ -303,7 +303,8 @@ public final class ProcessCommand implements Callable<Integer> {
     }
 
     /**
-     * Makes the slow-motion fault of started or resumed nodes match that of the nodes that kept running.
+     * Gives started or resumed nodes the same slow-motion setting (the fault that {@code kvctl slow} injects) as the
+     * nodes that kept running.
      *
      * @param before the status poll taken before the nodes were started or resumed
      */

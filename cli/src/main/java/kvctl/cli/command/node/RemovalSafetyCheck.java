@@ -41,8 +41,9 @@ record RemovalSafetyCheck(ClusterView before, ClusterView now) {
     record BlockingNode(int nodeId, String reason) {}
 
     /**
-     * Polls the cluster until the condition holds or the time limit expires, and returns the last check. The timeout
-     * for each node grows with every poll, up to the request timeout, so that busy nodes can respond.
+     * Polls the cluster until the condition holds or the time limit expires, and returns the safety check built from
+     * the last poll. The timeout for each node grows with every poll, up to the request timeout, so that busy nodes can
+     * respond.
      */
     static RemovalSafetyCheck awaitCondition(
             Shell shell, StatusPoller poller, long timeoutMs, Predicate<RemovalSafetyCheck> condition) {

@@ -18,7 +18,10 @@ final class CommandHistory extends DefaultHistory {
         }
     }
 
-    /** Returns whether a command, which is part of the entered text, must stay out of the history and of recordings. */
+    /**
+     * Returns whether a command must stay out of the REPL history and of session recordings, which is the case if the
+     * command or the entered text that contains it is indented.
+     */
     static boolean isPrivate(String entered, CommandReader.Command command) {
         return isIndented(entered) || isIndented(command.text());
     }

@@ -184,7 +184,8 @@ public final class MetaCommands {
             }
         }
         if (args.length == 2) {
-            // Setting the current value changes nothing, but reports an error if the setting does not exist.
+            // Assigning a setting its current value changes nothing, but reports an error if the setting does not
+            // exist.
             repl.settings().set(args[1], String.valueOf(repl.settings().get(args[1])));
         }
     }

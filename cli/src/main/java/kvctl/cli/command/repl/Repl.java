@@ -264,8 +264,8 @@ public final class Repl {
     }
 
     /**
-     * Binds the session to the cluster that the poller found, unless a cluster is already selected. Otherwise commands
-     * would go to a different cluster as soon as one is started.
+     * Binds the REPL session to the cluster that the background status poller found, unless a cluster is already
+     * selected. Otherwise commands would go to a different cluster as soon as one is started.
      */
     private void pinCurrentCluster() {
         String name = poller.latest().name();
@@ -463,7 +463,8 @@ public final class Repl {
                                     : null));
         }
         if (line.state() == Tokenizer.State.OPEN_QUOTE) {
-            // Such text can only come from the external editor, because the line reader waits for the closing quote.
+            // An unclosed quote can only come from the external editor, because the line reader waits for the closing
+            // quote.
             return shell.errors().report(UserException.usage("A quote is opened and never closed.", null));
         }
         shell.takeLastResult();
@@ -515,9 +516,9 @@ public final class Repl {
     }
 
     /**
-     * Handles the result of a poll, on the polling thread. Notices are printed above the prompt if the REPL is reading
-     * a line, and otherwise before the next prompt. A visible prompt is redrawn to show the current state of the
-     * cluster.
+     * Handles the result of a cluster status poll, on the polling thread. Notices are printed above the prompt if the
+     * REPL is reading a line, and otherwise before the next prompt. A visible prompt is redrawn to show the current
+     * state of the cluster.
      */
     private void onPollCompleted(List<String> notices) {
         if (stopRequested) {

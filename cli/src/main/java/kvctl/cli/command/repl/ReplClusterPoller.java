@@ -105,7 +105,7 @@ final class ReplClusterPoller implements AutoCloseable {
             Scan scan = currentClient.scan(Bytes.of(prefix), new byte[0], limit);
             long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(waitMs);
             List<Response.Row> page;
-            do { // One page at a time, because the values may be large.
+            do { // Fetch one page of the scan at a time, because the values may be large.
                 page = scan.next().get(deadlineNs - System.nanoTime(), TimeUnit.NANOSECONDS);
                 page.forEach(row -> found.add(row.key()));
             } while (!page.isEmpty());

@@ -129,8 +129,8 @@ final class ReplCompleter implements Completer {
                     .filter(each -> each.index().contains(at))
                     .filter(each -> at > 0
                             || !each.paramLabel()
-                                    .equals("GROUP NODE")) // The first argument is the name of a new group,
-                    // which cannot be completed.
+                                    // The first argument names a new group, so it has no completions.
+                                    .equals("GROUP NODE"))
                     .findFirst()
                     .ifPresent(each -> addValueCandidates(each, partial, candidates));
         }

@@ -50,8 +50,7 @@ final class ReplParser implements Parser {
             int length = typed.text().length();
             List<Tokenizer.Token> tokens = typed.text()
                             .strip()
-                            .equals("\\") // A lone backslash is the start of a backslash command, not a line
-                    // continuation.
+                            .equals("\\") // A lone backslash starts a backslash command, not a line continuation.
                     ? List.of(new Tokenizer.Token("\\", length - 1, length, (char) 0))
                     : typed.parsed().tokens();
             Tokenizer.Token lastToken = tokens.isEmpty() ? null : tokens.get(tokens.size() - 1);
@@ -102,7 +101,8 @@ final class ReplParser implements Parser {
         public CharSequence escape(CharSequence candidate, boolean complete) {
             String text = candidate.toString();
             if (text.isEmpty() && !complete && cursorToken == null) {
-                // The result must stay empty, because JLine deletes that many characters before it shows its menu.
+                // Return the empty string unquoted, because JLine deletes as many typed characters as the result has
+                // before it shows its completion menu.
                 return text;
             }
             String quoted = CliText.quote(text);

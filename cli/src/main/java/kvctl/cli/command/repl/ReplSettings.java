@@ -19,7 +19,8 @@ final class ReplSettings {
     static final String DEFAULT_PROMPT = "{cluster} {up}/{nodes} s{served}/{shards}{problems}> ";
 
     /**
-     * The value of the {@code "read"} and {@code "ack"} settings that selects the default from the cluster's topology.
+     * The value of the {@code "read"} and {@code "ack"} settings that selects the default mode configured in the
+     * cluster's topology.
      */
     static final String TOPOLOGY_DEFAULT = "default";
 

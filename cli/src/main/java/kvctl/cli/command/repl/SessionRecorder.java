@@ -58,7 +58,10 @@ final class SessionRecorder implements ReplListener {
     private final OutputStream out;
     private int lineCount;
 
-    /** The effect of the last recorded command on nodes or groups, or null if the script has nothing to wait for. */
+    /**
+     * The effect of the last recorded command on nodes or groups, or null if the recorded script needs no {@code wait}
+     * before its next command.
+     */
     private Effect pendingChange;
 
     private long lastChangeNs;
@@ -109,7 +112,8 @@ final class SessionRecorder implements ReplListener {
     @Override
     public void onCommandStart() {
         viewFuture = null;
-        // Clears the previous error and implied option, so that any found afterwards belong to this command.
+        // Clear the previous error and the option kept for recording (such as --yes), so that any found afterwards
+        // belong to this command.
         shell.errors().takeLastError();
         shell.console().takeImpliedOption();
         if (pendingChange == null) {
@@ -234,8 +238,8 @@ final class SessionRecorder implements ReplListener {
     }
 
     /**
-     * Returns the {@code sleep} and {@code wait} commands that make the script wait for the state that the cluster had
-     * reached, after the last change, when the user entered the current command. Clears the pending change.
+     * Returns the {@code sleep} and {@code wait} commands to record before the current command, so that on replay the
+     * cluster reaches the state it had when the user typed that command. Clears the pending change.
      */
     private List<String> takeWaitCommands() {
         List<String> waits = new ArrayList<>();
@@ -247,8 +251,8 @@ final class SessionRecorder implements ReplListener {
             waits.add("sleep " + Math.min(pauseMs, MAX_ELECTION_SLEEP_MS) + "ms");
         }
         ClusterView view = viewFuture == null ? null : awaitClusterView();
-        // Right after a link is cut the cluster still looks healthy. With a fault active, "wait healthy" could wait for
-        // a state that never returns.
+        // Right after a link is cut the cluster still looks healthy, so do not record "wait healthy" while a fault is
+        // active: on replay it might never succeed.
         if (view != null && view.isHealthy() && view.faultIds().isEmpty()) {
             waits.add("wait healthy");
         } else if (view != null) {

@@ -111,8 +111,8 @@ final class ReconfigurationRunner {
     }
 
     /**
-     * Returns whether the user passed {@code --expect}, in which case the change must start from that configuration and
-     * it is not enough that the desired result already holds.
+     * Returns whether the user passed {@code --expect} with a configuration number. The change must then start from
+     * that configuration, and fails otherwise even if the cluster is already in the desired state.
      */
     boolean hasExpectedConfiguration() {
         return expectedNumber != null;

@@ -197,7 +197,8 @@ public final class ReplicaCommand {
             int toId = resolveNodeId(map, to);
             boolean sourceHadReplica = members.remove((Integer) resolveNodeId(map, from));
             if (sourceHadReplica == members.contains(toId)) {
-                // Reject if both nodes or neither have a replica: the move is then neither possible nor already done.
+                // Reject the move if both nodes or neither have a replica. It is valid only if just the source has one
+                // (still to do) or just the target (already done).
                 throw new UserException(
                         ExitCode.CONFLICT,
                         (sourceHadReplica ? to : from) + " has " + (sourceHadReplica ? "a" : "no") + " replica of "

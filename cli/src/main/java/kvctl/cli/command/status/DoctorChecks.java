@@ -251,7 +251,7 @@ final class DoctorChecks {
             List<String> disconnected = new ArrayList<>();
             for (Vitals.Link link : vitals.links()) {
                 if (wiped.contains(node) || wiped.contains(link.peer())) {
-                    continue; // The cause is the empty disk, which has already been reported.
+                    continue; // The link is down because a node's disk was wiped, which has already been reported.
                 }
                 if (!link.refusal().isEmpty()) {
                     addFinding(
@@ -486,7 +486,7 @@ final class DoctorChecks {
 
     private void checkBackupAge() {
         currentCheck = "backup";
-        // Each age is computed from the node's own clock, which may differ from this machine's.
+        // Each backup's age is computed from the node's own clock, which may differ from this machine's.
         long ageMs = samples.values().stream()
                 .map(HealthSample::vitals)
                 .filter(vitals -> vitals.backupMs() > 0)

@@ -163,7 +163,8 @@ public final class DoctorCommand implements Callable<Integer> {
                     .sorted()
                     .toList();
         } catch (IOException e) {
-            return List.of(); // Connecting fails in this case too, and reports the reason.
+            // Connecting to the cluster also fails if the directory is unreadable, and reports the reason.
+            return List.of();
         }
     }
 

@@ -66,8 +66,8 @@ public record FaultTolerance(String group, QuorumHealth quorum, String partition
     }
 
     /**
-     * Describes a group whose external program does not report Raft roles, so that only the connectivity of its nodes
-     * is known.
+     * Describes a group whose nodes run a user's external program that does not report Raft roles, so that only their
+     * connectivity is known.
      */
     public static String describeWithoutRoles(QuorumHealth quorum) {
         return quorum.connectedVoters() + " of " + quorum.memberCount()

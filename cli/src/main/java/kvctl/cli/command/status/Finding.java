@@ -12,9 +12,9 @@ import java.util.Locale;
 record Finding(Level level, String check, String node, String text, String advice) {
     enum Level {
         OK,
-        /** The cluster is serving requests but needs attention. */
+        /** The cluster is serving requests but needs an operator's attention. */
         WARNING,
-        /** Something has failed, or is about to. */
+        /** A part of the cluster has failed, or is about to fail. */
         PROBLEM;
 
         String displayName() {

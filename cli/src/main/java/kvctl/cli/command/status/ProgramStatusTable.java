@@ -13,8 +13,8 @@ import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
 
 /**
- * Prints the {@code status} table for a cluster that runs an external program. Such a cluster has a single group, and
- * its Raft state is known only as far as the program reports it.
+ * Prints the {@code status} table for a cluster that runs a user's external program. Such a cluster has a single group,
+ * and its Raft state is known only as far as the program reports it.
  */
 final class ProgramStatusTable {
     private ProgramStatusTable() {}
@@ -35,8 +35,8 @@ final class ProgramStatusTable {
             view.nodes().forEach(node -> printNodeRow(rows, view, node, node.replica(group.groupId())));
         }
         FaultTolerance tolerance = FaultTolerance.of(view, group);
-        // Omit the quorum summary for a program with its own port that reports roles: Redis, for example, has a master
-        // that no majority elects.
+        // Omit the quorum summary for a user's external program that listens on its own port and reports roles. Such a
+        // program may not use quorums: a Redis master, for example, is not elected by a majority.
         if (tolerance.quorum().rolesUnknown()
                 || !ProgramHostDir.programHasPorts(shell.connection().target().dir())) {
             FaultTolerance.describe(List.of(tolerance)).forEach(shell.console()::println);

@@ -124,7 +124,8 @@ public record ShardsView(ClusterView cluster, Map<Integer, Map<Integer, ShardSta
         if (owner != null && !owner.waitsFor().isEmpty()) {
             return owner.waitsFor();
         }
-        return target == null ? "its turn" : null; // A group receives only a few shards at a time.
+        // The shard is queued, because a group receives only a few shards at a time.
+        return target == null ? "its turn" : null;
     }
 
     /**

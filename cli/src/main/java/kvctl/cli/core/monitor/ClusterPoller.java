@@ -186,7 +186,8 @@ public final class ClusterPoller implements AutoCloseable {
         NodeState state = determineNodeState(member, node);
         NodeState previous = states.put(member.nodeId(), state);
         if (previous != null && previous != state) {
-            // Use the time of the command that caused the change, so that the event sorts before its effects.
+            // Use the time of the command (such as kill) that changed the node's state, so that the event sorts before
+            // its effects.
             long atMs = stateChangeTimeMs(member, state).orElseGet(System::currentTimeMillis);
             NodeSight.Event event = new NodeSight.Event(0, atMs, "state", 0, 0, 0, 0, state.text());
             pendingEvents.add(new NodeEvent(member.nodeId(), event));
@@ -202,8 +203,9 @@ public final class ClusterPoller implements AutoCloseable {
     }
 
     /**
-     * Determines a node's state: {@code up}, {@code older}, the process state that a local command recorded (such as
-     * {@code killed}), {@code starting}, {@code silent} or {@code down}.
+     * Determines a node's state: {@code up}, {@code older} (up, but running an older release), the process state that a
+     * local command recorded (such as {@code killed}), {@code starting}, {@code silent} (not responding) or
+     * {@code down}.
      */
     private NodeState determineNodeState(ShardMap.Node member, NodePoller node) {
         NodePollResult result = node.lastResult();

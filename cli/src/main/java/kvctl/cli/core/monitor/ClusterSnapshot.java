@@ -22,8 +22,8 @@ import kvctl.protocol.Voice;
  *
  * @param nodes the state of each node, by node id
  * @param recentEvents the recent events of all nodes, in the order in which they were received
- * @param traffic the message traffic; null unless the cluster runs external programs on this machine and a web UI is
- *     open
+ * @param traffic the message traffic; null unless the cluster runs a user's external program on this machine and a web
+ *     UI is open
  */
 public record ClusterSnapshot(
         String cluster,

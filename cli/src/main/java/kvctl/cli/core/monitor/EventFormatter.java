@@ -40,8 +40,8 @@ public final class EventFormatter {
     }
 
     /**
-     * Returns whether the event is a warning about an external program's mistake. Its text consists of full sentences
-     * that already name the node.
+     * Returns whether the event is a warning about a mistake of a user's external program. Its text consists of full
+     * sentences that already name the node.
      */
     public static boolean isProgramWarning(Event event) {
         return event.kind().equals("remark");
@@ -74,7 +74,8 @@ public final class EventFormatter {
             case "remark" -> event.text();
             case "state" ->
                 formatStateChange(Objects.requireNonNullElse(NodeState.fromText(event.text()), NodeState.DOWN));
-            default -> (event.kind() + " " + event.text()).strip(); // An event kind from a newer release.
+            // The event kind is unknown, so it comes from a newer release.
+            default -> (event.kind() + " " + event.text()).strip();
         };
     }
 

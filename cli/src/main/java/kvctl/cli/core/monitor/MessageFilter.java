@@ -9,7 +9,8 @@ import kvctl.node.external.LoggedMessage;
  * Selects logged messages by participant and type.
  *
  * @param nodes the names of all nodes in the cluster
- * @param lanes the {@linkplain #laneOf lanes} of which one must be the sender or receiver; empty matches all messages
+ * @param lanes the sequence diagram columns ({@linkplain #laneOf lanes}) to select; a message matches if its sender or
+ *     receiver is in one of them, and an empty set matches all messages
  * @param types the message types to select; empty matches all messages
  */
 public record MessageFilter(List<String> nodes, Set<String> lanes, Set<String> types)

@@ -29,7 +29,8 @@ public final class MessageFormatter {
     }
 
     /**
-     * Describes whether the message was delayed, held or lost. Returns an empty string if it was delivered promptly.
+     * Describes whether the message was delivered late, is still held back by a fault, or was lost. Returns an empty
+     * string if it was delivered promptly.
      */
     public static String formatDeliveryStatus(LoggedMessage message) {
         long ms = (message.loggedUs() - message.sentUs()) / 1000;

@@ -217,7 +217,7 @@ public record MessageLogReader(Path directory) {
             }
             return bytes.array();
         } catch (NoSuchFileException e) {
-            return new byte[0]; // Log rotation has just deleted the file.
+            return new byte[0]; // Log rotation has just deleted the message log file.
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -68,7 +68,7 @@ final class NodePoller {
         boolean isOlderRelease =
                 lastResult != null && lastResult.isOlderRelease() && nowMs() - olderSinceMs < OLDER_NODE_RECHECK_MS;
         if (fetchEntries && !isOlderRelease) {
-            // Request the entries first, so that they are available when the diagnostics arrive.
+            // Request the log entries first, so that they are available when the node's diagnostics arrive.
             LogEntryTexts.fetch(client, nodeId, ENTRY_COUNT)
                     .thenAccept(fetched -> entries = fetched.isEmpty() ? entries : fetched);
         }
@@ -98,7 +98,8 @@ final class NodePoller {
         }
         lastResult = result;
         if (result.diagnostics() == null) {
-            faults = result.isTimedOut() ? faults : List.of(); // Faults do not survive the node's process.
+            // Injected faults are lost when the node's process exits.
+            faults = result.isTimedOut() ? faults : List.of();
             return;
         }
         diagnostics = result.diagnostics();

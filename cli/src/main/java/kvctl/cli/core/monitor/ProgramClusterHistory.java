@@ -17,14 +17,16 @@ import kvctl.node.external.ProgramDiagnostic;
 import kvctl.text.UserException;
 
 /**
- * The history of a cluster of external programs. It is read from the cluster's files, so no node needs to be running.
+ * The message log and events of a cluster whose nodes run a user's external program. They are read from the cluster's
+ * files, so no node needs to be running.
  */
 public record ProgramClusterHistory(ClusterDir dir) {
     /**
      * An event that is shown between the messages of a timeline.
      *
      * @param text a sentence that is safe to print
-     * @param isWarning true for a warning about a program's mistake, false for a node state change caused by a command
+     * @param isWarning true for a warning about a mistake of the user's external program, false for a node state change
+     *     caused by a command
      */
     public record TimelineMarker(long atUs, String text, boolean isWarning) {}
 
@@ -36,7 +38,7 @@ public record ProgramClusterHistory(ClusterDir dir) {
         return dir.endpoints().nodes().stream().map(Endpoints.Node::name).toList();
     }
 
-    /** Returns the program warnings and node state changes, oldest first. */
+    /** Returns the warnings about the user's external program and the node state changes, oldest first. */
     public List<TimelineMarker> readMarkers() {
         List<TimelineMarker> markers = new ArrayList<>();
         for (ProgramDiagnostic warning :

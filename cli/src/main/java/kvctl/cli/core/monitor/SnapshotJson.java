@@ -76,8 +76,8 @@ public final class SnapshotJson {
     /**
      * Serializes node events as a JSON array.
      *
-     * @param mayRead decides whether the text of a program warning is included, since such warnings quote log entries
-     *     and program output
+     * @param mayRead decides whether to include the text of a warning about a user's external program, since such
+     *     warnings quote log entries and the program's output
      */
     static String encodeEvents(Collection<ClusterPoller.NodeEvent> events, Predicate<String> mayRead) {
         Json json = new Json().open('[');
@@ -96,7 +96,7 @@ public final class SnapshotJson {
     /**
      * Serializes a cluster snapshot.
      *
-     * @param mayRead decides which log entry texts and program warning texts are included
+     * @param mayRead decides which log entry texts, and which warnings about a user's external program, are included
      */
     public static String encodeSnapshot(ClusterSnapshot snapshot, long atMs, Predicate<String> mayRead) {
         ShardMap map = snapshot.map();
@@ -236,7 +236,8 @@ public final class SnapshotJson {
         Map<String, Set<String>> rules = new LinkedHashMap<>();
         Map<String, String> texts = new LinkedHashMap<>();
         for (FaultStatus fault : snapshot.activeFaults()) {
-            if (!fault.id().equals(SlowMotion.ID)) { // Slow motion breaks nothing and is reported in a separate field.
+            if (!fault.id().equals(SlowMotion.ID)) {
+                // Skip the slow-motion fault: it only slows the cluster for viewing, and has its own field.
                 texts.put(fault.id(), fault.description());
                 Set<String> known = rules.computeIfAbsent(fault.id(), id -> new TreeSet<>());
                 fault.rules().forEach(rule -> known.add(rule.fault().text(String::valueOf)));

@@ -12,8 +12,8 @@ import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.ProgramDiagnostic;
 
 /**
- * Tails the message log of a cluster of external programs and reduces it to a summary that is small enough for the web
- * UI to draw.
+ * Tails the message log of a cluster whose nodes run a user's external program, and reduces it to a summary that is
+ * small enough for the web UI to draw.
  */
 final class TrafficMonitor {
     private static final int MAX_SENT_MESSAGES = 80;
@@ -37,10 +37,11 @@ final class TrafficMonitor {
     TrafficSummary poll(List<String> nodes, long nowMs) {
         Set<TrafficSummary.SentMessage> sent = new LinkedHashSet<>();
         Map<String, Integer> byType = new TreeMap<>();
-        position = Math.min(position, messages.endPosition()); // The log starts over when the cluster is recreated.
+        // The message log restarts from the beginning when the cluster is recreated.
+        position = Math.min(position, messages.endPosition());
         position = messages.readForward(position, message -> {
             if (message.outcome() != LoggedMessage.Outcome.HELD) {
-                // Skip held messages, which are logged again when they are delivered.
+                // Skip messages that a fault is delaying, because they are logged again when they are delivered.
                 String type = MessageFormatter.escape(message.type());
                 addCount(byType, type, 1);
                 if (sent.size() < MAX_SENT_MESSAGES) {
@@ -64,8 +65,8 @@ final class TrafficMonitor {
     }
 
     /**
-     * Adds to the count of a message type. The number of distinct types is capped, because a program could use a new
-     * type for every message.
+     * Adds to the count of a message type. The number of distinct types is capped, because a user's external program
+     * could use a new type for every message.
      */
     private static void addCount(Map<String, Integer> byType, String type, int count) {
         byType.merge(

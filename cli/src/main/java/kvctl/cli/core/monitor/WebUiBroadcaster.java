@@ -65,7 +65,8 @@ public final class WebUiBroadcaster {
     }
 
     /**
-     * Subscribes a web UI and sends it the retained events.
+     * Subscribes a web UI and sends it the retained events, which are the latest event of each kind kept for new
+     * subscribers.
      *
      * @param mayRead decides which log entry texts the web UI may see
      */

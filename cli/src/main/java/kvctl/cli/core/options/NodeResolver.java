@@ -80,8 +80,8 @@ public final class NodeResolver implements NodeSelector.ClusterInfo {
     }
 
     /**
-     * Returns the timeout for a fault request. Disk and link faults do not delay the response, but the node may be
-     * busy, so it gets the normal request timeout unless it is paused.
+     * Returns the timeout for a fault injection request. Disk and link faults do not delay the response, but the node
+     * may be busy, so it gets the normal request timeout unless it is paused.
      */
     private long requestTimeoutMs(String node) {
         ClusterDir dir = connection.target().dir();

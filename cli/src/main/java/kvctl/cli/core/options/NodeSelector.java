@@ -62,7 +62,7 @@ public final class NodeSelector {
         this.random = random;
     }
 
-    /** Returns the cluster information for a topology, based on the nodes that responded to a survey. */
+    /** Returns the cluster information for a topology, based on the nodes that responded to a status poll. */
     public static ClusterInfo clusterInfoOf(Survey survey, Topology topology) {
         return new ClusterInfo() {
             @Override

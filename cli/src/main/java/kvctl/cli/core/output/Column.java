@@ -22,9 +22,9 @@ public record Column(String name, String heading, Kind kind, boolean isOptional)
 
     /** The type of a column's values, which determines how they are displayed. */
     public enum Kind {
-        /** A string. */
+        /** A string column. */
         TEXT,
-        /** An integer. */
+        /** An integer column. */
         NUMBER,
         /** A key or value, given as {@code byte[]}. */
         BYTES,
@@ -32,7 +32,7 @@ public record Column(String name, String heading, Kind kind, boolean isOptional)
         SIZE,
         /** A duration in milliseconds, which tables display in units such as seconds and minutes. */
         MS,
-        /** A boolean. */
+        /** A boolean column. */
         FLAG
     }
 

@@ -155,7 +155,8 @@ public final class Console {
     }
 
     /**
-     * Returns and clears the option recorded by {@link #setImpliedOption}, or returns an empty string if there is none.
+     * Returns and clears the option, such as {@code --yes}, that {@link #setImpliedOption} stored for the session
+     * recording, or returns an empty string if there is none.
      */
     public String takeImpliedOption() {
         String taken = impliedOption;
@@ -279,8 +280,8 @@ public final class Console {
     }
 
     /**
-     * Switches the destination of results like {@link #redirect}, but without flushing. Buffered output is abandoned
-     * with the current stream.
+     * Switches the output stream for command results like {@link #redirect}, but without flushing. Output still
+     * buffered in the current stream is discarded.
      */
     public void restore(Destination to) {
         out = to.stream();

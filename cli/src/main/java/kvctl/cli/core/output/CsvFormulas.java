@@ -7,7 +7,10 @@ import java.util.regex.Pattern;
  * cell that consists of apostrophes and a formula, which makes the escaping reversible.
  */
 public final class CsvFormulas {
-    /** Some spreadsheets skip leading whitespace, and some accept the full-width forms of the four characters. */
+    /**
+     * Matches the start of a spreadsheet formula: {@code -}, {@code =}, {@code +} or {@code @}. Some spreadsheets skip
+     * leading whitespace, and some accept the full-width forms of these characters.
+     */
     private static final String FORMULA_START = "[\\s\\x00]*+[-=+@\uff0d\uff1d\uff0b\uff20]";
 
     private static final String NEGATIVE_NUMBER = "-[0-9]++([.][0-9]++)?([eE][-+]?[0-9]++)?\\z";
@@ -21,12 +24,18 @@ public final class CsvFormulas {
         return FORMULA.matcher(cell).lookingAt();
     }
 
-    /** Returns whether the cell, without quotes, has a formula for a spreadsheet that also splits at semicolons and tabs. */
+    /**
+     * Returns whether the unquoted CSV cell would yield a formula in a spreadsheet that also splits cells at semicolons
+     * and tabs.
+     */
     static boolean hasEmbeddedFormula(String cell) {
         return EMBEDDED_FORMULA.matcher(cell).find();
     }
 
-    /** Returns whether the cell has the form of an escaped one. Its text is then the cell without the first character. */
+    /**
+     * Returns whether the CSV cell is a formula escaped with a leading apostrophe. The original text is then the cell
+     * without its first character.
+     */
     public static boolean isEscaped(String cell) {
         return cell.startsWith("'") && needsEscape(cell);
     }

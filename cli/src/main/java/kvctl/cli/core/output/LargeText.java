@@ -14,7 +14,10 @@ public final class LargeText {
 
     private LargeText() {}
 
-    /** Splits bytes into at least one slice. No UTF-8 character is split, so the slices can be escaped separately. */
+    /**
+     * Splits a large value into slices and returns at least one. No UTF-8 character is split, so the slices can be
+     * escaped separately.
+     */
     public static List<byte[]> slices(byte[] bytes) {
         if (bytes.length <= SLICE_BYTES) {
             return List.of(bytes);
@@ -28,7 +31,7 @@ public final class LargeText {
         return slices;
     }
 
-    /** Returns the first slice, which is enough for output that is cut to the width of a line. */
+    /** Returns the first chunk of a large value, which is enough for output that is truncated to one line. */
     public static byte[] firstSlice(byte[] bytes) {
         return bytes.length <= SLICE_BYTES ? bytes : Arrays.copyOf(bytes, sliceEnd(bytes, 0));
     }

@@ -188,7 +188,10 @@ public final class RowWriter implements AutoCloseable {
         console.println(line.toString());
     }
 
-    /** Appends text to the line, or prints both if the line would become large. */
+    /**
+     * Appends text to the buffered output line. If the line would become too large, prints the line and the text
+     * instead.
+     */
     private void append(StringBuilder line, String text) {
         if (line.length() + text.length() <= LargeText.SLICE_BYTES) {
             line.append(text);

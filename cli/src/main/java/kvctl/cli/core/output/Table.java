@@ -166,7 +166,8 @@ final class Table {
         for (int i = 1; i < widths.length; i++) {
             int column = i;
             hidden[i] = isOnlyPage
-                    && columns.get(i).kind() != Column.Kind.BYTES // An empty value is still a value.
+                    // Never hide a key or value column: an empty value is valid data.
+                    && columns.get(i).kind() != Column.Kind.BYTES
                     && rows.stream().allMatch(row -> row.cells[column].isEmpty());
         }
         int availableWidth = console.outIsTty() ? console.widthOrDefault() : console.width();

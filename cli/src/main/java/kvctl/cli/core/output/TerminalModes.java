@@ -61,7 +61,7 @@ public final class TerminalModes implements AutoCloseable {
                     Files.delete(file);
                 }
             } catch (IOException e) {
-                // Try the next directory.
+                // This directory is unusable, so try the next one.
             }
         }
         return false;

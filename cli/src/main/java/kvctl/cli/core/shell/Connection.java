@@ -53,7 +53,10 @@ public final class Connection implements AutoCloseable {
 
     private static final long MIGRATION_POLL_INTERVAL_MS = 100;
 
-    /** The maximum age of an external program's warning for it to be shown as a possible cause of a failed request. */
+    /**
+     * Warnings about a user's external program that are older than this are not shown as a possible cause of a failed
+     * request.
+     */
     private static final long MAX_WARNING_AGE_MS = 60_000;
 
     private static final Function<ShardMap, ShardMap.Group> CONTROLLER = known -> known.group(ShardMap.CONTROLLER);
@@ -284,7 +287,7 @@ public final class Connection implements AutoCloseable {
 
     /**
      * Returns the number of shards and groups that are migrating in the latest configuration. Returns 1 while the
-     * controller is unavailable, because it may be migrating itself.
+     * controller is unavailable, because its own replicas may be migrating.
      */
     private int countPendingMigrations() {
         try {
@@ -431,8 +434,9 @@ public final class Connection implements AutoCloseable {
     }
 
     /**
-     * Adds the likely cause to a request failure: a stopped cluster, active faults, or warnings about external
-     * programs. A stopped cluster is reported as such, instead of as a list of nodes that refuse connections.
+     * Adds the likely cause to a request failure: a stopped cluster, active faults, or warnings about a user's external
+     * program that runs as the nodes. A stopped cluster is reported as such, instead of as a list of nodes that refuse
+     * connections.
      */
     private RuntimeException explainFailure(KvException error, Function<ShardMap, ShardMap.Group> groupOf) {
         KvException.Code code = error.code();
@@ -459,7 +463,7 @@ public final class Connection implements AutoCloseable {
         return warnings.isEmpty() ? explainedError : explainedError.because(warnings);
     }
 
-    /** Returns the recent warnings about the cluster's external programs, one per line. */
+    /** Returns the recent warnings about the user's external program that the cluster's nodes run, one per line. */
     private String recentProgramWarnings() {
         return !ProgramHostDir.existsIn(target.dir())
                 ? ""

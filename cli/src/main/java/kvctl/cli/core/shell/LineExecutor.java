@@ -36,7 +36,10 @@ public final class LineExecutor {
         return line.tokens().get(token).quote() == 0;
     }
 
-    /** Returns a range of the line's tokens as a separate line, without the semicolon that ends the range. */
+    /**
+     * Returns a range of the command line's tokens as a separate command line, without the semicolon that ends the
+     * range.
+     */
     private static Tokenizer.Line subLine(Tokenizer.Line line, int from, int to, String pipe) {
         List<Tokenizer.Token> tokens = new ArrayList<>(line.tokens().subList(from, to));
         Tokenizer.Token last = tokens.get(tokens.size() - 1);

@@ -211,8 +211,8 @@ public final class Shell implements AutoCloseable {
     }
 
     /**
-     * Fails if the output format is {@code raw}, which a confirmation row does not support. Call this before making a
-     * change, because afterwards it is too late to reject the command.
+     * Fails if the output format is {@code raw}, which cannot represent a result that only confirms a change. Call this
+     * before making the change, because afterwards it is too late to reject the command.
      *
      * @param kind the name of the command's result
      */
@@ -227,19 +227,20 @@ public final class Shell implements AutoCloseable {
     }
 
     /**
-     * Returns whether the selected cluster is a local one that runs an external program instead of kvctl's own nodes.
+     * Returns whether the selected cluster is a local one that runs a user's external program instead of kvctl's own
+     * nodes.
      */
     public boolean targetsExternalProgram() {
         try {
             return ProgramHostDir.existsIn(
                     Target.resolve(console().env(), settings()).dir());
         } catch (UserException e) {
-            return false; // A command that needs the cluster reports the missing cluster itself.
+            return false; // The cluster does not exist. A command that needs it reports that error itself.
         }
     }
 
     /**
-     * Rejects the named command or option if the cluster runs an external program, because only kvctl's own store
+     * Rejects the named command or option if the cluster runs a user's external program, because only kvctl's own store
      * supports it.
      */
     public void requireBuiltInStore(String name) {
@@ -261,8 +262,8 @@ public final class Shell implements AutoCloseable {
     }
 
     /**
-     * Returns the connection for reading and writing keys. It is co-located with a node if {@link #colocateClient}
-     * selected one.
+     * Returns the connection for reading and writing keys. It is subject to a node's network faults if
+     * {@link #colocateClient} selected a node.
      */
     public Connection dataConnection() {
         if (colocatedNodeId == 0) {
@@ -283,7 +284,10 @@ public final class Shell implements AutoCloseable {
         return next;
     }
 
-    /** Closes the connections and clears the co-located node. The next command looks up its cluster again. */
+    /**
+     * Closes the connections and stops applying a node's network faults to this client. The next command looks up its
+     * cluster again.
+     */
     public void disconnect() {
         colocateClient(0);
         if (connection != null) {

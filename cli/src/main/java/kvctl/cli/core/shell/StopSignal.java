@@ -59,7 +59,7 @@ public final class StopSignal implements AutoCloseable {
      * @return false if no stop was requested within the timeout
      */
     public boolean awaitStop(long timeoutMs) {
-        // Check again, because a second Ctrl-C can interrupt the wait between two polls.
+        // Check for a stop request once more, because a second Ctrl-C can interrupt the wait between two polls.
         return Poll.until(timeoutMs, POLL_INTERVAL_MS, this::isStopRequested) || isStopRequested();
     }
 

@@ -28,7 +28,7 @@ import kvctl.text.Bytes;
  * @param ttlMs the TTL for a put or CAS, or 0 if the key does not expire
  */
 public record WriteRequest(Op op, byte[] key, long version, byte[] value, RequestId id, Ack ack, long ttlMs) {
-    /** Creates a write without a TTL. */
+    /** Creates a write request without a TTL. */
     public WriteRequest(Op op, byte[] key, long version, byte[] value, RequestId id, Ack ack) {
         this(op, key, version, value, id, ack, 0);
     }

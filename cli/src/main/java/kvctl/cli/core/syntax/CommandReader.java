@@ -24,7 +24,10 @@ public final class CommandReader {
     private final BufferedReader lines;
     private final long maxCommandBytes;
 
-    /** The text of the current command: the full segments, then {@code tail}. One growing builder would need several times the memory. */
+    /**
+     * The text of the current command, stored as completed chunks followed by {@code tail}. A single growing
+     * {@code StringBuilder} would need several times the memory.
+     */
     private final List<String> segments = new ArrayList<>();
 
     private final StringBuilder tail = new StringBuilder();

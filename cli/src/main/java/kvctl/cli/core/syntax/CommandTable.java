@@ -16,7 +16,10 @@ public final class CommandTable {
     public enum Effect {
         /** The command does not modify the cluster. */
         READS,
-        /** The command modifies keys or files, or cleans up after itself, so the next command does not have to wait. */
+        /**
+         * The command modifies keys or files, or undoes its own changes to the cluster, so the next command in a script
+         * does not have to wait.
+         */
         WRITES,
         /**
          * The command changes which nodes run, which nodes lead or which faults are active, so a script must wait for
@@ -29,8 +32,8 @@ public final class CommandTable {
         MOVES;
 
         /**
-         * Returns whether the effect takes time to settle, so that a script that continues immediately sees a different
-         * state than an interactive user would.
+         * Returns whether the command's effect on the cluster takes time to settle, so that a script that continues
+         * immediately sees a different state than an interactive user would.
          */
         public boolean needsTimeToSettle() {
             return this == CHANGES || this == BREAKS || this == MOVES;
@@ -198,9 +201,11 @@ public final class CommandTable {
      * The metadata of one command.
      *
      * @param name the full name, which for a subcommand includes its parent, as in {@code cluster up}
-     * @param className the name of the command's class relative to {@code kvctl.cli}, such as {@code command.data.GetCommand}
-     * @param requiresBuiltInStore whether the command is rejected for a cluster that runs an external program
-     * @param tag {@code page}, {@code person}, {@code class}, {@code plain} or the empty string
+     * @param className the name of the command's class relative to {@code kvctl.cli}, such as
+     *     {@code command.data.GetCommand}
+     * @param requiresBuiltInStore whether the command is rejected for a cluster that runs a user's external program
+     * @param tag {@code page} (allowed in the web UI), {@code person} (interactive), {@code class} (a lesson),
+     *     {@code plain} (prints no result) or the empty string
      * @param synonyms the names that other tools use for the command
      * @param subcommandSynonyms the names that other tools use for the subcommand after its parent command
      */
@@ -213,8 +218,8 @@ public final class CommandTable {
             List<String> synonyms,
             List<String> subcommandSynonyms) {
         /**
-         * Returns whether the web UI may run the command. Such a command terminates by itself and concerns what the web
-         * UI displays.
+         * Returns whether the web UI may run the command. Such a command terminates without user input and relates to
+         * the cluster state that the web UI displays.
          */
         public boolean isAllowedInWebUi() {
             return tag.equals("page");
@@ -229,16 +234,16 @@ public final class CommandTable {
         }
 
         /**
-         * Returns whether the command is part of a lecture, so that a script continues with its next line even if this
-         * one fails.
+         * Returns whether the command runs an interactive lesson, in which case a script continues with its next line
+         * even if the command fails.
          */
         public boolean isLectureCommand() {
             return tag.equals("class");
         }
 
         /**
-         * Returns whether {@code -o raw} must be rejected before the command runs. Its result has no raw form, and
-         * after the change it would be too late to fail.
+         * Returns whether {@code -o raw} must be rejected before the command runs. The command's result has no raw
+         * format, and it would be too late to fail once the command has changed the cluster.
          */
         public boolean rejectsRawFormat() {
             return effect.needsTimeToSettle() && !tag.equals("plain");

@@ -309,7 +309,7 @@ public final class Tokenizer {
         }
         char next = source.charAt(position);
         if ((next == '\'' || next == '"') && next != before) {
-            // A doubled quote is rejected, because in other languages it is an escape for a literal quote.
+            // A doubled quote is rejected, because the user may mean it as an escaped quote, as in other languages.
             return next;
         }
         setError("a space is missing after the closing quote", position);

@@ -81,8 +81,8 @@ final class SimulatedCommandRunner {
     /**
      * Parses and starts a command.
      *
-     * @param timeoutMs the timeout in UI time, which slow motion does not stretch; a {@code --timeout} option overrides
-     *     it
+     * @param timeoutMs the timeout as the user experiences it, which the simulation's slow-motion mode does not
+     *     lengthen; a {@code --timeout} option overrides it
      */
     PendingCommand startCommand(String line, long timeoutMs) {
         try {

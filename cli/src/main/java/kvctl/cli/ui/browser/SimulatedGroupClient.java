@@ -128,7 +128,7 @@ final class SimulatedGroupClient {
         private int contactedNodeId;
         private CommandResult result;
 
-        /** True if the write may have reached a log, in which case it must not be retried. */
+        /** True if the write may have been appended to a Raft log, in which case it must not be retried. */
         boolean mayHaveTakenEffect;
 
         RetryingRequest(

@@ -9,7 +9,10 @@ import kvctl.protocol.FaultStatus;
 import kvctl.protocol.ShardMap;
 import kvctl.text.ExitCode;
 
-/** Adapts a {@link ReplayableSimulation} to {@link LessonCluster}, so that lessons can run in the in-browser simulation. */
+/**
+ * Adapts a {@link ReplayableSimulation} to {@link LessonCluster}, so that the interactive Raft lessons can run in the
+ * in-browser simulation.
+ */
 final class SimulatedLessonCluster implements LessonCluster {
     private final ReplayableSimulation simulation;
     private final Runnable waitForTicks;
@@ -17,7 +20,7 @@ final class SimulatedLessonCluster implements LessonCluster {
     private boolean isCleaningUp;
 
     /**
-     * Creates a lesson cluster on top of a simulation.
+     * Creates the cluster that interactive lessons run against, backed by a simulation.
      *
      * @param waitForTicks called while waiting; it either advances the simulation or sleeps so that the simulation can
      *     advance

@@ -37,7 +37,8 @@ final class SimulatedRaftGroup {
     private static final int REPORTED_ENTRY_COUNT = 20;
 
     /**
-     * The UI time at which the simulation starts. It is not 0, because the web UI treats a timestamp of 0 as absent.
+     * The initial value of the web UI's clock, which slow motion does not affect. It is not 0, because the web UI
+     * treats a timestamp of 0 as absent.
      */
     private static final long START_TIME_MS = 1_000_000;
 
@@ -131,7 +132,10 @@ final class SimulatedRaftGroup {
         return ticks;
     }
 
-    /** Returns the current UI time, which slow motion does not slow down. */
+    /**
+     * Returns the current time on the web UI's clock, which, unlike the simulator's virtual time, is not affected by
+     * slow motion.
+     */
     long nowMs() {
         return START_TIME_MS
                 + (long) ticks * TICK_MS

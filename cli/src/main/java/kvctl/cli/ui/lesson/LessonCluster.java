@@ -20,7 +20,8 @@ public interface LessonCluster extends AutoCloseable {
         /** The command is shown to the students, and Ctrl-C cancels it. */
         VISIBLE,
         /**
-         * Like {@link #VISIBLE}, but run by a separate client that does not know what the lesson's own client has seen.
+         * Like {@link #VISIBLE}, but the command is run by a separate client, which shares no session state with the
+         * lesson's own client.
          */
         OTHER_CLIENT,
         /** The command is hidden from the students, and its error is not printed. */

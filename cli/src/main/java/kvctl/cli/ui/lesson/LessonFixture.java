@@ -96,7 +96,10 @@ final class LessonFixture {
         setSlowFactor(userSlowFactor);
     }
 
-    /** Returns the user's slow-motion factor, capped so that the lesson's waits do not time out. */
+    /**
+     * Returns the user's slow-motion factor (by which the cluster's clocks are slowed down), capped so that the
+     * lesson's waits do not time out.
+     */
     int defaultSlowFactor() {
         refreshSlowFactor();
         return Math.min(userSlowFactor, DEMO_SLOW_FACTOR);

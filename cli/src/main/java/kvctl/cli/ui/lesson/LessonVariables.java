@@ -29,7 +29,7 @@ final class LessonVariables {
     private static final Pattern VARIABLE_PATTERN = Pattern.compile("\\{(\\w+)}");
     private static final List<String> NUMBER_WORDS = List.of("two", "three", "four", "five", "six", "seven");
 
-    /** The list variables that expand to a single comma-separated argument in a command. */
+    /** The names of the list-valued lesson variables that expand to a single comma-separated argument in a command. */
     private static final Set<String> COMMA_SEPARATED_VARIABLES = Set.of("half", "rest", "minority");
 
     private final LessonCluster cluster;

@@ -42,7 +42,10 @@ final class TerminalLessonView implements LessonView {
         this.isStopped = isStopped;
     }
 
-    /** Asks for permission only on an interactive terminal, because piped input contains nothing but guesses. */
+    /**
+     * Asks for permission to repair the cluster only on an interactive terminal, because piped input contains nothing
+     * but answers to the lesson's questions.
+     */
     @Override
     public boolean confirmRepair(String problem) {
         if (isUnattended || !console.inIsTty()) {

@@ -129,8 +129,8 @@ final class MessageTimeline {
     private void streamMessages(Consumer<LoggedMessage> messages, Consumer<TimelineMarker> marks) {
         ArrayDeque<TimelineMarker> pendingMarkers = new ArrayDeque<>();
         while (true) {
-            // The program host logs messages with a short delay. Hold back recent markers, so that they are not printed
-            // ahead of earlier messages.
+            // The process that hosts the user's external program logs messages with a short delay. Hold back recent
+            // markers (warnings and node state changes), so that they are not printed ahead of earlier messages.
             long settledUs = follow ? (System.currentTimeMillis() - POLL_INTERVAL_MS) * 1000 : untilUs;
             history.readMarkers().stream()
                     .filter(mark -> mark.atUs() >= fromUs && seenMarkers.add(mark))
@@ -143,7 +143,7 @@ final class MessageTimeline {
             });
             flushMarkersUpTo(pendingMarkers, settledUs, marks);
             shell.console().flush();
-            if (!follow && !shell.isCancelled()) { // If the command was cancelled, the pause below aborts it.
+            if (!follow && !shell.isCancelled()) { // If the command was cancelled, the sleep call below aborts it.
                 break;
             }
             shell.sleep(POLL_INTERVAL_MS);

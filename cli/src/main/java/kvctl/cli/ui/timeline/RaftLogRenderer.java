@@ -171,7 +171,8 @@ final class RaftLogRenderer {
         }
         long committed = logs.lastCommittedIndex(replica);
         long lostFrom = logs.firstOverwrittenIndex(replica);
-        // Shift by one column, so that terms align with the indexes and symbols follow them.
+        // Shift the row by one column, so that each entry's term aligns with its index in the header and its status
+        // symbol comes after it.
         StringBuilder row = new StringBuilder(" ");
         for (long index = first; index <= last; index++) {
             String cell = "";

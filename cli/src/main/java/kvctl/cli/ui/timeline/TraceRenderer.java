@@ -44,7 +44,8 @@ final class TraceRenderer {
      * @param totalUs the latency measured by the client, or a negative value if no response arrived
      */
     static List<Span> toSpans(Way trace, int nodeId, long totalUs) {
-        // Cap the steps at the total: the client may have received the response before the node read its clock.
+        // Cap each step's time at the total latency: the client may have received the response before the node read its
+        // clock.
         long maxUs = totalUs < 0 ? Long.MAX_VALUE : totalUs;
         long atUs = 0;
         boolean responded = false;
@@ -121,7 +122,7 @@ final class TraceRenderer {
             case "read" -> "reads the value";
             case "answered" -> "responds";
             case "steps-down" -> "steps down";
-            default -> kind; // A step kind added in a later release.
+            default -> kind; // An unknown kind of trace step, added in a later release, is shown as is.
         };
     }
 }

@@ -75,7 +75,7 @@ final class KeyCommandRunner implements AutoCloseable {
     }
 
     private synchronized void recordFinished(CommandStatus pending, CommandStatus done) {
-        // If there are several identical commands, the first one has finished, because they run in order.
+        // Commands run in order, so among several identical pending commands, the first is the one that has finished.
         int index = recentCommands.indexOf(pending);
         if (index >= 0) {
             recentCommands.set(index, done);

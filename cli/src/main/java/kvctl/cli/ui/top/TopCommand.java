@@ -163,7 +163,7 @@ public final class TopCommand implements Callable<Integer> {
             case "p" ->
                 runner.submit(snapshot.node(selectedNodeId).state() == NodeState.PAUSED ? "resume" : "pause", node);
             case "k" -> runner.submit("kill", node);
-            // There is no need to wait, because the screen shows when the node is up again.
+            // Do not wait for the node to start, because the screen shows when it is up again.
             case "s" -> runner.submit("start", node, "--wait", "0");
             default -> runner.submit("isolate", node);
         }

@@ -42,7 +42,10 @@ final class SequenceDiagramPager {
     private boolean hasServices;
     private long scannedPosition;
 
-    /** A row of the sequence diagram: either a message or a marker. Exactly one of the two is null. */
+    /**
+     * A row of the sequence diagram: either a message or a marker (a warning or a node state change). Exactly one of
+     * the two is null.
+     */
     private record DiagramRow(long atUs, LoggedMessage message, TimelineMarker mark) {}
 
     /**
@@ -121,7 +124,7 @@ final class SequenceDiagramPager {
     }
 
     private void scanNewMessages(MessageLogReader files, List<String> nodes) {
-        if (scannedPosition > files.endPosition()) { // The log has shrunk, so the cluster was recreated.
+        if (scannedPosition > files.endPosition()) { // The message log has shrunk, so the cluster was recreated.
             scannedPosition = 0;
             hasServices = false;
             types.clear();
@@ -132,7 +135,9 @@ final class SequenceDiagramPager {
                 types.add(message.type());
             }
             hasServices = hasServices || serviceFilter.test(message);
-            return false; // Skip further messages with the same sender, receiver and type; they add nothing.
+            // Skip further messages with the same sender, receiver and type; this scan only collects message types, so
+            // they add nothing.
+            return false;
         };
         scannedPosition = files.readForward(scannedPosition, MessageLogReader.END, recordType, message -> true);
     }

@@ -90,7 +90,7 @@ final class WebCommandRunner {
             throw UserException.usage("Type a command, such as: put city Delhi", null);
         }
         if (args.length > 2 && args[0].equals("-c") && args[1].equals(settings.cluster())) {
-            // The web UI displays commands with this prefix, so accept it.
+            // The web UI displays commands with the "-c CLUSTER" prefix, so accept it.
             args = Arrays.copyOfRange(args, 2, args.length);
         }
         CommandTable.CommandInfo command = CommandTable.lookup(args);

@@ -76,7 +76,7 @@ final class WebUi implements AutoCloseable {
         try {
             return dir == null ? List.of() : StoredTopology.read(dir).service().names();
         } catch (TopologyException e) {
-            return List.of(); // An invalid topology is reported when the nodes are started.
+            return List.of(); // Ignore the error here; an invalid topology is reported when the nodes are started.
         }
     }
 

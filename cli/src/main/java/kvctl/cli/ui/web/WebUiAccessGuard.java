@@ -19,7 +19,7 @@ import java.util.function.Supplier;
 final class WebUiAccessGuard {
     private static final int SECRET_BYTES = 12;
 
-    /** The secret in the spectators' URL is short, because people copy it from a projector. */
+    /** The secret in the read-only URL for spectators is short, because people copy it from a projector. */
     private static final int SPECTATOR_SECRET_BYTES = 5;
 
     private static final Set<String> LOOPBACK_HOST_NAMES = Set.of("127.0.0.1", "localhost", "[::1]");

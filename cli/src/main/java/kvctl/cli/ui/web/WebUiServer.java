@@ -161,7 +161,7 @@ final class WebUiServer implements AutoCloseable {
         String method = exchange.getRequestMethod();
         StaticAsset file = method.equals("GET") ? findStaticFile(path) : null;
         if (viewers == null) {
-            // The HTML file declares the rest of the policy.
+            // The HTML file declares the rest of the Content-Security-Policy.
             exchange.getResponseHeaders().set("Content-Security-Policy", "frame-ancestors 'none'");
             sendResponse(exchange, 200, "text/html", readResource("raft.html"));
         } else if (path.equals("events") && method.equals("GET")) {

@@ -242,8 +242,8 @@ public final class BenchCommand implements Callable<Integer> {
                 : result.all().count() == 0;
         boolean isFatal = failed && !stop.isStopRequested() && statistics.lastFailure() != null;
         if (plan.fill() || !isFatal) {
-            // If nothing succeeded, the exception thrown below is enough. A fill may have failed for only some
-            // keys, so it always prints the counts.
+            // If no request succeeded, the exception thrown below reports the failure. Pre-populating the keys (a fill)
+            // may have failed for only some of them, so it always prints the failure counts.
             printFailures("failed: ", statistics);
         }
         if (isFatal) {

@@ -28,8 +28,8 @@ record BenchIncident(Kind kind, String text, long fromNs, long toNs, TimeSeries.
     }
 
     /**
-     * The maximum delay between a change and its detection. Polling always lags slightly, and lags more while it waits
-     * for an unresponsive node.
+     * The maximum delay between an election or shard migration and its detection. Polling always lags slightly, and
+     * lags more while it waits for an unresponsive node.
      */
     private static final long MAX_DETECTION_DELAY_NS = 3_000_000_000L;
 

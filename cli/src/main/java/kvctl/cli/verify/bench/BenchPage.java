@@ -15,7 +15,10 @@ import kvctl.cli.core.output.Json;
  * and a table of latency percentiles. Only the charts require JavaScript.
  */
 final class BenchPage {
-    /** Limit on the incidents in the report. With more, their markers in the chart would be indistinguishable. */
+    /**
+     * The maximum number of incidents (faults, elections and shard migrations) in the benchmark report. With more,
+     * their markers in the chart would be indistinguishable.
+     */
     private static final int MAX_INCIDENTS = 99;
 
     private final List<String> settings;

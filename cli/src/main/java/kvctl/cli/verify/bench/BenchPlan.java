@@ -33,7 +33,10 @@ record BenchPlan(
     static final int MAX_KEYS = 1_000_000;
     static final int MAX_RATE = 1_000_000;
 
-    /** A connection allows only this many requests in flight, so additional clients would only queue inside it. */
+    /**
+     * The maximum number of benchmark clients that share one connection. A connection allows only this many requests in
+     * flight, so additional clients would only queue inside it.
+     */
     static final int MAX_CLIENTS_PER_CONNECTION = Limits.MAX_SESSION_IN_FLIGHT;
 
     /**

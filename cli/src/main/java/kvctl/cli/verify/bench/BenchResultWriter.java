@@ -193,8 +193,8 @@ final class BenchResultWriter {
     }
 
     /**
-     * Adds the columns that were introduced in later releases. They follow the original columns, so that scripts can
-     * rely on the positions of those.
+     * Adds the result columns that were introduced in later releases. They follow the original columns, so that the
+     * positions that scripts rely on do not change.
      */
     private void addNewerColumns(BenchPlan plan, BenchResult result) {
         for (OperationType op : List.of(OperationType.SCAN, OperationType.RMW)) {

@@ -52,7 +52,7 @@ final class BenchStatistics {
             hasResponse = true;
             lastResponseNs = atNs;
         } else if (atNs - lastResponseNs
-                > 0) { // Threads may arrive here in a different order than they read the clock.
+                > 0) { // Threads may acquire this lock in a different order than they read the clock.
             longestGapNs = Math.max(longestGapNs, atNs - lastResponseNs);
             lastResponseNs = atNs;
         }

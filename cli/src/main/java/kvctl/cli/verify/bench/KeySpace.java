@@ -150,7 +150,7 @@ final class KeySpace {
         int keyCount = Math.max(1, availableKeyCount());
         return switch (distribution) {
             case UNIFORM -> random.nextInt(keyCount);
-            // Hash over the initial keys only; otherwise every insert would change which keys are popular.
+            // Map Zipf ranks to the initial keys only; otherwise every insert would change which keys are popular.
             case ZIPF ->
                 (int) Math.floorMod(scramble(ZipfDistribution.HUGE.sampleRank(random.nextDouble())), (long)
                         Math.max(1, dataset.keys()));

@@ -142,8 +142,8 @@ public final class LoadGenerator {
     }
 
     /**
-     * Schedules the next dispatch of requests. Pacing needs a timer with sub-millisecond resolution, so it always uses
-     * real time rather than the simulated clock.
+     * Schedules the next dispatch of requests. Pacing needs a timer with sub-millisecond resolution, so an open-loop
+     * run works only in real time, not on a simulated clock.
      */
     private void scheduleDispatch(long delayNs) {
         if (!dispatchScheduled) {
@@ -264,7 +264,7 @@ public final class LoadGenerator {
                     time.later(FAILURE_BACKOFF_MS, () -> markIdle(this));
                 }
             } catch (RuntimeException | Error e) {
-                // The future would swallow the exception, and the run would never finish.
+                // Abort explicitly: the CompletableFuture would swallow the exception, and the run would never finish.
                 abort(e);
             }
         }

@@ -52,7 +52,8 @@ record SavedResult(String file, Map<String, Object> fields) {
                 atEndOfFile = json.nextToken() == null;
             }
         } catch (IOException e) {
-            // The checks below use the fields parsed so far to report what kind of file this is.
+            // Ignore the parse error: the checks below use the fields parsed so far to report what kind of file this
+            // is.
         }
         Object schema = fields.get("schema");
         if (text.isBlank()) {

@@ -8,7 +8,10 @@ package kvctl.cli.verify.bench;
  * @param totalWeight the sum of the weights of all ranks
  */
 record ZipfDistribution(long count, double totalWeight) {
-    /** A distribution with 10^10 ranks, which is enough for their hashes to cover a key space of any size. */
+    /**
+     * A Zipf distribution with 10^10 ranks. Ranks are hashed to key indexes, and this many are enough to cover a key
+     * space of any size.
+     */
     static final ZipfDistribution HUGE = new ZipfDistribution(10_000_000_000L, 26.46902820178302);
 
     private static final double EXPONENT = 0.99;

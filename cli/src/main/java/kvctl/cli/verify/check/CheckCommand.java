@@ -260,8 +260,8 @@ public final class CheckCommand implements Callable<Integer> {
                 recording.history(),
                 recording.timeline(),
                 "check, seed " + settings.seed());
-        if (verdict.kind() == Verdict.Kind.VIOLATED
-                && settings.findings() == null) { // A script cannot reproduce an external program's elections.
+        if (verdict.kind() == Verdict.Kind.VIOLATED && settings.findings() == null) {
+            // A reproduction script cannot replay the leader elections of a user's external program.
             writeReproScript(
                     txnFinding == null ? verdict : TxnHistoryChecker.toVerdictWithWindow(txnFinding, recording.txns()),
                     recording,
@@ -271,10 +271,10 @@ public final class CheckCommand implements Callable<Integer> {
     }
 
     private static MinimumLoad requiredLoad(CheckRun.Recording recording, RunSettings settings) {
-        // A verdict requires some operations during each fault, with these exceptions. A fault injected by another
-        // process may start before the workload or end after it, and so barely overlap it. A short fault may pass while
-        // all clients are idle, and clients may be blocked for the whole of a longer one. An external program need not
-        // be available during any fault.
+        // A conclusive verdict requires some operations during each fault, with three exceptions: a fault that another
+        // process starts before the workload or ends after it, which may barely overlap it; a fault that is short
+        // enough to pass while all clients are idle, or throughout which a client was blocked; and any fault of a
+        // user's external program, which need not be available during faults.
         List<MinimumLoad.Span> spans = recording.timeline().faults().stream()
                 .filter(fault -> settings.findings() == null
                         && fault.fromNs() > recording.timeline().startNs()
@@ -286,8 +286,8 @@ public final class CheckCommand implements Callable<Integer> {
                                 && operation.endNs() != Operation.OPEN
                                 && operation.endNs() >= span.toNs()))
                 .toList();
-        // With --ack leader, it is unknown whether an acknowledged write took effect, so only CAS operations count as
-        // writes.
+        // With --ack leader, it is unknown whether an acknowledged write took effect. Only CAS operations then count
+        // toward the minimum number of writes, so that minimum is lower.
         int writes = settings.minOps() / (settings.ack() == Ack.LEADER ? 20 : 4);
         return new MinimumLoad(settings.minOps() / 4, writes, 0, spans, 1);
     }
@@ -346,8 +346,8 @@ public final class CheckCommand implements Callable<Integer> {
                 .count();
         ReportTimeRange span = ReportTimeRange.of(history, recording == null ? null : recording.timeline());
         String reason = verdict.reason() == null ? null : span.formatTimestampsIn(verdict.reason());
-        boolean reasonBelowTable =
-                reason != null && shell.isTableOutput(); // The reason is too long to fit in a table column.
+        // The verdict's explanation is too long to fit in a table column.
+        boolean reasonBelowTable = reason != null && shell.isTableOutput();
         try (RowWriter rows = shell.openSingleRow(
                 "check",
                 Column.text("verdict"),

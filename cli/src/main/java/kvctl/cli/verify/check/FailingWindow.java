@@ -20,8 +20,8 @@ import kvctl.check.Verdict;
  */
 record FailingWindow(List<Row> rows, int totalOperations) {
     /**
-     * Limit on the operations listed in the report. It is reached only if a key's history could not be reduced to a
-     * small window.
+     * Limit on the operations listed in the report. It is reached only if a key's history could not be reduced to a few
+     * operations that demonstrate the violation.
      */
     static final int MAX_ROWS = 200;
 
@@ -71,8 +71,8 @@ record FailingWindow(List<Row> rows, int totalOperations) {
     }
 
     /**
-     * Returns the length above which values are abbreviated in the middle. The limit is higher if the window has only a
-     * few operations.
+     * Returns the length above which values are abbreviated in the middle. The limit is higher if the report's table
+     * has only a few operations.
      */
     int maxValueChars() {
         return rows.size() <= 20 ? 1_000 : 200;
@@ -87,8 +87,8 @@ record FailingWindow(List<Row> rows, int totalOperations) {
     }
 
     /**
-     * Returns the time of the last response in the window. An operation without a response counts with its invocation
-     * time.
+     * Returns the time of the last response among the operations that demonstrate the violation. For an operation
+     * without a response, its invocation time is used.
      */
     long toNs() {
         return rows.stream()
@@ -117,8 +117,8 @@ record FailingWindow(List<Row> rows, int totalOperations) {
                 set(op.value(), op.version());
             } else if (done && !op.effective()) {
                 if (op.version() != version) {
-                    // The rejected write saw a version other than the tracked one. If both versions are known, the
-                    // tracked value is no longer valid.
+                    // The rejected write saw a version other than the one that the replay has tracked for the key. If
+                    // both versions are known, the tracked value is no longer valid.
                     known = known && (op.version() == Operation.NOT_TOLD || version == Operation.NOT_TOLD);
                     version = op.version() == Operation.NOT_TOLD ? version : op.version();
                 }

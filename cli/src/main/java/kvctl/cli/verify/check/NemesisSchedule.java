@@ -152,7 +152,8 @@ record NemesisSchedule(List<ScheduledFault> faults) {
         List<ScheduledFault> faults = new ArrayList<>();
         List<FaultType> deck = new ArrayList<>();
         for (long startMs = 0; startMs + intervalMs <= durationMs; startMs += intervalMs) {
-            if (deck.isEmpty()) { // Dealing from a shuffled deck makes all fault types equally frequent.
+            if (deck.isEmpty()) {
+                // Drawing from a shuffled list without replacement makes all fault types equally frequent.
                 deck.addAll(kinds);
                 Collections.shuffle(deck, new Random(random.nextLong()));
             }
@@ -198,8 +199,8 @@ record NemesisSchedule(List<ScheduledFault> faults) {
     }
 
     /**
-     * Creates a fault that cuts off the leader, or the node at {@code nodeIndex} if the program does not report its
-     * leader.
+     * Creates a fault that cuts off the leader, or the node at {@code nodeIndex} if the user's external program does
+     * not report its leader.
      */
     private static ScheduledFault cutOffLeader(
             FaultType kind, ClusterLayout layout, int nodeIndex, long atMs, long healAtMs) {

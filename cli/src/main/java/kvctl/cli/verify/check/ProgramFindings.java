@@ -25,8 +25,8 @@ import kvctl.node.external.ProgramDiagnostic;
 import kvctl.node.topology.Topology;
 
 /**
- * Reports the diagnostics and messages that the program host logged for an external program during a check. They
- * supplement the history that the clients recorded.
+ * Reports the diagnostics and messages that were logged for a user's external program during a linearizability check.
+ * They supplement the history that the clients recorded.
  */
 final class ProgramFindings {
     private static final int MAX_MESSAGES_SHOWN = 12;
@@ -57,7 +57,9 @@ final class ProgramFindings {
                         + shell.commandPrefix() + " restart all runs the new one."));
     }
 
-    /** Returns a new run number on each call, so that each check of this cluster uses different keys. */
+    /**
+     * Returns a new run number on each call, so that each linearizability check of this cluster uses different keys.
+     */
     long nextRunNumber() {
         try {
             return hostDir.nextCheckNumber(startMs / 1000);
@@ -94,8 +96,8 @@ final class ProgramFindings {
     }
 
     /**
-     * Prints the program's other diagnostics, notes on how conclusive the verdict is, and the messages that led to a
-     * violation.
+     * Prints the remaining diagnostics of the user's external program, notes on how conclusive the verdict is, and the
+     * messages that led to a violation.
      */
     void printDiagnostics(Verdict verdict, ProgramDiagnostic raftViolation, CheckRun.Recording recording) {
         Stream.concat(hostDir.readDiagnostics(0).stream(), hostDir.readDiagnostics(startMs).stream())

@@ -51,7 +51,10 @@ final class ReportData {
         }
     }
 
-    /** Returns one sentence for each kind of data that {@link #toJson} had to omit. */
+    /**
+     * Returns one sentence for each kind of data that {@link #toJson} had to omit to stay within the report's size
+     * limit.
+     */
     List<String> omissions() {
         return omissions;
     }
@@ -171,8 +174,8 @@ final class ReportData {
     }
 
     /**
-     * Returns, as JSON, the operations on the verdict's key. If they do not all fit, those closest to the failing
-     * window are included.
+     * Returns, as JSON, the operations on the key that the checker's verdict names. If they do not all fit in the
+     * report, those closest in time to the violation are included.
      */
     private String encodeVerdictKey(List<Operation> operations) {
         long centerNs = window.isEmpty() ? span.fromNs() : window.fromNs() / 2 + window.toNs() / 2;

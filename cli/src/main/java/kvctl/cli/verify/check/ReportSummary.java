@@ -17,7 +17,8 @@ import kvctl.cli.verify.workload.Timeline;
  */
 final class ReportSummary {
     /**
-     * Faults, elections and shard migrations up to this long before the failing window are listed as possible causes.
+     * Faults, elections and shard migrations up to this long before the operations that demonstrate the violation are
+     * listed as possible causes.
      */
     private static final long LOOKBACK_NS = 1_000_000_000;
 
@@ -96,7 +97,10 @@ final class ReportSummary {
         return String.format(Locale.ROOT, "%,d", number);
     }
 
-    /** Renders the HTML section for the failing window, or returns an empty string if there is no violation. */
+    /**
+     * Renders the HTML section for the failing window (the operations that demonstrate the violation), or returns an
+     * empty string if there is no violation.
+     */
     String renderFailingWindow() {
         if (window.isEmpty()) {
             return "";

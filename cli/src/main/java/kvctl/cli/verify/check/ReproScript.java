@@ -23,13 +23,18 @@ import kvctl.cli.verify.workload.Timeline;
  * @param lines the lines of the script
  */
 public record ReproScript(int includedFaults, int totalFaults, List<String> lines) {
-    /** A fault that was healed up to this long before the failing window may still have caused the violation. */
+    /** A fault that was healed up to this long before the offending operations may still have caused the violation. */
     private static final long LOOKBACK_NS = 1_000_000_000;
 
-    /** How long the script runs the workload before the first fault, so that the clients know all leaders. */
+    /**
+     * How long the reproduction script runs the workload before the first fault, so that the clients know all leaders.
+     */
     private static final long WARMUP_MS = 3_000;
 
-    /** How long the script keeps the workload running after the failing window, so that lost writes are detected. */
+    /**
+     * How long the reproduction script keeps the workload running after the time of the original violation, so that
+     * lost writes are detected.
+     */
     private static final long COOLDOWN_MS = 3_000;
 
     /** A script command and the time at which it originally ran, relative to the start of the workload. */
@@ -82,8 +87,8 @@ public record ReproScript(int includedFaults, int totalFaults, List<String> line
     }
 
     /**
-     * Returns the faults that were active during or shortly before the failing window or, if there are none, the last
-     * fault before it.
+     * Returns the faults that were active during or shortly before the operations that demonstrate the violation or, if
+     * there are none, the last earlier fault.
      */
     private static List<Timeline.FaultInterval> findNearbyFaults(
             List<Timeline.FaultInterval> all, long fromNs, long toNs) {

@@ -23,8 +23,8 @@ final class TxnHistoryChecker {
     private static final long EXPIRY_TOLERANCE_MS = 10;
 
     /**
-     * Allowance for detecting a fault late. A fault injected by another process is not noticed until the cluster is
-     * next polled.
+     * The maximum delay between the start of a fault and its detection. A fault injected by another process is not
+     * noticed until the cluster is next polled.
      */
     private static final long MAX_DETECTION_DELAY_NS = 1_000_000_000;
 
@@ -47,8 +47,8 @@ final class TxnHistoryChecker {
     }
 
     /**
-     * Returns the finding's verdict with a failing window made of the offending transactions. {@link ReproScript} uses
-     * their times to select faults.
+     * Returns the verdict of a transaction check, with the offending transactions as its failing window (the operations
+     * that demonstrate the violation). {@link ReproScript} uses their times to select faults.
      */
     static Verdict toVerdictWithWindow(TxnCheck.Finding finding, TxnHistory history) {
         List<Operation> window =

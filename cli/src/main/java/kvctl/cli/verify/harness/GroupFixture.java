@@ -252,7 +252,7 @@ public final class GroupFixture {
                     if (isLeader(replicaStatus(node))) {
                         return true;
                     }
-                    // The transfer fails while the group has no leader.
+                    // A leadership transfer fails while the group has no leader, so it is retried.
                     CompletableFuture<Result> transfer =
                             context.client().transferAsync(group.groupId(), context.nodeId(node));
                     context.awaitCondition(transfer::isDone, LOSSY_REQUEST_TIMEOUT_MS);

@@ -98,7 +98,8 @@ public final class ShardControllerFixture {
             } catch (KvException e) {
                 Configuration current = configuration(0);
                 if (isChangeApplied(current, change)) {
-                    // The change may have been applied even though the leader crashed before it responded.
+                    // The configuration change may have been applied even though the controller's leader crashed before
+                    // it responded.
                     return current;
                 }
                 context.expect(

@@ -145,8 +145,8 @@ public final class Demos {
             resetAfterFailedAttempt(cut, leader);
             putWithQuorum(OLD_VALUE);
             leader = fixture.awaitLeader();
-            KvClient client = context.newClientAt(
-                    leader, context.lenientTimeoutMs(LONG_TIMEOUT_MS)); // The cut will also isolate this client.
+            // The network partition will also isolate this client.
+            KvClient client = context.newClientAt(leader, context.lenientTimeoutMs(LONG_TIMEOUT_MS));
             get(client, Reads.LINEARIZABLE);
             client.setRequestTimeoutMs(SHORT_TIMEOUT_MS);
             CompletableFuture<Result> put = sendOnceIsolated(
@@ -155,7 +155,7 @@ public final class Demos {
                     () -> client.with(Ack.LEADER).putAsync(TestContext.toBytes(key), TestContext.toBytes(NEW_VALUE)));
             cut = fixture.isolate(List.of(leader), ": for a moment it still acts as the leader");
             Result response = context.await(put.exceptionally(error -> null), "put");
-            // Retry if a new leader responded.
+            // Retry if the response came from a new leader instead of the isolated one.
             accepted = response != null && response.node().equals(leader) ? response : null;
         }
         context.expect(

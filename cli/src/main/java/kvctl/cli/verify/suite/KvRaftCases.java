@@ -32,8 +32,8 @@ public final class KvRaftCases {
     private static final int RANDOM_KEY_COUNT = 15;
 
     /**
-     * The minimum average number of responses per client for a round to be meaningful. On a slow machine, the workload
-     * keeps running until it reaches this number.
+     * The minimum average number of responses per client for a round of the workload to be meaningful. On a slow
+     * machine, the workload keeps running until it reaches this number.
      */
     private static final int MIN_RESPONSES_PER_CLIENT = 5;
 
@@ -41,7 +41,10 @@ public final class KvRaftCases {
 
     private KvRaftCases() {}
 
-    /** A fault or variation under which the generic workload runs. */
+    /**
+     * A fault or variation, such as partitions or restarts, under which the common workload of the {@code kvraft} cases
+     * runs.
+     */
     private enum Condition {
         /** Messages are delayed and dropped, including those of the clients. */
         UNRELIABLE,

@@ -177,7 +177,7 @@ public final class RaftCases {
         context.sleep(quietMs);
         long finalTerm = group.termOf(group.awaitLeader());
         context.recordMetric("term", finalTerm);
-        // The original suite also does not fail on a term change; it only warns.
+        // The MIT 6.5840 test also does not fail on a term change; it only warns.
         context.recordMetric("term changes", finalTerm - term);
     }
 

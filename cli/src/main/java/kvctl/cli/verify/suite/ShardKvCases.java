@@ -406,7 +406,8 @@ public final class ShardKvCases {
                 context.lenientTimeoutMs(10_000));
         context.expect(
                 migrated, "the shards of a running group to arrive although another group is down", "some have not");
-        // Not a limit: the original suite allows one second, but with fewer shards and on one machine.
+        // Record the migration time without asserting a limit: the MIT 6.5840 test allows one second, but with fewer
+        // shards and on one machine.
         context.recordDuration("arrived", context.msSince(startNs));
         context.logStep(
                 "%d shards arrived from the running group in %d ms", migrating.size(), context.msSince(startNs));

@@ -209,7 +209,7 @@ public final class VerifyCommand implements Callable<Integer> {
                         .heal();
                 capabilities.add(Requirements.Capability.FAULTS);
             } catch (UserException e) {
-                // The nodes do not accept fault injection.
+                // The nodes do not accept fault injection, so that capability is omitted.
             }
         }
         if (cluster.isLocal()) {

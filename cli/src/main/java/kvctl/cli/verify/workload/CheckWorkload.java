@@ -24,12 +24,12 @@ import kvctl.cluster.view.Time;
  * set of keys, and record every operation. They have no threads of their own. This class is thread-safe.
  *
  * <p>After an operation with an unknown outcome, the client continues under a new process ID. A key that has
- * accumulated {@value #MAX_UNKNOWN_WRITES_PER_KEY} writes with unknown outcomes is replaced by a new key, because each such write
- * can double the checker's search effort.
+ * accumulated {@value #MAX_UNKNOWN_WRITES_PER_KEY} writes with unknown outcomes is replaced by a new key, because each
+ * such write can double the checker's search effort.
  *
  * <p>If there are several connections, the clients of the first one only read. A client that writes to a partitioned
  * leader blocks until that leader steps down, so only a client that never writes keeps reading from it and can observe
- * stale values (C2).
+ * stale values (HAZARDS C2).
  */
 public final class CheckWorkload {
     private static final int MAX_UNKNOWN_WRITES_PER_KEY = 8;
@@ -40,8 +40,8 @@ public final class CheckWorkload {
     private static final long FAILURE_BACKOFF_MS = 20;
 
     /**
-     * The range of the random number that makes a CAS expect the last seen version or the one before it. It is small so
-     * that some CAS operations succeed.
+     * The number of random outcomes from which a CAS chooses its expected version, which is either the last seen
+     * version or the one before it. The number is small so that some CAS operations succeed.
      */
     private static final int VERSION_GUESS_RANGE = 4;
 
@@ -196,7 +196,8 @@ public final class CheckWorkload {
                 boolean write = roll >= READ_PERCENT;
                 (isLinKv ? sendLinKvRequest(keyIndex, key, roll) : sendRequest(keyIndex, key, roll))
                         .whenComplete((result, error) -> onCompletion(keyIndex, write, result, error));
-            } catch (RuntimeException | Error e) { // The future would swallow the exception.
+            } catch (RuntimeException | Error e) {
+                // Handle the exception here, because the CompletableFuture would swallow it.
                 abort(e);
             }
         }
@@ -208,8 +209,9 @@ public final class CheckWorkload {
         }
 
         /**
-         * Sends a random lin-kv request. A CAS expects the value that was last read or written. Once the program
-         * rejects a CAS as a bad request, the workload sends puts instead.
+         * Sends a random request of Maelstrom's lin-kv (linearizable key-value) workload. A CAS expects the value that
+         * was last read or written. Once the user's external program rejects a CAS as a bad request, the workload sends
+         * puts instead.
          */
         private CompletableFuture<Result> sendLinKvRequest(int keyIndex, byte[] key, int roll) {
             if (roll < READ_PERCENT) {
@@ -286,14 +288,15 @@ public final class CheckWorkload {
                     failureCount.incrementAndGet();
                 }
                 scheduleNext(FAILURE_BACKOFF_MS);
-            } catch (RuntimeException | Error e) { // The future would swallow the exception.
+            } catch (RuntimeException | Error e) {
+                // Handle the exception here, because the CompletableFuture would swallow it.
                 abort(e);
             }
         }
 
         /**
-         * Handles a write that may or may not take effect: switches to a new process ID, and replaces the key if it has
-         * too many such writes.
+         * Handles a write that may or may not take effect: the client continues under a new process ID in the history,
+         * and the key is replaced if it has too many such writes.
          */
         private void handleUnknownWrite(int keyIndex) {
             process = nextProcessId.getAndIncrement();

@@ -13,7 +13,10 @@ import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Reads;
 import kvctl.protocol.Freshness;
 
-/** Checks a recorded client history for linearizability or, with stale reads, for bounded staleness. */
+/**
+ * Checks a recorded client history for linearizability or, with stale reads, for the weaker guarantees of
+ * {@link Staleness}.
+ */
 public final class HistoryChecker {
     private static final int RETRY_BUDGET_FACTOR = 10;
 
@@ -29,8 +32,8 @@ public final class HistoryChecker {
     /**
      * Checks a history against the guarantee of the given read consistency level.
      *
-     * @param reads the consistency level; stale reads are checked against their staleness guarantee, and any other
-     *     level, or null, requires linearizability
+     * @param reads the consistency level; stale reads are checked for monotonic reads, read-your-writes and the
+     *     staleness bound if there is one, and any other level, or null, requires linearizability
      */
     public static Verdict check(History history, MinimumLoad minimumLoad, Reads reads) {
         boolean stale = reads != null && reads.level() == Freshness.Level.STALE;

@@ -170,7 +170,8 @@ public final class SystemUnderTest implements AutoCloseable {
 
     /** Polls the cluster for its leaders, shard owners and active faults. Returns null if no node responds. */
     ClusterSnapshot pollState() {
-        // Read the recorded faults first, because a pause may end while the poll is waiting for the paused node.
+        // Read the recorded kills, stops and pauses first, because a pause may end while the poll is waiting for the
+        // paused node.
         Map<String, ActiveFault> recordedFaults = new HashMap<>();
         for (ShardMap.Node node : latestMap.nodes()) {
             ActiveFault recorded = readRecordedFault(node.name());
@@ -268,7 +269,7 @@ public final class SystemUnderTest implements AutoCloseable {
             return verb == null
                     ? null
                     : new ActiveFault(verb + node, nanoTimeAgo(System.currentTimeMillis() - run.sinceMs()));
-        } catch (UncheckedIOException e) { // The poll can proceed without the recorded state.
+        } catch (UncheckedIOException e) { // The poll can proceed without the process state from the node's state file.
             return null;
         }
     }
@@ -294,7 +295,9 @@ public final class SystemUnderTest implements AutoCloseable {
         }
     }
 
-    /** Returns the log of the faults that this shell's nemeses have injected. */
+    /**
+     * Returns the log of the faults that the nemeses (background fault injectors) of this kvctl session have injected.
+     */
     public FaultLog faultLog() {
         return faultLog;
     }

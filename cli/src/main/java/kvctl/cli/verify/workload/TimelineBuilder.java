@@ -70,8 +70,8 @@ final class TimelineBuilder {
     }
 
     /**
-     * Merges the faults that this shell injected, whose times are exact, with any others that were only observed by
-     * polling.
+     * Merges the faults that this kvctl session injected, whose times are exact, with any others that were only
+     * observed by polling.
      */
     private List<Timeline.FaultInterval> mergeFaults(long startNs, long endNs, List<Timeline.FaultInterval> injected) {
         activeFaults.forEach((text, fromNs) -> observedFaults.add(new Timeline.FaultInterval(text, fromNs, endNs)));

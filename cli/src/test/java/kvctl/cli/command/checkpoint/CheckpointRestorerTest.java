@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** Tests how {@link CheckpointRestorer} splits nodes into waves that can start together. */
+/** Tests how {@link CheckpointRestorer} splits nodes into batches that can start together. */
 final class CheckpointRestorerTest {
     @Test
     void partitionedNodesStartInSeparateWaves() {

@@ -125,7 +125,7 @@ final class KeyCommandsTest extends FakeNodeTestBase {
                 "-1",
                 "v".repeat(300));
         for (String key : List.of("-foo", "-count", "-old")) {
-            // The parser recognizes a short option at the start of some of these keys.
+            // Picocli could mistake the start of some of these keys for a short option.
             assertThat(kv.run("get", key)).isEqualTo(2);
             assertThat(kv.err()).contains("goes after --: kvctl get -- " + key + "\n");
         }

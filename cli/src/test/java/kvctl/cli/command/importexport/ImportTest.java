@@ -77,8 +77,8 @@ final class ImportTest extends FakeNodeTestBase {
     }
 
     /**
-     * An exported TSV file is still recognized after conversion to CRLF. Only a quoted cell is attributed to a
-     * spreadsheet.
+     * An exported TSV file is still recognized after conversion to CRLF. It is assumed to have been saved by a
+     * spreadsheet only if it has a quoted cell.
      */
     @Test
     void exportedTsvIsImportedAfterConversionToCrlf() throws IOException {
@@ -397,8 +397,7 @@ final class ImportTest extends FakeNodeTestBase {
     void leaderlessClusterFailsImportWithShardError() throws IOException {
         node.setMode(FakeNode.Mode.LEADERLESS);
         String commandLine = "import '" + writeFile("x", "a 1\nb 2\n") + "' --timeout 300ms";
-        Awaitility.await() // Repeat the command, because one of the client's retries may be in flight when the timeout
-                // expires, which gives another exit code.
+        Awaitility.await() // Repeat, because a client retry in flight at the timeout gives another exit code.
                 .untilAsserted(() -> assertThat(kv.connectAndRun(commandLine)).isEqualTo(5));
         assertThat(kv.err()).contains(": Shard ").doesNotContain("written");
     }

@@ -130,7 +130,7 @@ final class RemovalSafetyCheckTest {
 
     /**
      * Until the promotion to voter is committed, it may be rolled back or still need a majority of the previous voters
-     * (M3, M8).
+     * (HAZARDS M3, M8).
      */
     @Test
     void newVoterCountsOnlyAfterPromotionCommits() {

@@ -161,8 +161,8 @@ final class ReplIT {
     void leaderCrashPrintsNoticeAndLosesNoKeys() throws Exception {
         clearScreen();
         terminal.typeLine("kill leader(g1)");
-        // The notice is either "-> none" followed by the new leader, or the new leader directly if the election was
-        // fast.
+        // The REPL reports either no leader ("-> none") and then the new leader, or only the new leader if the election
+        // was fast.
         awaitNotice("g1: leader n");
         terminal.awaitText(" !1>");
         terminal.typeLine("wait leader(g1)");
@@ -227,7 +227,8 @@ final class ReplIT {
         terminal.typeLine("append rec:1 ', three'");
         terminal.typeLine("start all");
         terminal.awaitTextAtEnd(PROMPT);
-        // The leading space excludes this command from the recording, but the next command sees a healthy cluster.
+        // The leading space excludes this command from the recording. It still runs, so the next command sees a healthy
+        // cluster.
         terminal.typeLine(" wait healthy");
         terminal.typeLine("expect get rec:1 'one, two, three'");
         terminal.typeLine("delete rec:1");
@@ -384,7 +385,8 @@ final class ReplIT {
                 .atMost(TmuxTerminal.TIMEOUT)
                 .pollInterval(Duration.ofMillis(300))
                 .until(() -> {
-                    terminal.pressKey("C-l"); // Repeated in case a notice was printed after the previous Ctrl-L.
+                    // Clear the screen again, in case a notice was printed after the previous Ctrl-L.
+                    terminal.pressKey("C-l");
                     return terminal.captureScreen().strip().lines().count() == 1;
                 });
     }

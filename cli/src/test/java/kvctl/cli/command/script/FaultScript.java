@@ -19,7 +19,10 @@ public record FaultScript(Path file) {
     private static final Set<String> REQUIRING_PROCESSES =
             Set.of("damaged-disk.kv", "wiped-disk.kv", "lease.kv", "rolling-restart.kv", "overload.kv");
 
-    /** The scripts that are the only test with real processes for their row of the fault matrix. */
+    /**
+     * The scripts that are the only test of their fault type (a row of the fault matrix in {@code FaultMatrixTest})
+     * against real node processes.
+     */
     private static final Set<String> SOLE_FAULT_MATRIX_COVERAGE = Set.of(
             "bridge.kv",
             "failing-disk.kv",

@@ -26,7 +26,7 @@ final class GroupChangesTest {
 
             assertThat(kvctl.run("leave g2 --no-wait --timeout 8s").exitsWith(9).err())
                     .contains("g2 has lost its majority", "kvctl start all");
-            // The rejected leave started no migration that would block this change.
+            // The rejected "leave" command started no migration that would block this change.
             kvctl.run("replica add g1 n4").succeeds();
             kvctl.run("start all");
             kvctl.run("leave g2 --wait").succeeds();
@@ -42,7 +42,7 @@ final class GroupChangesTest {
     @ValueSource(longs = {1, 2, 3})
     void consecutiveReplicaChangesDoNotUndoEachOther(long seed) {
         try (SimulatedShell kvctl = new SimulatedShell(seed, 5, home)) {
-            // The delay keeps the nodes' shard maps behind the controller's latest configuration.
+            // The injected network delay makes the nodes' shard maps lag behind the controller's latest configuration.
             kvctl.run("delay all 200ms").succeeds();
 
             for (String change :

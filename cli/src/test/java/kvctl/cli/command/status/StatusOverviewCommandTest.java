@@ -162,8 +162,8 @@ final class StatusOverviewCommandTest {
     }
 
     /**
-     * All nodes that the group was moving to are down. Its old replicas keep serving, and {@code status} suggests the
-     * command that moves the group back.
+     * All nodes to which the group's replicas were moving are down. Its old replicas keep serving, and {@code status}
+     * suggests the command that moves the replicas back.
      */
     @Test
     void replicaMoveBlockedByDownNodesSuggestsRebalance() {
@@ -189,8 +189,8 @@ final class StatusOverviewCommandTest {
     }
 
     /**
-     * In the group of n1, n2 and n3, n4 is replacing n3. Node n2 is down but remains a member, so it does not block the
-     * move.
+     * In a group of n1, n2 and n3, node n4 is replacing n3. Node n2 is down, but it is not a new member, so it does not
+     * block the replica move.
      */
     @Test
     void onlyNewMembersAreReportedAsBlockingReplicaMove() {

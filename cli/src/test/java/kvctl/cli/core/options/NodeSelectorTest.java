@@ -21,7 +21,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Tests how node selectors are resolved, and the survey and outage calculations that use the same node statuses. */
+/**
+ * Tests how node selectors are resolved, and the calculations of cluster state and outage impact that use the same node
+ * statuses.
+ */
 class NodeSelectorTest {
     private static final Topology FIVE_NODES = Topology.parse("five.yaml", """
             cluster: five

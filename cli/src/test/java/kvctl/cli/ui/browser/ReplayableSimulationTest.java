@@ -21,7 +21,7 @@ final class ReplayableSimulationTest {
     private static final int SEEDS = Integer.getInteger("kvctl.seeds", 10);
 
     /**
-     * A lesson view that imitates students who think about each question for up to 30 seconds.
+     * A test implementation of the lesson UI that imitates students who think about each question for up to 30 seconds.
      *
      * @param interferingCommand a command to run at each question, or null for none
      */

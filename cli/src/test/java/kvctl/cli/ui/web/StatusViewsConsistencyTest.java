@@ -71,7 +71,8 @@ final class StatusViewsConsistencyTest {
         DISK_LOST(
                 (cluster, node) -> {
                     cluster.server(node).crashAndWipeDisk();
-                    // Isolate the wiped node; otherwise the others would readmit it immediately.
+                    // Isolate the node whose disk was wiped; otherwise the other nodes would readmit it to the group
+                    // immediately.
                     cluster.network().isolate(node);
                     cluster.start(node);
                 },

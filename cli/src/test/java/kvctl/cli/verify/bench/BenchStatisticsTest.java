@@ -9,7 +9,7 @@ import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import org.junit.jupiter.api.Test;
 
-/** Tests how benchmark latencies, gaps and failures are counted, using explicit timestamps. */
+/** Tests how benchmark latencies, gaps between responses and failures are counted, using explicit timestamps. */
 final class BenchStatisticsTest {
     private static final long MS = 1_000_000;
 

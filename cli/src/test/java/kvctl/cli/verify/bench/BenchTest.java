@@ -89,7 +89,7 @@ final class BenchTest {
 
     @Test
     void quorumLossIsReportedAsGapAndErrors() throws IOException {
-        // Without the delay, one second of virtual time would contain many thousands of requests.
+        // Without the injected network delay, one second of virtual time would contain many thousands of requests.
         kvctl.run("delay all 5ms").succeeds();
         kvctl.cluster().later(300, () -> kvctl.cluster().kill(List.of("n1", "n2")));
 

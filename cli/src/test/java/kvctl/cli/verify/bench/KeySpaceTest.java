@@ -104,7 +104,7 @@ final class KeySpaceTest {
         assertThat(counts[990]).isGreaterThan(counts[900]);
     }
 
-    /** The most popular of the distribution's 10^10 ranks has probability 1 / 26.47. */
+    /** The most popular of the Zipf distribution's 10^10 ranks has probability 1 / 26.47. */
     @Test
     void zipfDistributionFavorsFewScatteredKeys() {
         int[] counts =
@@ -136,7 +136,8 @@ final class KeySpaceTest {
 
     private static String[] generateValues(long seed) {
         ValueGenerator values = new ValueGenerator(seed, 100);
-        // Use the same offsets for every seed, so that only the character pool differs.
+        // Use the same random offsets for every seed, so that only the pool of characters that values are copied from
+        // differs.
         SplittableRandom random = new SplittableRandom(9);
         return Stream.generate(() -> new String(values.next(random), UTF_8))
                 .limit(10)

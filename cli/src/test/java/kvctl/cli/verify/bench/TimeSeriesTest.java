@@ -6,7 +6,10 @@ import java.util.List;
 import kvctl.cli.verify.workload.Timeline;
 import org.junit.jupiter.api.Test;
 
-/** Tests the benchmark's time series and the incidents that are derived from it. */
+/**
+ * Tests the benchmark's time series and the incidents (faults, elections and shard migrations) that are derived from
+ * it.
+ */
 final class TimeSeriesTest {
     private static final long MS = 1_000_000;
 

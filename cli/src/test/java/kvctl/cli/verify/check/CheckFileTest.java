@@ -77,8 +77,8 @@ final class CheckFileTest {
     }
 
     /**
-     * If they were accepted as data, curly quotes would hide a violation and an invisible character would cause a false
-     * one.
+     * Tests that a history file with curly quotes or invisible characters is rejected. If they were accepted as data,
+     * curly quotes would hide a violation and an invisible character would cause a false one.
      */
     @Test
     void rejectsCurlyQuotesAndInvisibleCharacters() {

@@ -13,7 +13,7 @@ import kvctl.node.fault.LinkFaultRules;
  * injected; the fault is applied only once. Confined to the program host's thread.
  */
 final class LinkShaper {
-    /** Number of chunks per second in which a throttled link releases bytes. */
+    /** How many chunks of data a bandwidth-throttled link releases per second. */
     private static final int CHUNKS_PER_SECOND = 50;
 
     /** Allowance for timers that fire late, so that a throttled link does not lose bandwidth to timer delays. */
@@ -23,7 +23,7 @@ final class LinkShaper {
     private final int toId;
     private final IntFunction<FaultRegistry> faultsByNodeId;
 
-    /** The fault rules for this link: first the sender's copy, then the receiver's. */
+    /** The fault rules for this link: first those registered on the sending node, then those on the receiving node. */
     private List<LinkFaultRules> rules = List.of();
 
     private int bytesPerSecond = Integer.MAX_VALUE;
@@ -71,7 +71,7 @@ final class LinkShaper {
     }
 
     /**
-     * Records that bytes have entered the link, which counts as a hit for its faults.
+     * Records that bytes have entered the link, and increments the hit counters of the faults that affect them.
      *
      * @return the delay to apply to those bytes, in nanoseconds
      */

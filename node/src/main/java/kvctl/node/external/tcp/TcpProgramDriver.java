@@ -47,7 +47,7 @@ public final class TcpProgramDriver implements ProgramDriver {
     /** The processes that have started to accept connections, keyed by node name. */
     private final Map<String, ProcessState> readyProcesses = new HashMap<>();
 
-    /** The connections and last known role of one program process. */
+    /** The connection pool and last known role (such as leader) of one process of a user's external program. */
     private final class ProcessState {
         private final ProgramNode programNode;
         private final InetSocketAddress address;

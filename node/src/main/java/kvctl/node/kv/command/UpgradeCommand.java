@@ -3,9 +3,10 @@ package kvctl.node.kv.command;
 import java.util.Arrays;
 
 /**
- * Wraps a write or transaction, and upgrades its shard to the rules of protocol version 6 before the wrapped command is
- * applied. Because the upgrade is in the log, all replicas switch at the same entry, and earlier entries replay as they
- * always did. Older releases stop at this entry. Encoding: opcode (1 byte), then the wrapped command.
+ * Wraps a write or transaction, and upgrades its shard to the rules of protocol version 6 (such as storing write
+ * fingerprints) before the wrapped command is applied. Because the upgrade is in the log, all replicas switch at the
+ * same entry, and earlier entries replay as they always did. Older releases stop at this entry. Encoding: opcode (1
+ * byte), then the wrapped command.
  */
 public final class UpgradeCommand {
     private static final int OPCODE = 37;

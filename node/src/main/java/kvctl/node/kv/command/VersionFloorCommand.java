@@ -6,8 +6,8 @@ import kvctl.protocol.ProtocolException;
 
 /**
  * The log command that gives all keys in the shards that a group serves a new version of at least {@code floor}, after
- * the group was restored from a checkpoint. Shards that already have this floor are unchanged. Encoding: opcode (1
- * byte), floor (varint).
+ * the group was restored from a checkpoint. This minimum key version is called the version floor; shards that already
+ * have it are unchanged. Encoding: opcode (1 byte), floor (varint).
  */
 public record VersionFloorCommand(long floor) {
     private static final int OPCODE = 38;
@@ -24,7 +24,7 @@ public record VersionFloorCommand(long floor) {
     }
 
     /**
-     * Decodes a version floor command.
+     * Decodes the command from the bytes of a log entry.
      *
      * @throws IllegalStateException if the bytes were not produced by {@link #encode}, which means that the log is
      *     corrupt or was written by a newer release

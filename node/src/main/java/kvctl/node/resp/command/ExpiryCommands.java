@@ -10,8 +10,8 @@ import kvctl.protocol.Limits;
 import kvctl.protocol.Txn.Condition;
 
 /**
- * Implements the commands that set or read a key's TTL. A shard stores only durations, so absolute expiry times are
- * converted here with this node's wall clock.
+ * Implements the commands that set or read a key's TTL. A shard accepts TTLs only as durations, so absolute expiry
+ * times are converted here with this node's wall clock.
  */
 final class ExpiryCommands {
     private static final List<String> OPTIONS = List.of("NX", "XX", "GT", "LT");
@@ -22,7 +22,10 @@ final class ExpiryCommands {
      */
     private static final long MAX_TOLERANCE_MS = 500;
 
-    /** Limits the tolerance for a millisecond timestamp to 5% of the TTL, so that a short TTL can still be extended. */
+    /**
+     * Limits the tolerance used when comparing a millisecond expiry timestamp to 5% of the TTL, so that a short TTL can
+     * still be extended.
+     */
     private static final long TOLERANCE_DIVISOR = 20;
 
     private ExpiryCommands() {}

@@ -46,8 +46,8 @@ public final class OptimisticTxn {
     private final boolean maySpeculate;
 
     /**
-     * The index of the first assumption that the shard found to be false, or negative if there is none. All earlier
-     * assumptions held.
+     * Among the conditions that were assumed to hold without reading their keys, the index of the first that the shard
+     * found to be false, or negative if there is none. All earlier ones held.
      */
     private int failedAssumption = -1;
 
@@ -238,14 +238,16 @@ public final class OptimisticTxn {
         if (onlyIncremented
                 && condition.test() == Txn.Test.TTL_ABOVE
                 && condition.number() == Condition.hasNoTtl(key).number()) {
-            // INCR followed by EXPIRE NX is a rate limiter, whose counter usually has a TTL already.
+            // Assume that the key has a TTL: INCR followed by EXPIRE NX is a rate limiter, whose counter usually has
+            // one already.
             assumptions.add(Condition.hasTtl(key));
             return false;
         }
         return switch (condition.test()) {
             case VERSION_IS ->
                 condition.number() == 0 ? !exists(key) : readFetched(key).version() == condition.number();
-            case VERSION_IS_NOT -> exists(key); // Commands use this test only with version 0.
+            // Redis commands use VERSION_IS_NOT only with version 0, to test that the key exists.
+            case VERSION_IS_NOT -> exists(key);
             case VALUE_IS -> Arrays.equals(value(key), condition.value());
             case VALUE_IS_NOT -> !Arrays.equals(value(key), condition.value());
             case TTL_BELOW -> exists(key) && ttlMsOrMax(key) < condition.number();
@@ -284,7 +286,9 @@ public final class OptimisticTxn {
     private BufferedWrite setValue(byte[] key, byte[] value) {
         BufferedWrite change = bufferedWriteFor(key);
         if (change.increment != null) {
-            readFetched(key); // Force a read: this write would replace the increment, whose result is still needed.
+            // Force a read of the key: this write would replace a buffered increment, whose result is still needed for
+            // its reply.
+            readFetched(key);
         }
         change.hasValue = true;
         change.value = value;
@@ -346,7 +350,8 @@ public final class OptimisticTxn {
     }
 
     /**
-     * Charges work against the attempt's limit, measured as the number of bytes that could be copied in the same time.
+     * Charges CPU work against the limit of this transaction attempt. Work is measured as the number of bytes that
+     * could be copied in the same time.
      */
     void chargeWork(int bytes) {
         workBytes += bytes;
@@ -381,8 +386,9 @@ public final class OptimisticTxn {
     }
 
     /**
-     * Returns a new attempt for the same commands that treats the assumption at {@code index} as false and all earlier
-     * ones as true.
+     * Returns a new attempt for the same commands, after the shard has rejected a condition that was assumed to hold
+     * without reading its key. The new attempt treats the condition at {@code index} as false and all earlier ones as
+     * true.
      */
     OptimisticTxn withFailedAssumption(int index) {
         OptimisticTxn next = new OptimisticTxn(fetched, shardCount, wallClockMs, true);
@@ -395,8 +401,8 @@ public final class OptimisticTxn {
     }
 
     /**
-     * Builds the transaction to commit. Its conditions are the assumptions, followed by the versions of the keys that
-     * were read.
+     * Builds the transaction to commit. It is guarded by the conditions that were assumed to hold without a read,
+     * followed by version checks for the keys that were read.
      */
     Txn buildTxn() {
         List<Condition> conditions = new ArrayList<>(assumptions);

@@ -136,7 +136,8 @@ public final class OptimisticTxnRunner {
                         return completedFuture(Reply.REPLY_TOO_LARGE);
                     }
                     if (fetched.size() > 1 && !gateway.memory().canHoldResponse(fetchedBytes)) {
-                        // Fail instead of waiting, because other half-finished commands may need the same memory.
+                        // Fail instead of waiting for memory, because other half-finished commands may need the same
+                        // memory.
                         return completedFuture(Reply.RESPONSE_BUDGET_EXCEEDED);
                     }
                     return to < keys.size() ? fetchBatch(keys, to) : runAttempt();

@@ -9,12 +9,18 @@ import jetbrains.exodus.tree.ITreeMutable;
  * It is in a package of Xodus because the node types are package-private.
  */
 public final class ModifiedNodes {
-    /** Xodus copies shorter keys and values out of their page, and keeps longer ones as slices of it. */
+    /**
+     * The length from which Xodus keeps a key or value as a slice of its page, which holds the whole page in memory.
+     * Shorter ones are copied.
+     */
     private static final int MIN_SLICE_BYTES = 16;
 
     private ModifiedNodes() {}
 
-    /** Returns the number of modified inner nodes whose key or value is long enough to retain a page. */
+    /**
+     * Returns the number of modified inner tree nodes whose key or value is long enough to keep its whole Xodus page in
+     * memory.
+     */
     public static int countInnerNodesRetainingPages(ITreeMutable tree) {
         int count = 0;
         Deque<MutableNode> pending = new ArrayDeque<>();
