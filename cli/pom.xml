@@ -185,7 +185,7 @@
                     <Implementation-Version>${project.version}</Implementation-Version>
                     <Multi-Release>true</Multi-Release>
                     <!-- Xodus's own FileDataWriter needs reflective access to sun.nio.ch to make its channels
-                         uninterruptible. kvctl replaces that writer with XodusFiles, so durability does not depend on
+                         uninterruptible. kvctl replaces that writer with XodusLogFiles, so durability does not depend on
                          this entry (HAZARDS D3). -->
                     <Add-Opens>java.base/sun.nio.ch</Add-Opens>
                     <!-- JLine and Netty load native code. JDK 24 and newer print a warning without this entry. -->

@@ -38,7 +38,7 @@ class FaultMatrixTest {
      *     {@code holds}, {@code none} and {@code later} they are free text.
      */
     private record FaultRow(String fault, Map<String, List<String>> tokensByKeyword) {
-        List<String> tokens(String kind) {
+        List<String> tokensForKeyword(String kind) {
             return tokensByKeyword.getOrDefault(kind, List.of());
         }
 
@@ -52,13 +52,14 @@ class FaultMatrixTest {
         }
 
         boolean isTestedInSimulation() {
-            return !tokens("sim").isEmpty() || !tokens("case").isEmpty();
+            return !tokensForKeyword("sim").isEmpty()
+                    || !tokensForKeyword("case").isEmpty();
         }
 
-        boolean isTestedOnProcesses() {
-            return !tokens("process").isEmpty()
-                    || tokens("script").stream()
-                            .map(FaultScript::named)
+        boolean isTestedOnRealProcesses() {
+            return !tokensForKeyword("process").isEmpty()
+                    || tokensForKeyword("script").stream()
+                            .map(FaultScript::forFileName)
                             .anyMatch(FaultScript::runsOnRealProcessesInEveryBuild);
         }
     }
@@ -68,8 +69,9 @@ class FaultMatrixTest {
         List<FaultRow> all = readRows();
         List<FaultRow> rows = all.stream().filter(row -> !row.isDeferred()).toList();
         TreeSet<String> scripts = new TreeSet<>();
-        rows.forEach(row -> scripts.addAll(row.tokens("script")));
-        long inProcesses = rows.stream().filter(FaultRow::isTestedOnProcesses).count();
+        rows.forEach(row -> scripts.addAll(row.tokensForKeyword("script")));
+        long inProcesses =
+                rows.stream().filter(FaultRow::isTestedOnRealProcesses).count();
         long withReason = rows.stream()
                 .filter(row -> row.tokensByKeyword.containsKey("none"))
                 .count();
@@ -83,21 +85,21 @@ class FaultMatrixTest {
         assertThat(all).hasSize(EXPECTED_ROWS);
         assertThat(all.size() - rows.size()).isLessThanOrEqualTo(MAX_DEFERRED_ROWS);
         assertThat(rows).allMatch(FaultRow::isTestedInSimulation);
-        assertThat(rows).allMatch(row -> row.isTestedOnProcesses() != row.tokensByKeyword.containsKey("none"));
+        assertThat(rows).allMatch(row -> row.isTestedOnRealProcesses() != row.tokensByKeyword.containsKey("none"));
         assertThat(rows).as("every row states its invariant").allMatch(row -> row.tokensByKeyword.containsKey("holds"));
         assertThat(all)
                 .as("every reason is long enough to be meaningful")
-                .allMatch(FaultMatrixTest::hasAdequateReasons);
+                .allMatch(FaultMatrixTest::hasLongEnoughSkipReasons);
         assertThat(inProcesses).isGreaterThanOrEqualTo(MIN_ROWS_TESTED_ON_PROCESSES);
         assertThat(scripts)
                 .as("the scripts listed in the matrix match the existing scripts")
                 .isEqualTo(listFaultScripts());
     }
 
-    private static boolean hasAdequateReasons(FaultRow row) {
+    private static boolean hasLongEnoughSkipReasons(FaultRow row) {
         return Stream.of("later", "none")
                 .filter(row.tokensByKeyword::containsKey)
-                .allMatch(kind -> String.join(" ", row.tokens(kind)).length() > MIN_REASON_LENGTH);
+                .allMatch(kind -> String.join(" ", row.tokensForKeyword(kind)).length() > MIN_REASON_LENGTH);
     }
 
     @Test
@@ -105,9 +107,9 @@ class FaultMatrixTest {
         Map<String, TestMethod> tests = new TreeMap<>();
         TestSources.findAllTests().forEach(test -> tests.put(test.toString(), test));
         for (FaultRow row : readRows()) {
-            assertThat(row.tokens("case")).as(row.fault).allMatch(SimulatedCase::caseExists);
+            assertThat(row.tokensForKeyword("case")).as(row.fault).allMatch(SimulatedCase::caseExists);
             for (String kind : List.of("sim", "nodes", "process")) {
-                for (String name : row.tokens(kind)) {
+                for (String name : row.tokensForKeyword(kind)) {
                     assertThat(tests).as("%s, %s", row.fault, kind).containsKey(name);
                     TestMethod test = tests.get(name);
                     boolean isRightKind = switch (kind) {

@@ -109,7 +109,7 @@ final class LayeringTest {
             .that()
             .resideInAnyPackage(DETERMINISTIC_PACKAGES)
             .should()
-            .accessTargetWhere(are(nondeterministicAccess()))
+            .accessTargetWhere(are(nondeterministicAccessPredicate()))
             .because(DETERMINISM_REASON)
             .allowEmptyShould(true);
 
@@ -325,7 +325,7 @@ final class LayeringTest {
                     .or(resideInAnyPackage("kvctl.client..", "kvctl.protocol..")
                             .and(not(JavaClass.Predicates.belongToAnyOf(Txn.class)))))
             .orShould()
-            .accessTargetWhere(are(nondeterministicAccess()))
+            .accessTargetWhere(are(nondeterministicAccessPredicate()))
             .because("a verdict must depend only on the history, and the checker must also work on histories from"
                     + " other systems");
 
@@ -419,7 +419,7 @@ final class LayeringTest {
                 .as("sockets, files, threads, locks or loggers");
     }
 
-    private static DescribedPredicate<JavaAccess<?>> nondeterministicAccess() {
+    private static DescribedPredicate<JavaAccess<?>> nondeterministicAccessPredicate() {
         Map<String, Set<String>> banned = Map.ofEntries(
                 Map.entry(
                         "java.lang.System",

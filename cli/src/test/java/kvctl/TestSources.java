@@ -17,10 +17,10 @@ public final class TestSources {
     static final Path PROJECT_ROOT = Path.of("..");
 
     /**
-     * Matches the annotations that mark a test method. {@code ForEachSeed} is the custom annotation of the simulation tests.
+     * Matches the annotations that mark a test method. The simulation tests use custom annotations such as {@code ForEachSeed}.
      */
     private static final Pattern TEST_ANNOTATION =
-            Pattern.compile("^ +@(Test|ParameterizedTest|TestFactory|Seeds)\\b", Pattern.MULTILINE);
+            Pattern.compile("^ +@(Test|ParameterizedTest|TestFactory|ForEach\\w*Seed)\\b", Pattern.MULTILINE);
 
     private static final String SKIP_ANNOTATION_REGEX = "@(Disabled|Tag\\(\"(long|full)\"\\))";
     private static final Pattern SKIPPED_METHOD = Pattern.compile(SKIP_ANNOTATION_REGEX);

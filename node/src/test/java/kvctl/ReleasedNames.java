@@ -22,7 +22,7 @@ import java.util.TreeSet;
  * fail.
  *
  * <p>The released names are in a file in {@code src/test/resources/kvctl}. It has sections, each with a heading and one indented
- * name per line. With {@code -Dkvctl.pin=true}, {@link #verify} adds the current names to the file. It never removes any.
+ * name per line. With {@code -Dkvctl.pin=true}, {@link #assertNoneRemoved} adds the current names to the file. It never removes any.
  */
 public final class ReleasedNames {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -37,22 +37,22 @@ public final class ReleasedNames {
         String heading = "";
         for (String line : Files.readAllLines(file)) {
             if (line.startsWith(INDENT)) {
-                section(released, heading).add(line.strip());
+                getOrCreateSection(released, heading).add(line.strip());
             } else {
                 heading = line;
-                section(released, heading);
+                getOrCreateSection(released, heading);
             }
         }
     }
 
     /** Returns the names that earlier releases have offered, by section heading. */
-    public Map<String, Set<String>> released() {
+    public Map<String, Set<String>> namesByHeading() {
         return released;
     }
 
     /** Records names that the current build offers, for comparison with those of earlier releases. */
-    public void add(String heading, Collection<String> names) {
-        section(current, heading).addAll(names);
+    public void addCurrentNames(String heading, Collection<String> names) {
+        getOrCreateSection(current, heading).addAll(names);
     }
 
     /**
@@ -60,32 +60,32 @@ public final class ReleasedNames {
      * {@code schema} is recorded too.
      */
     public void addJsonFields(String heading, String json) {
-        Set<String> paths = section(current, heading);
+        Set<String> paths = getOrCreateSection(current, heading);
         try (JsonParser parser = JSON.createParser(json)) {
             while (parser.nextToken() != null) {
-                addPaths("", JSON.readTree(parser), paths);
+                collectJsonFieldPaths("", JSON.readTree(parser), paths);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(heading + " is not JSON: " + json, e);
         }
     }
 
-    private static void addPaths(String path, JsonNode value, Set<String> paths) {
+    private static void collectJsonFieldPaths(String path, JsonNode value, Set<String> paths) {
         if (value.isArray()) {
-            value.forEach(item -> addPaths(path + "[]", item, paths));
+            value.forEach(item -> collectJsonFieldPaths(path + "[]", item, paths));
         }
         for (Map.Entry<String, JsonNode> field : value.properties()) {
             String fieldPath = path.isEmpty() ? field.getKey() : path + "." + field.getKey();
             paths.add(
                     fieldPath.equals("schema") ? "schema = " + field.getValue().asText() : fieldPath);
-            addPaths(fieldPath, field.getValue(), paths);
+            collectJsonFieldPaths(fieldPath, field.getValue(), paths);
         }
     }
 
     /**
      * Fails if the current build no longer offers a name, or a whole section of names, that an earlier release offered.
      */
-    public void verify() throws IOException {
+    public void assertNoneRemoved() throws IOException {
         List<String> missing = new ArrayList<>();
         released.forEach((heading, names) -> {
             if (current.containsKey(heading)) {
@@ -109,7 +109,7 @@ public final class ReleasedNames {
         }
     }
 
-    private static Set<String> section(Map<String, Set<String>> sections, String heading) {
+    private static Set<String> getOrCreateSection(Map<String, Set<String>> sections, String heading) {
         return sections.computeIfAbsent(heading, unused -> new TreeSet<>());
     }
 }

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.OptionalInt;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import kvctl.cli.command.cluster.LocalProcesses;
+import kvctl.cli.command.cluster.LocalNodeProcessControl;
 import kvctl.cli.command.repl.Repl;
 import kvctl.cli.command.script.ScriptRunner;
 import kvctl.cli.core.options.TildeExpansion;
@@ -61,7 +61,7 @@ public final class CommandDispatcher implements CommandRunner {
      * a typographic dash (such as an em dash) instead of a hyphen is rejected. After {@code --}, such an argument is
      * ordinary text.
      */
-    int runProcessArguments(String... args) {
+    int runWithProcessArguments(String... args) {
         for (String arg : args) {
             String problem = arg.equals("--") ? "" : Tokenizer.typographicDashError(arg);
             if ("".equals(problem)) {
@@ -101,12 +101,12 @@ public final class CommandDispatcher implements CommandRunner {
     }
 
     @Override
-    public OptionalInt runPlainWrite(String... args) {
+    public OptionalInt tryRunSimpleWrite(String... args) {
         try {
-            WriteRequest write = WriteRequest.tryParsePlain(shell, args);
+            WriteRequest write = WriteRequest.tryParseSimpleWrite(shell, args);
             return write == null ? OptionalInt.empty() : OptionalInt.of(write.run(shell));
         } catch (RuntimeException e) {
-            return OptionalInt.of(shell.errors().report(e));
+            return OptionalInt.of(shell.errorReporter().report(e));
         }
     }
 
@@ -135,7 +135,7 @@ public final class CommandDispatcher implements CommandRunner {
             cachedTreeFor(args).parseArgs(args);
             return 0;
         } catch (CommandLine.ParameterException e) {
-            return shell.errors().report(new UsageErrorHandler(shell).toUserException(e, List.of(args)));
+            return shell.errorReporter().report(new UsageErrorHandler(shell).toUserException(e, List.of(args)));
         }
     }
 
@@ -199,7 +199,8 @@ public final class CommandDispatcher implements CommandRunner {
         } else if (type == CommandRunner.class) {
             return this;
         } else if (type == Supplier.class) {
-            return (Supplier<SystemUnderTest>) () -> new SystemUnderTest(shell, this, faultLog, LocalProcesses::new);
+            return (Supplier<SystemUnderTest>)
+                    () -> new SystemUnderTest(shell, this, faultLog, LocalNodeProcessControl::new);
         } else if (type == CommandTable.CommandInfo.class) {
             return row;
         }
@@ -238,7 +239,8 @@ public final class CommandDispatcher implements CommandRunner {
         if (commandName != null) {
             addTopLevelCommand(root, commandName);
         } else {
-            CommandTable.groups().forEach(group -> group.commands().forEach(name -> addTopLevelCommand(root, name)));
+            CommandTable.helpGroups()
+                    .forEach(group -> group.commands().forEach(name -> addTopLevelCommand(root, name)));
         }
         UsageErrorHandler errors = new UsageErrorHandler(shell);
         root.setExpandAtFiles(false)
@@ -279,7 +281,7 @@ public final class CommandDispatcher implements CommandRunner {
                 last = last.subcommand();
             }
             if (options.isHelpRequested()) {
-                return HelpPrinter.show(shell, last.commandSpec());
+                return HelpPrinter.showCommandHelp(shell, last.commandSpec());
             }
             rejectUnknownOptions(result.originalArgs(), last);
             if (last != result && options.hasStandaloneOption()) {

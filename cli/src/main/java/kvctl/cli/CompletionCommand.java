@@ -95,20 +95,20 @@ final class CompletionCommand implements Callable<Integer> {
     }
 
     /** Returns a shell {@code case} pattern that matches every option that takes a value. */
-    private static String valueOptionPattern(TreeMap<String, CommandSpec> commands) {
-        return optionPattern(commands, option -> option.arity().max() > 0);
+    private static String casePatternForValueOptions(TreeMap<String, CommandSpec> commands) {
+        return casePatternForOptions(commands, option -> option.arity().max() > 0);
     }
 
     /** Returns a shell {@code case} pattern that matches every option that takes a file or directory. */
-    private static String fileOptionPattern(TreeMap<String, CommandSpec> commands) {
-        return optionPattern(commands, CompletionCommand::isPathArgument);
+    private static String casePatternForFileOptions(TreeMap<String, CommandSpec> commands) {
+        return casePatternForOptions(commands, CompletionCommand::isPathArgument);
     }
 
     private static boolean isPathArgument(ArgSpec argument) {
         return argument.paramLabel().equals("FILE") || argument.paramLabel().equals("DIR");
     }
 
-    private static String optionPattern(TreeMap<String, CommandSpec> commands, Predicate<OptionSpec> filter) {
+    private static String casePatternForOptions(TreeMap<String, CommandSpec> commands, Predicate<OptionSpec> filter) {
         TreeSet<String> names = new TreeSet<>();
         commands.values().stream()
                 .flatMap(spec -> spec.options().stream())
@@ -121,7 +121,7 @@ final class CompletionCommand implements Callable<Integer> {
      * Returns a shell {@code case} pattern that matches every command that takes a file or directory as a positional
      * argument.
      */
-    private static String fileCommandPattern(TreeMap<String, CommandSpec> commands) {
+    private static String casePatternForFileCommands(TreeMap<String, CommandSpec> commands) {
         TreeSet<String> names = new TreeSet<>();
         commands.forEach((path, spec) -> {
             if (spec.positionalParameters().stream().anyMatch(CompletionCommand::isPathArgument)) {
@@ -166,8 +166,8 @@ final class CompletionCommand implements Callable<Integer> {
                     --read) COMPREPLY=($(compgen -W 'linearizable lease stale' -- "$cur")); return ;;
                     --ack) COMPREPLY=($(compgen -W 'quorum leader' -- "$cur")); return ;;
                     -c|--cluster) COMPREPLY=($(compgen -W "$(_kvctl_clusters)" -- "$cur")); return ;;
-                """ + "    " + fileOptionPattern(commands) + "|'>'|'>>'|'<') _kvctl_files; return ;;\n    "
-                + valueOptionPattern(commands)
+                """ + "    " + casePatternForFileOptions(commands) + "|'>'|'>>'|'<') _kvctl_files; return ;;\n    "
+                + casePatternForValueOptions(commands)
                 + ") return ;;\n" + """
                   esac
                   for ((i = 1; i < COMP_CWORD; i++)); do
@@ -183,7 +183,7 @@ final class CompletionCommand implements Callable<Integer> {
                   else
                     COMPREPLY=($(compgen -W "$words" -- "$cur"))
                     [[ -z ${COMPREPLY[*]} ]] && case $said in
-                """ + "      " + fileCommandPattern(commands) + ") _kvctl_files ;;\n" + """
+                """ + "      " + casePatternForFileCommands(commands) + ") _kvctl_files ;;\n" + """
                     esac
                   fi
                 }

@@ -64,7 +64,7 @@ final class HelpCommand implements Callable<Integer> {
         }
         CommandSpec command = spec.root();
         if (topics != null && topics.size() == 1 && !CommandTable.isTopLevelCommand(topics.get(0))) {
-            for (CommandTable.HelpGroup group : CommandTable.groups()) {
+            for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
                 if (group.name().equals(topics.get(0))) {
                     return HelpPrinter.showGroup(shell, command, group);
                 }
@@ -83,6 +83,6 @@ final class HelpCommand implements Callable<Integer> {
             }
             command = next.getCommandSpec();
         }
-        return all ? HelpPrinter.showAll(shell, command) : HelpPrinter.show(shell, command);
+        return all ? HelpPrinter.showAllCommands(shell, command) : HelpPrinter.showCommandHelp(shell, command);
     }
 }

@@ -24,7 +24,7 @@ public final class Main {
             System.err.println("kvctl runs on Linux and macOS; on Windows run it in WSL 2.");
             Runtime.getRuntime().halt(ExitCode.CONFIG.code());
         }
-        int code = run(Console.system(), Arguments.recoverOriginal(args));
+        int code = run(Console.forStandardStreams(), RawArgumentReader.recoverOriginal(args));
         // Halt without waiting for background threads: everything that needs an orderly shutdown is already closed.
         Runtime.getRuntime().halt(code);
     }
@@ -43,17 +43,17 @@ public final class Main {
                 return e.code().code();
             }
             try (Shell shell = new Shell(console, settings)) {
-                if (console.ownsProcess()) {
-                    Runtime.getRuntime().addShutdownHook(new InterruptedWriteHook(shell));
+                if (console.mayHandleSignals()) {
+                    Runtime.getRuntime().addShutdownHook(new InFlightWriteShutdownHook(shell));
                 }
                 boolean isNodeRun = args.length > 2 && args[0].equals("node") && args[1].equals("run");
                 Callable<Integer> fastPath =
                         isNodeRun ? NodeRunCommand.tryFastParse(shell, args) : parseFastPath(shell, args);
                 if (fastPath == null) {
-                    return new CommandDispatcher(shell).runProcessArguments(args);
+                    return new CommandDispatcher(shell).runWithProcessArguments(args);
                 }
-                shell.setBaseSettings(isNodeRun ? settings : settings.withDataOnlyAccess());
-                presetSelectorProvider();
+                shell.setBaseSettings(isNodeRun ? settings : settings.withoutAdminToken());
+                useEpollSelectorProvider();
                 return run(shell, fastPath);
             }
         } catch (Console.BrokenPipeException e) {
@@ -84,7 +84,7 @@ public final class Main {
         if (args.length == 2 && args[0].equals("incr") && !shell.targetsExternalProgram()) {
             return new IncrCommand(shell).withKey(args[1]);
         }
-        WriteRequest write = WriteRequest.tryParsePlain(shell, args);
+        WriteRequest write = WriteRequest.tryParseSimpleWrite(shell, args);
         return write == null ? null : () -> write.run(shell);
     }
 
@@ -92,7 +92,7 @@ public final class Main {
      * Selects the epoll NIO selector provider explicitly. Otherwise the JVM scans the whole jar for other providers,
      * which takes longer than the request itself.
      */
-    private static void presetSelectorProvider() {
+    private static void useEpollSelectorProvider() {
         String epollProvider = "sun.nio.ch.EPollSelectorProvider";
         try {
             Class.forName(epollProvider, false, null);
@@ -106,7 +106,7 @@ public final class Main {
         try {
             return command.call();
         } catch (Exception e) {
-            return shell.errors().report(e);
+            return shell.errorReporter().report(e);
         }
     }
 
@@ -114,10 +114,10 @@ public final class Main {
      * A shutdown hook that warns the user, if Ctrl-C or another signal interrupts an in-flight write, that the write
      * may still be applied.
      */
-    private static final class InterruptedWriteHook extends Thread {
+    private static final class InFlightWriteShutdownHook extends Thread {
         private final Shell shell;
 
-        InterruptedWriteHook(Shell shell) {
+        InFlightWriteShutdownHook(Shell shell) {
             super("kvctl-exit");
             this.shell = shell;
         }

@@ -168,8 +168,8 @@ final class RootCommand implements Callable<Integer> {
                 base.output().vertical(),
                 color != null ? color : base.output().color(),
                 base.output().pager() && !noPager,
-                quiet || base.quiet(),
-                debug || base.debug());
+                quiet || base.isQuiet(),
+                debug || base.isDebug());
         return new Settings(
                 cluster != null ? cluster : base.cluster(),
                 access,

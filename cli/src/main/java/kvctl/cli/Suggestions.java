@@ -62,10 +62,10 @@ final class Suggestions {
         return formatDidYouMean(
                 isFromOtherTool
                         ? translated
-                        : findClosestMatch(typed, candidates, name -> !isReadOnly(parent, isRoot, name)));
+                        : findClosestMatch(typed, candidates, name -> !isReadOnlyCommand(parent, isRoot, name)));
     }
 
-    private static boolean isReadOnly(CommandSpec parent, boolean isRoot, String name) {
+    private static boolean isReadOnlyCommand(CommandSpec parent, boolean isRoot, String name) {
         CommandTable.CommandInfo row = isRoot ? CommandTable.lookup(name) : CommandTable.lookup(parent.name(), name);
         return row != null && row.effect() == CommandTable.Effect.READS;
     }

@@ -12,7 +12,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.InvisibleCharacters;
-import kvctl.cli.core.syntax.PastePrefix;
+import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.text.Confusables;
 import kvctl.text.UserException;
@@ -48,14 +48,14 @@ final class UsageErrorHandler
         // message.
         shell.applySettings(options.applyOptionsTo(shell.baseSettings()));
         if (options.isHelpRequested()) {
-            return HelpPrinter.show(shell, command.getCommandSpec());
+            return HelpPrinter.showCommandHelp(shell, command.getCommandSpec());
         }
-        return shell.errors().report(toUserException(error, List.of(args)));
+        return shell.errorReporter().report(toUserException(error, List.of(args)));
     }
 
     @Override
     public int handleExecutionException(Exception error, CommandLine command, ParseResult result) {
-        return shell.errors()
+        return shell.errorReporter()
                 .report(
                         error instanceof ParameterException parseError
                                 ? toUserException(parseError, result.originalArgs())
@@ -109,10 +109,11 @@ final class UsageErrorHandler
         if (error instanceof UnmatchedArgumentException unmatched
                 && !unmatched.getUnmatched().isEmpty()) {
             String arg = unmatched.getUnmatched().get(0);
-            if (shell.position() != null) {
-                shell.setPosition(shell.position().atArgument(arg));
+            if (shell.scriptPosition() != null) {
+                shell.setScriptPosition(shell.scriptPosition().atArgument(arg));
             }
-            String stripped = PastePrefix.isPromptOrListMarker(arg) ? stripPastedPrefix(command, args, arg) : null;
+            String stripped =
+                    PastedPromptDetector.isPromptOrListMarker(arg) ? stripPastedPrefix(command, args, arg) : null;
             return stripped == null
                     ? unmatchedArgumentError(command, arg, escapedLine, helpHint, args)
                     : UserException.usage(
@@ -151,7 +152,7 @@ final class UsageErrorHandler
             try {
                 Path unused = Path.of(error.getValue());
             } catch (InvalidPathException e) {
-                return shell.errors().toUserException(e);
+                return shell.errorReporter().toUserException(e);
             }
         }
         String expected = type == Format.class
@@ -180,7 +181,7 @@ final class UsageErrorHandler
      */
     private static String stripPastedPrefix(CommandLine command, List<String> args, String mark) {
         int first = args.indexOf(mark);
-        while (first < args.size() && PastePrefix.isPromptOrListMarker(args.get(first))) {
+        while (first < args.size() && PastedPromptDetector.isPromptOrListMarker(args.get(first))) {
             first++;
         }
         return first < args.size() && command.getSubcommands().containsKey(args.get(first))
@@ -228,7 +229,7 @@ final class UsageErrorHandler
      */
     private boolean looksLikeGlobExpansion(CommandLine command, List<String> args) {
         List<String> commandArgs = args.subList(args.indexOf(command.getCommandName()) + 1, args.size());
-        return shell.position() == null
+        return shell.scriptPosition() == null
                 && !shell.isRepl()
                 && hasPositionalParameter(command.getCommandSpec(), "PREFIX")
                 && commandArgs.stream().allMatch(each -> new File(each).exists());

@@ -1,7 +1,7 @@
 package kvctl.cli;
 
 import java.util.concurrent.Callable;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Build;
 import picocli.CommandLine.Command;
@@ -28,17 +28,17 @@ final class VersionCommand implements Callable<Integer> {
         String commit = Build.CURRENT.commit();
         if (shell.settings().format().isJson()) {
             shell.console()
-                    .println(new Json()
-                            .open('{')
-                            .name("schema")
-                            .text("kvctl/version/1")
-                            .name("version")
-                            .text(Build.CURRENT.version())
-                            .name("java")
-                            .text(java)
-                            .name("commit")
-                            .text(commit.isEmpty() ? null : commit)
-                            .close('}')
+                    .println(new JsonWriter()
+                            .beginContainer('{')
+                            .fieldName("schema")
+                            .stringValue("kvctl/version/1")
+                            .fieldName("version")
+                            .stringValue(Build.CURRENT.version())
+                            .fieldName("java")
+                            .stringValue(java)
+                            .fieldName("commit")
+                            .stringValue(commit.isEmpty() ? null : commit)
+                            .endContainer('}')
                             .toString());
         } else {
             shell.console()

@@ -39,7 +39,7 @@ final class ClusterFaults {
     }
 
     Cluster.ActiveFault inject(FaultSpec fault, long seed) {
-        InjectedFault injected = new InjectedFault(nextId());
+        InjectedFault injected = new InjectedFault(nextFaultId());
         Set<String> unresponsive = runningFaults.tell(injected.id(), fault, FAULT_TTL_MS, seed);
         int openLinks = runningFaults.prove(fault, unresponsive, time.nowNs()).open();
         if (openLinks > 0) {
@@ -52,7 +52,7 @@ final class ClusterFaults {
     /**
      * Returns a new fault id in the format that {@code kvctl} uses, with a higher number than that of any active fault.
      */
-    private String nextId() {
+    private String nextFaultId() {
         runningFaults
                 .inForce()
                 .forEach(fault -> lastFaultNumber = Math.max(lastFaultNumber, RunningFaults.number(fault.id())));

@@ -20,7 +20,7 @@ public record FaultSpec(String text, List<Fault> rules) {
      * directions.
      */
     public record Links(Collection<String> some, Collection<String> others) {
-        private String text() {
+        private String toCommandArguments() {
             String one = String.join(",", some);
             String other = String.join(",", others);
             String forward = "'" + one + ">" + other + "'";
@@ -52,7 +52,7 @@ public record FaultSpec(String text, List<Fault> rules) {
                 }
             }
         }
-        String linkArgs = links.stream().map(Links::text).collect(Collectors.joining(" "));
+        String linkArgs = links.stream().map(Links::toCommandArguments).collect(Collectors.joining(" "));
         return new FaultSpec((verb + " " + linkArgs + " " + amount).strip(), List.copyOf(rules));
     }
 }

@@ -26,7 +26,7 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.NodeLauncher;
-import kvctl.cluster.process.NodeStartup;
+import kvctl.cluster.process.NodeStartupCoordinator;
 import kvctl.cluster.process.ProcessFreezer;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.view.ClusterView;
@@ -148,13 +148,13 @@ public final class LocalCluster implements AutoCloseable {
     }
 
     private void startNodes(List<Topology.Node> nodes) throws IOException {
-        NodeStartup startup = new NodeStartup(
+        NodeStartupCoordinator startup = new NodeStartupCoordinator(
                 dir, topology, new NodeLauncher(dir, dir.launch().orElseThrow(), System.getenv()), new NoOpProgress());
         startup.start(nodes);
         startup.awaitReady(WAIT_TIMEOUT_MS, () -> false);
     }
 
-    private static final class NoOpProgress implements NodeStartup.Progress {
+    private static final class NoOpProgress implements NodeStartupCoordinator.ProgressListener {
         private final long startNs = System.nanoTime();
 
         @Override
@@ -163,7 +163,7 @@ public final class LocalCluster implements AutoCloseable {
         }
 
         @Override
-        public void onStep(String who, String step) {
+        public void onStartupStep(String who, String step) {
             // Startup progress is not displayed.
         }
 
@@ -302,15 +302,15 @@ public final class LocalCluster implements AutoCloseable {
      * @throws UserException if one of the nodes is down; none is resumed then
      */
     public void resume(String... nodes) {
-        releaseFreezers(requireAlive("resume", nodes));
+        closeProcessFreezers(requireAlive("resume", nodes));
     }
 
     private void killNodes(List<String> nodes) {
         runUninterruptibly(() -> processManager.kill(nodes));
-        releaseFreezers(nodes);
+        closeProcessFreezers(nodes);
     }
 
-    private void releaseFreezers(List<String> nodes) {
+    private void closeProcessFreezers(List<String> nodes) {
         for (String node : nodes) {
             ProcessFreezer freezer = paused.remove(node);
             if (freezer != null) {
@@ -342,15 +342,15 @@ public final class LocalCluster implements AutoCloseable {
 
     /** Cuts the network link between two nodes in both directions. */
     public void cut(String one, String other) {
-        cut(new FaultSpec.Links(validateNodeNames(one), validateNodeNames(other)));
+        cutLinks(new FaultSpec.Links(validateNodeNames(one), validateNodeNames(other)));
     }
 
     /** Isolates each of the given nodes by cutting its links to all other nodes. */
     public void isolate(String... nodes) {
-        cut(new FaultSpec.Links(validateNodeNames(nodes), nodes()));
+        cutLinks(new FaultSpec.Links(validateNodeNames(nodes), nodes()));
     }
 
-    private void cut(FaultSpec.Links links) {
+    private void cutLinks(FaultSpec.Links links) {
         faults.add(running.make(FaultSpec.of("cut", List.of(links), "", Fault.Cut::new, this::nodeId), 0));
     }
 

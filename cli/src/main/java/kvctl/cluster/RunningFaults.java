@@ -114,7 +114,7 @@ public final class RunningFaults {
     }
 
     /** Returns the nodes that a rule involves: both endpoints of a link rule, or the single node of a node rule. */
-    private List<String> involvedNodes(Fault rule) {
+    private List<String> nodesAffectedByRule(Fault rule) {
         return rule instanceof Fault.OfLink link
                 ? List.of(map.nodeName(link.from()), map.nodeName(link.to()))
                 : List.of(map.nodeName(((Fault.OfNode) rule).node()));
@@ -123,7 +123,7 @@ public final class RunningFaults {
     /** Returns the names of all nodes that the fault involves. */
     public Set<String> concerned(FaultSpec fault) {
         Set<String> nodes = new TreeSet<>();
-        fault.rules().forEach(rule -> nodes.addAll(involvedNodes(rule)));
+        fault.rules().forEach(rule -> nodes.addAll(nodesAffectedByRule(rule)));
         return nodes;
     }
 
@@ -174,7 +174,7 @@ public final class RunningFaults {
                 throw new UserException(ExitCode.UNSAFE, answer.problem().getMessage(), null, answer.problem());
             }
         }
-        if (fault.rules().stream().anyMatch(rule -> unresponsive.containsAll(involvedNodes(rule)))) {
+        if (fault.rules().stream().anyMatch(rule -> unresponsive.containsAll(nodesAffectedByRule(rule)))) {
             heal(List.of(id));
             throw new UserException(
                     ExitCode.UNREACHABLE,
@@ -213,7 +213,7 @@ public final class RunningFaults {
         List<Fault.Cut> cuts = fault.rules().stream()
                 .filter(rule -> rule instanceof Fault.Cut)
                 .map(rule -> (Fault.Cut) rule)
-                .filter(cut -> involvedNodes(cut).stream().noneMatch(unresponsive::contains))
+                .filter(cut -> nodesAffectedByRule(cut).stream().noneMatch(unresponsive::contains))
                 .toList();
         if (cuts.isEmpty()) {
             return new Proof(0, 0);

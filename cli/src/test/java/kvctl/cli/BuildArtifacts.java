@@ -42,7 +42,7 @@ public final class BuildArtifacts {
                     StandardOpenOption.WRITE)) {
                 lock.lock(); // Several test JVMs may try to create the archives concurrently.
                 Map<String, String> env = Map.of("XDG_CACHE_HOME", CACHE_DIR.toString());
-                if (!new CdsArchive(env, COMMAND).isComplete()) {
+                if (!new CdsArchive(env, COMMAND).areAllArchivesUpToDate()) {
                     runKvctlSetup(env);
                 }
             } catch (IOException | InterruptedException e) {

@@ -346,14 +346,14 @@ final class CommandContractTest extends FakeNodeTestBase {
         for (String[] args : new String[][] {
             {"get", "a"}, {"scan"}, {"status"}, {"get", "a", "-o", "csv"}, {"help"}, {"status", "-o", "json"}
         }) {
-            assertThat(Main.run(bufferedConsole(fullDiskStream()), args))
+            assertThat(Main.run(bufferedConsole(createDiskFullStream()), args))
                     .as(args[0])
                     .isEqualTo(13);
             assertThat(kv.err()).as(args[0]).isEqualTo("Cannot write the output: No space left on device.\n");
         }
     }
 
-    private static OutputStream fullDiskStream() {
+    private static OutputStream createDiskFullStream() {
         return new OutputStream() {
             @Override
             public void write(int b) throws IOException {
@@ -364,7 +364,7 @@ final class CommandContractTest extends FakeNodeTestBase {
 
     private Console brokenPipeConsole() {
         // Any write failure on a pipe counts as a broken pipe, regardless of its cause.
-        return bufferedConsole(new Console.PipeOutputStream(fullDiskStream()));
+        return bufferedConsole(new Console.PipeOutputStream(createDiskFullStream()));
     }
 
     /** Creates a console whose standard output is buffered like that of a real process. */
@@ -377,7 +377,8 @@ final class CommandContractTest extends FakeNodeTestBase {
     @Test
     void bugsWriteAReportAndExitWithCode1() throws IOException {
         Shell shell = new Shell(kv.console(), Settings.fromEnvironment(kv.env));
-        assertThat(shell.errors().report(new IllegalStateException("boom"))).isEqualTo(1);
+        assertThat(shell.errorReporter().report(new IllegalStateException("boom")))
+                .isEqualTo(1);
         assertThat(kv.err())
                 .startsWith("Internal error: java.lang.IllegalStateException: boom. Report: ")
                 .contains("--debug");
@@ -518,8 +519,8 @@ final class CommandContractTest extends FakeNodeTestBase {
     @Test
     void argumentsKeepTheirBytesInAnyLocale() {
         byte[] line = "java\0-jar\0kvctl.jar\0put\0k\0gr\u00fcn\0".getBytes(StandardCharsets.UTF_8);
-        assertThat(Arguments.splitAtNulBytes(line)).endsWith("put", "k", "grün");
-        assertThat(Bytes.of(Arguments.splitAtNulBytes(new byte[] {'a', (byte) 0xff, 0})
+        assertThat(RawArgumentReader.splitAtNulBytes(line)).endsWith("put", "k", "grün");
+        assertThat(Bytes.of(RawArgumentReader.splitAtNulBytes(new byte[] {'a', (byte) 0xff, 0})
                         .get(0)))
                 .containsExactly('a', 0xff);
     }

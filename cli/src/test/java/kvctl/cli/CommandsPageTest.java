@@ -56,14 +56,14 @@ final class CommandsPageTest {
                 | | |
                 |---|---|
                 """);
-        for (CommandTable.HelpGroup group : CommandTable.groups()) {
+        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
             List<String> links = new ArrayList<>();
             group.commands().forEach(name -> links.add("[" + name + "](#" + name + ")"));
             appendTableRow(
                     "[" + group.name() + "](#" + headingAnchor(groupHeading(group)) + ")", String.join(" ", links));
         }
         appendTableRow("all", "[global options](#global-options), [exit codes](#exit-codes)");
-        for (CommandTable.HelpGroup group : CommandTable.groups()) {
+        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
             page.append("\n## ").append(groupHeading(group)).append('\n');
             group.commands()
                     .forEach(name ->

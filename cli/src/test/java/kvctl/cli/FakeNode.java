@@ -17,8 +17,8 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import kvctl.node.kv.KvMachine;
-import kvctl.node.kv.RecentEvents;
+import kvctl.node.kv.KvStateMachine;
+import kvctl.node.kv.WatchEventBuffer;
 import kvctl.node.kv.command.TxnCommand;
 import kvctl.protocol.Ack;
 import kvctl.protocol.BytesWriter;
@@ -64,7 +64,7 @@ public final class FakeNode implements AutoCloseable {
     private final ServerSocket server;
     private final Storage storage =
             Storage.openSimulated(new MemoryDisk(), new StorageIdentity("fake", "solo", 1), 1, StorageConfig.DEFAULT);
-    private final KvMachine machine;
+    private final KvStateMachine machine;
     private final List<Socket> sockets = new ArrayList<>();
     private final Thread acceptor;
     private volatile Mode mode = Mode.OK;
@@ -82,11 +82,11 @@ public final class FakeNode implements AutoCloseable {
             throw new UncheckedIOException(e);
         }
         storage.restore(GROUP);
-        machine = new KvMachine(
+        machine = new KvStateMachine(
                 GROUP,
                 storage.tables(GROUP),
                 new TreeSet<>(List.of(0, 1, 2, 3)),
-                new RecentEvents(1 << 16),
+                new WatchEventBuffer(1 << 16),
                 () -> nowMs);
         acceptor = startDaemonThread(this::acceptConnections);
     }
@@ -118,9 +118,9 @@ public final class FakeNode implements AutoCloseable {
     /** Advances the node's manual clock by {@code ms} milliseconds and expires the keys whose TTL has elapsed. */
     public synchronized void advanceClock(long ms) {
         nowMs += ms;
-        machine.clocks()
+        machine.shardClocks()
                 .shardsDueForTick()
-                .forEach(shard -> commitAndApply(machine.clocks().encodeTick(shard, Limits.MAX_PAGE_ROWS)));
+                .forEach(shard -> commitAndApply(machine.shardClocks().encodeClockTick(shard, Limits.MAX_PAGE_ROWS)));
     }
 
     public void setMode(Mode newMode) {
@@ -267,7 +267,7 @@ public final class FakeNode implements AutoCloseable {
         if (request instanceof Request.Transact transact) {
             int shard = shardOf(transact);
             return commitAndApply(
-                    new TxnCommand(shard, transact.tag(), machine.clocks().issueTimestamp(shard), transact.txn())
+                    new TxnCommand(shard, transact.tag(), machine.shardClocks().issueTimestamp(shard), transact.txn())
                             .encode());
         }
         return mode == Mode.UNRESPONSIVE ? null : applyWrite((Request.Write) request);
@@ -278,12 +278,12 @@ public final class FakeNode implements AutoCloseable {
     }
 
     private Response applyWrite(Request.Write write) {
-        return commitAndApply(KvMachine.encodeWrite(write, shardOf(write)));
+        return commitAndApply(KvStateMachine.encodeWrite(write, shardOf(write)));
     }
 
     private Response commitAndApply(byte[] command) {
         List<Entry> entries = List.of(Entry.command(machine.lastApplied() + 1, TERM, command));
-        storage.save(List.of(new Store.Save(GROUP, null, null, entries, null)));
+        storage.save(List.of(new Store.StateUpdate(GROUP, null, null, entries, null)));
         List<Object> replies = new ArrayList<>();
         storage.applyAtomically(() -> replies.addAll(machine.apply(entries)));
         return (Response) replies.get(0);

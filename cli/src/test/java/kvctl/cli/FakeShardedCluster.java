@@ -45,10 +45,11 @@ public final class FakeShardedCluster {
 
     FakeShardedCluster(int port) {
         this.port = port;
-        controller = request -> reconfiguredResponse(new int[] {1, 3, 2, 2}, "Shard 1 moves because g3 has none.");
+        controller =
+                request -> createReconfiguredResponse(new int[] {1, 3, 2, 2}, "Shard 1 moves because g3 has none.");
     }
 
-    public synchronized Response reconfiguredResponse(int[] after, String explanation) {
+    public synchronized Response createReconfiguredResponse(int[] after, String explanation) {
         List<Configuration.Group> groups = List.of(createGroup(1), createGroup(2), createGroup(3));
         return new Response.Reconfigured(
                 new Configuration(configNumber, owners.clone(), groups.subList(0, 2)),

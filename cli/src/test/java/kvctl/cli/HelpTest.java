@@ -29,7 +29,7 @@ final class HelpTest {
                 .hasSizeLessThan(24)
                 .allSatisfy(line -> assertThat(line).hasSizeLessThanOrEqualTo(80));
         List<String> tokens = Arrays.asList(help.split("\\s+"));
-        CommandTable.groups()
+        CommandTable.helpGroups()
                 .forEach(group -> assertThat(tokens).contains(group.name()).containsAll(group.commands()));
         assertThat(kv.run("--help")).isZero();
         assertThat(kv.out()).isEqualTo(help);
@@ -40,7 +40,7 @@ final class HelpTest {
     @Test
     void helpAllListsEveryCommandWithItsSummary() {
         assertThat(kv.run("help", "--all")).isZero();
-        for (CommandTable.HelpGroup group : CommandTable.groups()) {
+        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
             assertThat(kv.out()).contains(": " + group.purpose() + "\n");
             group.commands().forEach(name -> assertThat(kv.out()).containsPattern("\n  " + name + " +[A-Z]"));
         }
@@ -77,7 +77,7 @@ final class HelpTest {
      */
     @Test
     void launcherListsAllCpuIntensiveCommands() throws IOException {
-        CommandTable.HelpGroup judge = CommandTable.groups().stream()
+        CommandTable.HelpGroup judge = CommandTable.helpGroups().stream()
                 .filter(group -> group.name().equals("judge"))
                 .findFirst()
                 .orElseThrow();
@@ -107,10 +107,10 @@ final class HelpTest {
         CommandDispatcher commands = new CommandDispatcher(new Shell(kv.console(), Settings.fromEnvironment(Map.of())));
         Map<String, CommandLine> tree = commands.commandTree().getSubcommands();
         assertThat(tree.keySet())
-                .containsExactlyElementsOf(CommandTable.groups().stream()
+                .containsExactlyElementsOf(CommandTable.helpGroups().stream()
                         .flatMap(group -> group.commands().stream())
                         .toList());
-        for (CommandTable.StarterCommand first : CommandTable.starterCommands()) {
+        for (CommandTable.BeginnerCommand first : CommandTable.beginnerCommands()) {
             assertThat(commands.validate(first.commandLine().split(" ")))
                     .as(first.commandLine())
                     .isZero();

@@ -31,14 +31,14 @@ public final class JsonOutputRecorder {
     /** Runs setup commands without recording their output. */
     public void runSetup(String... lines) throws Exception {
         for (String line : lines) {
-            run(line).succeeds();
+            run(line).assertSuccess();
         }
     }
 
     /** Runs each command line with {@code -o json} and records the fields of its output. */
     public void recordJson(String... lines) throws Exception {
         for (String line : lines) {
-            addJsonFields(line, run(line + " -o json").succeeds().out());
+            addJsonFields(line, run(line + " -o json").assertSuccess().out());
         }
     }
 
@@ -47,14 +47,14 @@ public final class JsonOutputRecorder {
      * differs from their JSON schema.
      */
     public void recordNdjson(String line) throws Exception {
-        addJsonFields(line, run(line + " -o ndjson").succeeds().out());
+        addJsonFields(line, run(line + " -o ndjson").assertSuccess().out());
     }
 
     /**
      * Records the JSON fields of a command without checking its exit code, for commands whose exit code is a verdict
      * that may depend on the machine's load.
      */
-    public void recordAnyExitCode(String line) throws Exception {
+    public void recordJsonIgnoringExitCode(String line) throws Exception {
         SimulatedShell.CommandResult result = run(line + " -o json");
         assertThat(result.out()).as("%s%n%s", line, result.err()).isNotEmpty();
         addJsonFields(line, result.out());
@@ -65,7 +65,7 @@ public final class JsonOutputRecorder {
      * error.
      */
     public void recordError(String line, int exitCode) throws Exception {
-        addJsonFields(line, run("-o json " + line).exitsWith(exitCode).err());
+        addJsonFields(line, run("-o json " + line).assertExitCode(exitCode).err());
     }
 
     /**
@@ -74,9 +74,13 @@ public final class JsonOutputRecorder {
      */
     public void recordCsvColumns(String... lines) throws Exception {
         for (String line : lines) {
-            String header =
-                    run(line + " -o csv").succeeds().out().lines().findFirst().orElse("");
-            names.add(
+            String header = run(line + " -o csv")
+                    .assertSuccess()
+                    .out()
+                    .lines()
+                    .findFirst()
+                    .orElse("");
+            names.addCurrentNames(
                     line,
                     Arrays.stream(header.split(","))
                             .map(column -> "column " + column)
@@ -90,7 +94,7 @@ public final class JsonOutputRecorder {
     }
 
     public void verifyReleasedFields() throws IOException {
-        names.verify();
+        names.assertNoneRemoved();
     }
 
     private SimulatedShell.CommandResult run(String line) throws Exception {

@@ -35,7 +35,7 @@ final class ReleasedApiTest {
         MainSources.classesContaining(API_PACKAGE).forEach(this::visitTypes);
         // These exceptions are unchecked, so they do not appear in any method signature.
         visitTypes(UserException.class, TopologyException.class);
-        api.verify();
+        api.assertNoneRemoved();
     }
 
     /** Adds to the API listing every public kvctl class among the given types and their type arguments. */
@@ -55,7 +55,7 @@ final class ReleasedApiTest {
                     && isKvctlClass(rawClass)
                     && isPublic(rawClass)
                     && visited.add(rawClass)) {
-                api.add(rawClass.getName(), collectSignatures(rawClass));
+                api.addCurrentNames(rawClass.getName(), collectSignatures(rawClass));
             }
         }
     }

@@ -20,19 +20,19 @@ final class ReleasedCommandsTest {
         ReleasedNames commands = new ReleasedNames("released-commands.txt");
         Shell shell = new Shell(new TestConsole().console(), Settings.fromEnvironment(Map.of()));
         addCommand("kvctl", new CommandDispatcher(shell).commandTree().getCommandSpec(), commands);
-        commands.add("kvctl repl", MetaCommands.NAMES);
-        commands.verify();
+        commands.addCurrentNames("kvctl repl", MetaCommands.NAMES);
+        commands.assertNoneRemoved();
     }
 
     @Test
     void releasedExitCodesKeepTheirNamesAndNumbers() throws IOException {
         ReleasedNames codes = new ReleasedNames("released-exit-codes.txt");
-        codes.add(
+        codes.addCurrentNames(
                 "exit codes",
                 Arrays.stream(ExitCode.values())
                         .map(code -> code.name() + " " + code.code())
                         .toList());
-        codes.verify();
+        codes.assertNoneRemoved();
     }
 
     /**
@@ -40,11 +40,11 @@ final class ReleasedCommandsTest {
      * recorded with a trailing {@code =}.
      */
     private static void addCommand(String name, CommandSpec command, ReleasedNames commands) {
-        commands.add(name, List.of());
+        commands.addCurrentNames(name, List.of());
         for (OptionSpec option : command.options()) {
             String suffix = option.arity().max() > 0 ? "=" : "";
             if (!option.inherited()) {
-                commands.add(
+                commands.addCurrentNames(
                         name,
                         Arrays.stream(option.names()).map(each -> each + suffix).toList());
             }

@@ -54,13 +54,13 @@ final class ReleasedJsonTest {
     @Test
     void everyReleasedCommandHasRecordedJsonFieldsOrIsExempt() throws IOException {
         Set<String> commands =
-                new ReleasedNames("released-commands.txt").released().keySet();
+                new ReleasedNames("released-commands.txt").namesByHeading().keySet();
         Set<String> unpinned = new TreeSet<>(commands);
         COMMANDS_WITHOUT_JSON
                 .values()
                 .forEach(exempt -> exempt.forEach(command -> unpinned.remove("kvctl " + command)));
         for (String file : RELEASED_FIELD_FILES) {
-            new ReleasedNames(file).released().forEach((line, fields) -> {
+            new ReleasedNames(file).namesByHeading().forEach((line, fields) -> {
                 if (!fields.isEmpty()) {
                     unpinned.remove(findInvokedCommand(line, commands));
                 }

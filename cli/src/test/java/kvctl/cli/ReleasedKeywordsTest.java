@@ -22,15 +22,15 @@ final class ReleasedKeywordsTest {
         MainSources.classesContaining(Pattern.compile("\\benum [A-Z]"))
                 .forEach(type -> collectEnumConstants(type, enums));
         ReleasedNames keywords = new ReleasedNames("released-keywords.txt");
-        keywords.released()
-                .forEach((heading, released) -> keywords.add(
+        keywords.namesByHeading()
+                .forEach((heading, released) -> keywords.addCurrentNames(
                         heading,
                         Collections.max(
                                 enums,
                                 Comparator.comparingLong(
                                                 (List<String> constants) -> countReleasedConstants(constants, released))
                                         .thenComparing(List::size, Comparator.reverseOrder()))));
-        keywords.verify();
+        keywords.assertNoneRemoved();
     }
 
     private static void collectEnumConstants(Class<?> type, List<List<String>> enums) {

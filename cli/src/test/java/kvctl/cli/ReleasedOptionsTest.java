@@ -35,7 +35,7 @@ final class ReleasedOptionsTest {
     }
 
     private String runAndGetOutput(String line) {
-        return kvctl.run(line).succeeds().out();
+        return kvctl.run(line).assertSuccess().out();
     }
 
     @ParameterizedTest
@@ -69,9 +69,9 @@ final class ReleasedOptionsTest {
                 "disk leader:g1 full",
                 "clock leader:g1 rate 0.01"
             })
-    void followFaultMovesToNewLeaderAfterDeposingOldOne(String fault) {
+    void faultWithFollowOptionMovesToNewLeaderAfterDeposingOldOne(String fault) {
         SimulatedShell.CommandResult result =
-                kvctl.run(fault + " --follow --for 5s").succeeds();
+                kvctl.run(fault + " --follow --for 5s").assertSuccess();
 
         assertThat(result.err()).contains("f1 is now ");
         assertThat(runAndGetOutput("faults --no-header")).isEmpty();
@@ -79,11 +79,12 @@ final class ReleasedOptionsTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"duplicate leader:g1>all 50%", "reorder leader:g1>all 10%"})
-    void followFaultMovesToNewLeaderAfterOldOneIsKilled(String fault) {
+    void faultWithFollowOptionMovesToNewLeaderAfterOldOneIsKilled(String fault) {
         runAndGetOutput("transfer g1 n1");
         kvctl.cluster().later(500, () -> kvctl.cluster().kill(List.of("n1")));
 
-        assertThat(kvctl.run(fault + " --follow --for 5s").succeeds().err()).containsPattern("f1 is now \\w+ 'n[23]>");
+        assertThat(kvctl.run(fault + " --follow --for 5s").assertSuccess().err())
+                .containsPattern("f1 is now \\w+ 'n[23]>");
     }
 
     @Test
@@ -103,7 +104,7 @@ final class ReleasedOptionsTest {
         String before = runAndGetOutput("query");
 
         runAndGetOutput(change + " --plan");
-        kvctl.run(change + " --expect 7").exitsWith(7);
+        kvctl.run(change + " --expect 7").assertExitCode(7);
         assertThat(runAndGetOutput("query")).isEqualTo(before);
 
         runAndGetOutput(change + " --expect 1 --no-wait");
@@ -126,7 +127,7 @@ final class ReleasedOptionsTest {
         String joined = runAndGetOutput("query");
 
         runAndGetOutput("leave g2 --plan");
-        kvctl.run("leave g2 --expect 1").exitsWith(7);
+        kvctl.run("leave g2 --expect 1").assertExitCode(7);
         assertThat(runAndGetOutput("query")).isEqualTo(joined);
 
         runAndGetOutput("leave g2 --wait --expect " + configNumber);
@@ -148,7 +149,7 @@ final class ReleasedOptionsTest {
     void writeRetriedWithSameRequestIdIsNotAppliedTwice(String write) {
         runAndGetOutput("put city Delhi");
         runAndGetOutput("delay all 200ms");
-        String stderr = kvctl.run(write + " --timeout 100ms").exitsWith(6).err();
+        String stderr = kvctl.run(write + " --timeout 100ms").assertExitCode(6).err();
         runAndGetOutput("heal");
         runAndGetOutput("sleep 1s");
         runAndGetOutput("put city Pune");

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
@@ -41,11 +41,11 @@ public final class SimulatedShell implements AutoCloseable {
 
     /** The exit code and output of one command line. */
     public record CommandResult(String line, int code, String out, String err) {
-        public CommandResult succeeds() {
-            return exitsWith(0);
+        public CommandResult assertSuccess() {
+            return assertExitCode(0);
         }
 
-        public CommandResult exitsWith(int expected) {
+        public CommandResult assertExitCode(int expected) {
             assertThat(code).as("%s%n%s%n%s", line, out, err).isEqualTo(expected);
             return this;
         }
@@ -98,7 +98,7 @@ public final class SimulatedShell implements AutoCloseable {
 
     private void emulateProcessCommand(String command, List<String> selectors) {
         shell.resetSettings();
-        List<String> nodes = new NodeSelector(new NodeResolver(shell), random).select(selectors);
+        List<String> nodes = new NodeSelector(new LiveClusterInfo(shell), random).select(selectors);
         switch (command) {
             case "kill" -> cluster.kill(nodes);
             case "start" -> cluster.start(nodes);

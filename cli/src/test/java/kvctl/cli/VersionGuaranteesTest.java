@@ -31,11 +31,11 @@ final class VersionGuaranteesTest {
     }
 
     private long runAndGetVersion(String command) {
-        String json = kvctl.run(command + " -o json").succeeds().out();
+        String json = kvctl.run(command + " -o json").assertSuccess().out();
         return Long.parseLong(json.replaceFirst("(?s).*\"version\":(\\d+).*", "$1"));
     }
 
-    private SimulatedShell.CommandResult watch(String target, long from) {
+    private SimulatedShell.CommandResult runWatchCommand(String target, long from) {
         return kvctl.run("watch " + target + " --from " + from + " --count 1 --for 1s");
     }
 
@@ -43,59 +43,60 @@ final class VersionGuaranteesTest {
     void T6_restoringMissingKeysRevokesOldTokensAndCancelsWatches() {
         long oldToken = runAndGetVersion("cas {r}lock 0 ann --ttl 10m");
         long held = runAndGetVersion("put {r}held carl");
-        kvctl.run("backup " + backup).succeeds();
+        kvctl.run("backup " + backup).assertSuccess();
         long position = runAndGetVersion("delete {r}lock");
 
-        kvctl.run("restore --missing " + backup).succeeds();
+        kvctl.run("restore --missing " + backup).assertSuccess();
 
         assertThat(runAndGetVersion("get {r}lock")).isGreaterThan(position).isLessThan(1L << 53);
         kvctl.run("txn if {r}lock version " + oldToken + " then put {r}text stale")
-                .exitsWith(7);
-        kvctl.run("txn if {r}held version " + held + " then put {r}text fine").succeeds();
-        watch("{r}lock", position).exitsWith(7);
-        assertThat(watch("--prefix {r}", position).exitsWith(7).err())
+                .assertExitCode(7);
+        kvctl.run("txn if {r}held version " + held + " then put {r}text fine").assertSuccess();
+        runWatchCommand("{r}lock", position).assertExitCode(7);
+        assertThat(runWatchCommand("--prefix {r}", position).assertExitCode(7).err())
                 .contains("Start a new watch first, and then read the keys again.");
     }
 
     @Test
     void T6_restoredClusterIssuesHigherVersionsThanLostCluster() {
-        kvctl.run("put lock ann").succeeds();
-        kvctl.run("backup " + backup).succeeds();
+        kvctl.run("put lock ann").assertSuccess();
+        kvctl.run("backup " + backup).assertSuccess();
         for (int seed = 2; seed <= 3; seed++) {
-            kvctl.run("put lock bob").succeeds();
+            kvctl.run("put lock bob").assertSuccess();
             long lastToken = runAndGetVersion("put lock carl");
             long inEmptyShard = runAndGetVersion("put other x");
             kvctl.close();
             kvctl = new SimulatedShell(seed, 3, home);
 
-            kvctl.run("restore " + backup).succeeds();
+            kvctl.run("restore " + backup).assertSuccess();
 
             assertThat(runAndGetVersion("get lock")).isGreaterThan(lastToken);
             assertThat(runAndGetVersion("put other x")).isGreaterThan(inEmptyShard);
-            watch("lock", lastToken).exitsWith(7);
+            runWatchCommand("lock", lastToken).assertExitCode(7);
         }
     }
 
     @Test
     void rejectedRestoreChangesNothing() {
         for (int i = 0; i < 5; i++) {
-            kvctl.run("put busy " + i).succeeds();
+            kvctl.run("put busy " + i).assertSuccess();
         }
-        kvctl.run("backup " + backup).succeeds();
+        kvctl.run("backup " + backup).assertSuccess();
         long position = runAndGetVersion("put {q}a 1");
 
-        assertThat(kvctl.run("restore " + backup).exitsWith(7).err()).contains("This cluster has 2 keys");
+        assertThat(kvctl.run("restore " + backup).assertExitCode(7).err()).contains("This cluster has 2 keys");
 
         assertThat(runAndGetVersion("put {q}b 2")).isEqualTo(position + 1);
-        assertThat(watch("--prefix {q}", position).succeeds().out()).contains("{q}b");
+        assertThat(runWatchCommand("--prefix {q}", position).assertSuccess().out())
+                .contains("{q}b");
     }
 
     @Test
     void restoreFailingOnFullDisksWarnsOfCancelledWatches() {
-        kvctl.run("put city Delhi").succeeds();
-        kvctl.run("backup " + backup).succeeds();
-        kvctl.run("disk all full").succeeds();
-        kvctl.run("sleep 2s").succeeds();
+        kvctl.run("put city Delhi").assertSuccess();
+        kvctl.run("backup " + backup).assertSuccess();
+        kvctl.run("disk all full").assertSuccess();
+        kvctl.run("sleep 2s").assertSuccess();
 
         assertThat(kvctl.run("restore --missing " + backup).err())
                 .contains("No key was restored, but watches on some shards may have been stopped.");
@@ -105,17 +106,17 @@ final class VersionGuaranteesTest {
     void watchCanStartAtCurrentKeyVersionAfterEventsAreDiscarded() {
         long quiet = runAndGetVersion("put {q}quiet x");
         long outdated = runAndGetVersion("put {q}changed x");
-        kvctl.run("put {q}changed y").succeeds();
-        kvctl.run("backup " + backup).succeeds();
+        kvctl.run("put {q}changed y").assertSuccess();
+        kvctl.run("backup " + backup).assertSuccess();
         // This restore discards all watch events but does not change any key.
-        kvctl.run("restore --missing " + backup).succeeds();
+        kvctl.run("restore --missing " + backup).assertSuccess();
 
-        watch("{q}quiet", quiet).succeeds();
-        watch("{q}changed", outdated).exitsWith(7);
-        watch("{q}absent", 0).exitsWith(7);
-        watch("--prefix {q}quiet", quiet).exitsWith(7);
-        kvctl.run("put {q}quiet y").succeeds();
-        watch("{q}quiet", quiet).exitsWith(7);
+        runWatchCommand("{q}quiet", quiet).assertSuccess();
+        runWatchCommand("{q}changed", outdated).assertExitCode(7);
+        runWatchCommand("{q}absent", 0).assertExitCode(7);
+        runWatchCommand("--prefix {q}quiet", quiet).assertExitCode(7);
+        kvctl.run("put {q}quiet y").assertSuccess();
+        runWatchCommand("{q}quiet", quiet).assertExitCode(7);
     }
 
     @Test
@@ -123,7 +124,7 @@ final class VersionGuaranteesTest {
         String id = " --request-id 19a2b3c4d5e-7c1e9a0b12345678-1";
         long version = runAndGetVersion("put n 1" + id);
         for (String other : new String[] {"put n 2", "put n 2 --ack leader", "incr n 5", "delete n"}) {
-            assertThat(kvctl.run(other + id).exitsWith(2).err()).contains("already used for another write");
+            assertThat(kvctl.run(other + id).assertExitCode(2).err()).contains("already used for another write");
         }
         assertThat(runAndGetVersion("put n 1" + id)).isEqualTo(version);
         assertThat(kvctl.run("get n").out()).startsWith("1");

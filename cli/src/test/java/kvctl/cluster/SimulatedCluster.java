@@ -10,8 +10,8 @@ import java.util.stream.Stream;
 import kvctl.client.KvClient;
 import kvctl.cluster.view.Survey;
 import kvctl.cluster.view.Time;
-import kvctl.node.sim.KvCluster;
-import kvctl.node.sim.ShardSwarm;
+import kvctl.node.sim.ClusterRunParameters;
+import kvctl.node.sim.SimKvCluster;
 import kvctl.node.sim.SimServer;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.NodeStatus;
@@ -33,9 +33,9 @@ public final class SimulatedCluster implements Cluster {
 
     private static final long WAIT_TIMEOUT_MS = 120_000;
 
-    private final KvCluster cluster;
+    private final SimKvCluster cluster;
     private final ShardMap map;
-    private final KvCluster.Client adminClient;
+    private final SimKvCluster.Client adminClient;
     private final ClusterFaults faults;
 
     /**
@@ -56,9 +56,9 @@ public final class SimulatedCluster implements Cluster {
                 defaults.heartbeatMs(),
                 defaults.electionMs(),
                 true);
-        Topology topology =
-                ShardSwarm.topology(SHARDS, nodes, settings, List.of(new Topology.Group(1, "g1", memberIds)), false);
-        cluster = new KvCluster(new Simulation(seed), topology, false);
+        Topology topology = ClusterRunParameters.topology(
+                SHARDS, nodes, settings, List.of(new Topology.Group(1, "g1", memberIds)), false);
+        cluster = new SimKvCluster(new Simulation(seed), topology, false);
         map = topology.shardMap();
         adminClient = cluster.newClient();
         faults = new ClusterFaults(adminClient.kv(), map, this);

@@ -49,20 +49,20 @@ final class AnimatedWebp {
         ByteBuffer out = ByteBuffer.allocate(12 + 18 + 14 + bytes).order(ByteOrder.LITTLE_ENDIAN);
         out.put("RIFF".getBytes(US_ASCII)).putInt(out.capacity() - CHUNK_HEADER_BYTES);
         out.put("WEBPVP8X".getBytes(US_ASCII)).putInt(10).putInt(ANIMATION_FLAG);
-        putSize(out, size);
+        putWidthAndHeight(out, size);
         out.put("ANIM".getBytes(US_ASCII)).putInt(6).putInt(0).putShort((short) 0);
         for (Frame frame : frames) {
             out.put("ANMF".getBytes(US_ASCII)).putInt(16 + frame.image().length);
             putInt24(out, 0);
             putInt24(out, 0);
-            putSize(out, size);
+            putWidthAndHeight(out, size);
             putInt24(out, frame.durationMs());
             out.put((byte) NO_BLEND_FLAG).put(frame.image());
         }
         return out.array();
     }
 
-    private static void putSize(ByteBuffer out, int size) {
+    private static void putWidthAndHeight(ByteBuffer out, int size) {
         putInt24(out, size & 0xffff);
         putInt24(out, size >>> 16);
     }

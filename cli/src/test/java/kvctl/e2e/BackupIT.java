@@ -64,7 +64,7 @@ final class BackupIT {
         String saved = scanKeysAndValues();
         long deletedKeyVersion = putAndGetVersion("gone");
         try (KvClient client = Kvctl.newClient(kvctl.basePort())) {
-            Appender writer = Appender.start(client, "log", 5);
+            SequenceAppender writer = SequenceAppender.start(client, "log", 5);
             await().atMost(1, TimeUnit.MINUTES).until(() -> writer.acknowledgedCount() >= 3);
             assertThat(kvctl.run("-q", "backup", file).succeeds().out()).isEmpty();
             assertThat(kvctl.run("-q", "backup", file, "-o", "json").succeeds().out())
@@ -142,7 +142,7 @@ final class BackupIT {
 
     /** Stops the node, overwrites the key's row directly in its storage, and starts the node again. */
     private void overwriteStoredRow(String node, String key, boolean validChecksum) throws Exception {
-        kvctl.awaitApplied("three", node);
+        kvctl.awaitCommittedEntriesApplied("three", node);
         kvctl.run("stop", node).succeeds();
         int groupId = Integer.parseInt(
                 kvctl.run("locate", key, "--no-header").succeeds().out().replaceFirst("(?s).*\\bg(\\d)\\b.*", "$1"));

@@ -23,7 +23,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import kvctl.Chromium;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.JsonWriter;
 import kvctl.cluster.local.ProcessRef;
 
 /**
@@ -161,7 +161,9 @@ public final class BrowserPage implements AutoCloseable {
         String encoded =
                 "Promise.resolve(" + expression + ").then(it => btoa(unescape(encodeURIComponent(String(it)))))";
         String response = call(
-                "Runtime.evaluate", "{\"awaitPromise\":true,\"expression\":" + new Json().text(encoded) + "}", timeout);
+                "Runtime.evaluate",
+                "{\"awaitPromise\":true,\"expression\":" + new JsonWriter().stringValue(encoded) + "}",
+                timeout);
         Matcher value = VALUE_FIELD.matcher(response);
         assertThat(value.find()).as("%s: %s", expression, response).isTrue();
         return new String(Base64.getDecoder().decode(value.group(1)), UTF_8);
@@ -202,7 +204,7 @@ public final class BrowserPage implements AutoCloseable {
                 .pollDelay(Duration.ZERO)
                 .pollInSameThread()
                 .until(
-                        () -> call("Page.navigate", "{\"url\":" + new Json().text(url) + "}"),
+                        () -> call("Page.navigate", "{\"url\":" + new JsonWriter().stringValue(url) + "}"),
                         response -> !response.contains("\"errorText\""));
     }
 
@@ -210,7 +212,7 @@ public final class BrowserPage implements AutoCloseable {
      * Loads {@code url} after navigating to a blank page. This prevents the old content from being mistaken for the new
      * page, and forces a reload if the URL is the same.
      */
-    public void navigateFresh(String url) {
+    public void navigateViaBlankPage(String url) {
         navigate("about:blank");
         awaitValue("location.href", "about:blank");
         navigate(url);

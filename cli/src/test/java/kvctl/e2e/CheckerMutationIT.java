@@ -66,7 +66,7 @@ final class CheckerMutationIT {
      * Runs a check that reads from an isolated leader. That node's clock is slowed down, so that it still considers
      * itself the leader long after the others have elected a new one.
      */
-    private Kvctl.CommandResult checkReadsFromDeposedLeader(Path report) throws Exception {
+    private Kvctl.CommandResult runCheckAgainstDeposedLeader(Path report) throws Exception {
         Path script = Files.writeString(temp.resolve("old-leader.kv"), """
                 transfer g1 n3
                 clock n3 rate 0.05
@@ -95,7 +95,7 @@ final class CheckerMutationIT {
             startCluster(jar, "round" + round);
             result = FULL || !MUTANT_FILTER.isEmpty()
                     ? runCheck(mutant, 1 + round, report) // Skip seed 1, which finds fewer bugs.
-                    : checkReadsFromDeposedLeader(report);
+                    : runCheckAgainstDeposedLeader(report);
         } while (result.code() != EXIT_VIOLATED && round < MAX_ROUNDS);
         long ms = (System.nanoTime() - startNs) / 1_000_000;
         assertThat(result.fails(EXIT_VIOLATED).out()).contains("\nviolated\t");

@@ -99,7 +99,7 @@ final class CheckpointIT {
                         .toList())
                 .requestTimeoutMs(120_000)
                 .build()) {
-            Appender appender = Appender.start(client, "log", 5);
+            SequenceAppender appender = SequenceAppender.start(client, "log", 5);
             await().atMost(Duration.ofMinutes(1)).until(() -> appender.acknowledgedCount() > 50);
             int acknowledged = appender.acknowledgedCount();
             saveCheckpointWithLeaders(Map.of("g1", "n2"));
@@ -155,7 +155,7 @@ final class CheckpointIT {
         kvctl.run("get", "other").fails(3);
         assertThat(kvctl.run("faults", "--as-script").succeeds().out()).isEqualTo("isolate n1 --seed 7\n");
         assertThat(dir.state("n5")).isEqualTo(State.KILLED);
-        assertWasLeader("g1", "n2");
+        assertWasLeaderSinceRestore("g1", "n2");
         Survey survey = pollRunningNodes();
         assertThat(survey.replica("n1", "g1").lastLogIndex())
                 .as("the isolated node is still missing the same log entries")
@@ -166,7 +166,7 @@ final class CheckpointIT {
      * Asserts that the node has led the group at some time since the restore, which restarted all nodes. Another node
      * may be the leader by now if the machine stalled for longer than an election timeout.
      */
-    private void assertWasLeader(String group, String node) throws Exception {
+    private void assertWasLeaderSinceRestore(String group, String node) throws Exception {
         // Retry, because the timeline omits a node that responds late.
         await().atMost(Duration.ofMinutes(1))
                 .untilAsserted(
@@ -202,9 +202,9 @@ final class CheckpointIT {
                 client.put(("key" + i).getBytes(UTF_8), "v".getBytes(UTF_8));
             }
         }
-        assertWasLeader("g1", "n1");
-        assertWasLeader("g2", "n2");
-        assertWasLeader("controller", "n1");
+        assertWasLeaderSinceRestore("g1", "n1");
+        assertWasLeaderSinceRestore("g2", "n2");
+        assertWasLeaderSinceRestore("controller", "n1");
         assertThat(kvctl.run("query").succeeds().out()).isEqualTo(shards);
         assertThat(get("city")).isEqualTo("Delhi");
         assertThat(dir.state("n3")).isEqualTo(State.PAUSED);

@@ -17,7 +17,7 @@ import kvctl.cli.BuildArtifacts;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.process.OrphanProcess;
+import kvctl.cluster.process.DiscoveredNodeProcess;
 import kvctl.cluster.process.ProcessManager;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -38,10 +38,10 @@ final class ClusterIT {
 
     @BeforeEach
     void setUp() throws IOException {
-        useRunner(new Kvctl(temp.resolve("a home")));
+        useKvctlRunner(new Kvctl(temp.resolve("a home")));
     }
 
-    private void useRunner(Kvctl runner) {
+    private void useKvctlRunner(Kvctl runner) {
         kvctl = runner;
         demo = kvctl.clusterDir("demo");
         processes = new ProcessManager(demo);
@@ -50,7 +50,8 @@ final class ClusterIT {
     @AfterEach
     void tearDown() throws Exception {
         kvctl.cleanUp();
-        assertThat(OrphanProcess.findAll()).noneMatch(found -> found.dataDir().startsWith(temp));
+        assertThat(DiscoveredNodeProcess.findAll())
+                .noneMatch(found -> found.dataDir().startsWith(temp));
     }
 
     @Test
@@ -198,7 +199,7 @@ final class ClusterIT {
 
     @Test
     void nodesCanBeKilledPausedAndStartedIndividually() throws Exception {
-        useRunner(SharedCluster.acquire());
+        useKvctlRunner(SharedCluster.acquire());
         kvctl.run("put", "k", "v").succeeds();
         List<Long> pids = nodePids();
 

@@ -47,7 +47,7 @@ final class ComposeIT {
         return engine.run(temp, "docker-compose --file compose.yaml " + args);
     }
 
-    private void controlNode(String action, String node) throws IOException, InterruptedException {
+    private void runNodeLifecycleAction(String action, String node) throws IOException, InterruptedException {
         if (!action.equals("resume")) {
             runCompose(action + " " + node);
         } else if (!runCompose("ps --quiet --status paused " + node).isBlank()) {
@@ -65,7 +65,7 @@ final class ComposeIT {
         }
     }
 
-    private static void copy(Path from, Path to) throws IOException {
+    private static void copyFile(Path from, Path to) throws IOException {
         Files.copy(from, to, StandardCopyOption.REPLACE_EXISTING, StandardCopyOption.COPY_ATTRIBUTES);
     }
 
@@ -91,10 +91,10 @@ final class ComposeIT {
     private void copyExampleFiles() throws IOException {
         try (Stream<Path> files = Files.list(Path.of("../examples/docker"))) {
             for (Path file : files.filter(Files::isRegularFile).toList()) {
-                copy(file, temp.resolve(file.getFileName()));
+                copyFile(file, temp.resolve(file.getFileName()));
             }
         }
-        copy(BuildArtifacts.COMMAND, temp.resolve("kvctl"));
+        copyFile(BuildArtifacts.COMMAND, temp.resolve("kvctl"));
     }
 
     @Test
@@ -111,7 +111,7 @@ final class ComposeIT {
         engine = new DockerEngine();
         runCompose("up -d --build");
         String certs = temp.resolve("certs").toString();
-        Kvctl kvctl = user.withContext(
+        Kvctl kvctl = user.withHomeAndEnvironment(
                 "beside",
                 engine.commandPrefix(),
                 Map.ofEntries(
@@ -127,7 +127,7 @@ final class ComposeIT {
                         == 3);
         assertContainersMatchExportedConfig();
 
-        TourScript.run(kvctl, temp, NODES, this::controlNode);
+        TourScriptRunner.run(kvctl, temp, NODES, this::runNodeLifecycleAction);
 
         Kvctl.RunningCommand check = kvctl.start("check", "run", "--for", "60s", "--seed", "1", "--timeout", "10s");
         String network = engine.run(temp, "docker network ls --quiet --filter name=_default")

@@ -40,7 +40,7 @@ final class CorruptionRecoveryIT {
         Path large = Files.write(home.resolve("large"), new byte[1 << 20]);
         kvctl.run("put", "large", "--from-file", large.toString()).succeeds();
         Path data = kvctl.clusterDir("demo").dataDir("n3");
-        kvctl.awaitApplied("demo", "n3");
+        kvctl.awaitCommittedEntriesApplied("demo", "n3");
         kvctl.run("stop", "n3").succeeds();
         flipBit(newestXodusFile(data.resolve("env")), 0);
         assertThat(runSuggestedRepair("is corrupt near byte 0")).isEqualTo("cluster repair n3");

@@ -98,8 +98,8 @@ final class ExternalProgramsIT {
         assertThat(kvctl.run("put", "error", "1").fails(6).err()).contains("n1: error 13, out of cheese; it may still");
         assertThat(kvctl.run("put", "a", "1", "--request-id", "1-2-3").fails(2).err())
                 .contains("--request-id doesn't apply");
-        assertThat(programHostDir().nextCheckNumber(7) + 1)
-                .isEqualTo(programHostDir().nextCheckNumber(7));
+        assertThat(programHostDir().allocateConsistencyCheckId(7) + 1)
+                .isEqualTo(programHostDir().allocateConsistencyCheckId(7));
         assertMistakeReported(
                 "print",
                 "Line 3 of n1's output is not a valid message, because it is not valid JSON: 'got a request'.");
@@ -146,12 +146,12 @@ final class ExternalProgramsIT {
     void linkFaultsApplyAndUnsupportedCommandsAreRejected() throws Exception {
         kvctl.startCluster("--program", RING_PROGRAM, "--nodes", "2");
         kvctl.run("wait", "healthy").succeeds();
-        assertThat(deliveryOutcomes("cut n1>n2", 1)).containsExactly(Outcome.CUT);
-        assertThat(deliveryOutcomes("drop n1>n2 100%", 1)).containsExactly(Outcome.DROPPED);
-        assertThat(deliveryOutcomes("duplicate n1>n2 100%", 2)).containsExactly(Outcome.ARRIVED, Outcome.ARRIVED);
-        assertThat(deliveryOutcomes("delay n1>n2 50ms", 2)).containsExactly(Outcome.HELD, Outcome.ARRIVED);
-        assertThat(deliveryOutcomes("clog n1>n2", 1)).containsExactly(Outcome.HELD);
-        assertThat(deliveryOutcomes("kill n2", 1)).containsExactly(Outcome.UNHEARD);
+        assertThat(sendMessageUnderFault("cut n1>n2", 1)).containsExactly(Outcome.CUT);
+        assertThat(sendMessageUnderFault("drop n1>n2 100%", 1)).containsExactly(Outcome.DROPPED);
+        assertThat(sendMessageUnderFault("duplicate n1>n2 100%", 2)).containsExactly(Outcome.ARRIVED, Outcome.ARRIVED);
+        assertThat(sendMessageUnderFault("delay n1>n2 50ms", 2)).containsExactly(Outcome.HELD, Outcome.ARRIVED);
+        assertThat(sendMessageUnderFault("clog n1>n2", 1)).containsExactly(Outcome.HELD);
+        assertThat(sendMessageUnderFault("kill n2", 1)).containsExactly(Outcome.UNHEARD);
 
         assertThat(kvctl.run("delete", "a").fails(2).err()).contains("lin-kv does not support 'delete'");
         assertThat(kvctl.run("disk", "n1", "full").fails(2).err()).contains("'disk' needs kvctl's own nodes");
@@ -169,7 +169,7 @@ final class ExternalProgramsIT {
      * Injects a fault, sends one message from n1 to n2, and returns its delivery outcomes once {@code lines} of them
      * have been logged.
      */
-    private List<Outcome> deliveryOutcomes(String fault, int lines) throws Exception {
+    private List<Outcome> sendMessageUnderFault(String fault, int lines) throws Exception {
         long before = readRingMessages().stream()
                 .mapToLong(LoggedMessage::number)
                 .max()
@@ -266,6 +266,6 @@ final class ExternalProgramsIT {
     }
 
     private ProgramHostDir programHostDir() {
-        return ProgramHostDir.of(kvctl.clusterDir("program"));
+        return ProgramHostDir.forCluster(kvctl.clusterDir("program"));
     }
 }

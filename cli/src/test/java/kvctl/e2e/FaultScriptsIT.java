@@ -41,7 +41,9 @@ final class FaultScriptsIT {
         // Some scripts need a separate process: a command that the script pipes into finds the cluster through the
         // process environment, and a failed check writes its findings to the working directory.
         boolean needsOwnProcess = text.contains("\\|") || text.contains("VIOLATED");
-        Kvctl runner = needsOwnProcess ? kvctl.withContext("", List.of("env", "-C", temp.toString()), Map.of()) : kvctl;
+        Kvctl runner = needsOwnProcess
+                ? kvctl.withHomeAndEnvironment("", List.of("env", "-C", temp.toString()), Map.of())
+                : kvctl;
         runner.run("-f", script.file().toString(), "--echo").succeeds();
         assertThat(kvctl.run("-e", "faults --no-header", "-e", "wait healthy --timeout 60s")
                         .succeeds()

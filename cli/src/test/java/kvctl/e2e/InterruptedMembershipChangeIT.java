@@ -53,7 +53,7 @@ final class InterruptedMembershipChangeIT {
      * Runs a command from another home directory, so that it changes the cluster's membership but no local files or
      * processes.
      */
-    private Kvctl.CommandResult runFromOtherHome(String... args) throws Exception {
+    private Kvctl.CommandResult runFromOtherKvctlHome(String... args) throws Exception {
         Map<String, String> environment = Map.of(
                 "KVCTL_HOME",
                 home + "/elsewhere",
@@ -61,7 +61,7 @@ final class InterruptedMembershipChangeIT {
                 clusterDir().tokensDir().toString(),
                 "KVCTL_CLUSTER",
                 address(1));
-        return kvctl.withContext("elsewhere", List.of(), environment).run(args);
+        return kvctl.withHomeAndEnvironment("elsewhere", List.of(), environment).run(args);
     }
 
     @Tag("long")
@@ -83,7 +83,7 @@ final class InterruptedMembershipChangeIT {
     void repeatingRemoveCompletesInterruptedRemoval() throws Exception {
         kvctl = SharedCluster.acquire();
         kvctl.run("node", "add", "n4", "--empty").succeeds();
-        runFromOtherHome("node", "remove", "n4").succeeds();
+        runFromOtherKvctlHome("node", "remove", "n4").succeeds();
         assertThat(kvctl.run("node", "remove", "n4").succeeds().out()).isEqualTo("node\nn4\n");
         assertThat(storedNodeNames()).containsExactly("n1", "n2", "n3");
         assertThat(clusterDir().state("n4").alive()).isFalse();
@@ -100,7 +100,7 @@ final class InterruptedMembershipChangeIT {
     void leftoversOfRemovedNodeDoNotBlockReuseOfItsName() throws Exception {
         kvctl = SharedCluster.acquire();
         kvctl.run("node", "add", "n4", "--empty").succeeds();
-        runFromOtherHome("node", "remove", "n4").succeeds();
+        runFromOtherKvctlHome("node", "remove", "n4").succeeds();
         Topology next = StoredTopology.read(clusterDir());
         next = next.removing(next.node("n4").id());
         StoredTopology.write(clusterDir(), next);
@@ -118,9 +118,9 @@ final class InterruptedMembershipChangeIT {
      * another node.
      */
     private Kvctl.CommandResult runUntilOutcomeKnown(String... args) throws Exception {
-        Kvctl.CommandResult result = runFromOtherHome(args);
+        Kvctl.CommandResult result = runFromOtherKvctlHome(args);
         while (result.code() == 6) {
-            result = runFromOtherHome(args);
+            result = runFromOtherKvctlHome(args);
         }
         return result;
     }

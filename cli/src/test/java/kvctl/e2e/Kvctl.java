@@ -24,7 +24,7 @@ import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.process.CdsArchive;
-import kvctl.cluster.process.OrphanProcess;
+import kvctl.cluster.process.DiscoveredNodeProcess;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.view.Survey;
 import kvctl.protocol.NodeStatus;
@@ -130,7 +130,7 @@ final class Kvctl {
      * Returns a kvctl command runner with the same jar and ports that uses a subdirectory as its home, starts each
      * command with the given prefix, and sets additional environment variables.
      */
-    Kvctl withContext(String homeSubdir, List<String> commandPrefix, Map<String, String> extraEnvironment) {
+    Kvctl withHomeAndEnvironment(String homeSubdir, List<String> commandPrefix, Map<String, String> extraEnvironment) {
         return new Kvctl(this, home.resolve(homeSubdir), commandPrefix, extraEnvironment);
     }
 
@@ -233,7 +233,7 @@ final class Kvctl {
                 "-XX:ArchiveRelocationMode=0", // kvctl's launcher script sets the same JVM option.
                 "-XX:+UseSerialGC",
                 "-XX:-UsePerfData"));
-        Path archive = new CdsArchive(Map.of("XDG_CACHE_HOME", cache.toString()), jar).commandArchive();
+        Path archive = new CdsArchive(Map.of("XDG_CACHE_HOME", cache.toString()), jar).cliArchivePath();
         if (Files.exists(archive)) {
             args.addAll(List.of("-Xshare:auto", "-XX:SharedArchiveFile=" + archive));
         }
@@ -269,7 +269,7 @@ final class Kvctl {
      * guaranteed to be on a majority. A lagging node would receive it later and overwrite any changes that the test has
      * made to its files in the meantime.
      */
-    void awaitApplied(String cluster, String node) {
+    void awaitCommittedEntriesApplied(String cluster, String node) {
         ClusterDir dir = clusterDir(cluster);
         await().atMost(REQUEST_TIMEOUT_S, TimeUnit.SECONDS).until(() -> {
             Survey survey = Survey.of(dir, dir.endpoints().nodes(), REQUEST_TIMEOUT_S * 1000);
@@ -315,7 +315,7 @@ final class Kvctl {
         findNodeProcesses().forEach(node -> ProcessHandle.of(node.pid()).ifPresent(ProcessHandle::destroyForcibly));
         for (ClusterDir dir : externalProgramClusters()) {
             try {
-                ProgramHostDir.of(dir).runningProcess().ifPresent(ProcessRef::kill);
+                ProgramHostDir.forCluster(dir).runningProcess().ifPresent(ProcessRef::kill);
             } catch (IOException e) {
                 throw new java.io.UncheckedIOException(e);
             }
@@ -333,8 +333,8 @@ final class Kvctl {
                 .toList();
     }
 
-    private List<OrphanProcess> findNodeProcesses() {
-        return OrphanProcess.findAll().stream()
+    private List<DiscoveredNodeProcess> findNodeProcesses() {
+        return DiscoveredNodeProcess.findAll().stream()
                 .filter(node -> node.dataDir().startsWith(home))
                 .toList();
     }

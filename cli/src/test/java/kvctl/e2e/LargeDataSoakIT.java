@@ -30,8 +30,8 @@ final class LargeDataSoakIT {
     void D21_nodesSurviveRandomWritesDuringNodeReplacementAndMigration() throws Exception {
         Kvctl kvctl = new Kvctl(home);
         try {
-            run(kvctl, "cluster up --detach --wait 120s --base-port " + kvctl.basePort());
-            run(kvctl, "bench --fill --prefix big: --value-size 1400 --clients 64 --keys " + KEY_COUNT);
+            runKvctl(kvctl, "cluster up --detach --wait 120s --base-port " + kvctl.basePort());
+            runKvctl(kvctl, "bench --fill --prefix big: --value-size 1400 --clients 64 --keys " + KEY_COUNT);
             ProcessManager processes = new ProcessManager(kvctl.clusterDir("demo"));
             List<Long> pids = List.of(processes.pid("n1"), processes.pid("n2"));
 
@@ -39,10 +39,10 @@ final class LargeDataSoakIT {
             Kvctl.RunningCommand overwrites =
                     kvctl.start((RANDOM_WRITES + " --rate 500 --prefix big: --keys " + KEY_COUNT).split(" "));
             try {
-                run(kvctl, "node replace n3 --yes --wait 8m");
-                Map<String, String> location = firstRow(run(kvctl, "locate big:"));
+                runKvctl(kvctl, "node replace n3 --yes --wait 8m");
+                Map<String, String> location = firstRow(runKvctl(kvctl, "locate big:"));
                 String target = location.get("group").equals("g1") ? "g2" : "g1";
-                run(kvctl, "move " + location.get("shard") + " " + target + " --wait");
+                runKvctl(kvctl, "move " + location.get("shard") + " " + target + " --wait");
                 assertThat(inserts.process().isAlive()).as("load still runs").isTrue();
                 assertNoRequestFailed(inserts.awaitExit());
                 assertNoRequestFailed(overwrites.awaitExit());
@@ -52,15 +52,15 @@ final class LargeDataSoakIT {
             }
 
             assertThat(List.of(processes.pid("n1"), processes.pid("n2"))).isEqualTo(pids);
-            kvctl.awaitApplied("demo", "n3");
-            assertThat(run(kvctl, "scan big: --count").out()).contains(Integer.toString(KEY_COUNT));
-            assertThat(run(kvctl, "cluster logs").out()).doesNotContain("OutOfMemoryError");
+            kvctl.awaitCommittedEntriesApplied("demo", "n3");
+            assertThat(runKvctl(kvctl, "scan big: --count").out()).contains(Integer.toString(KEY_COUNT));
+            assertThat(runKvctl(kvctl, "cluster logs").out()).doesNotContain("OutOfMemoryError");
         } finally {
             kvctl.cleanUp();
         }
     }
 
-    private static Kvctl.CommandResult run(Kvctl kvctl, String command) throws Exception {
+    private static Kvctl.CommandResult runKvctl(Kvctl kvctl, String command) throws Exception {
         return kvctl.run(command.split(" ")).succeeds();
     }
 

@@ -77,7 +77,7 @@ final class LessonIT {
     private Kvctl.CommandResult runAndInterruptLesson() throws Exception {
         // A build that was started in the background ignores SIGINT, and its children inherit that. Restore the default
         // handling.
-        Kvctl.RunningCommand lesson = kvctl.withContext("", List.of("env", "--default-signal=INT"), Map.of())
+        Kvctl.RunningCommand lesson = kvctl.withHomeAndEnvironment("", List.of("env", "--default-signal=INT"), Map.of())
                 .start("lesson", "nobody-wins", "--auto");
         try {
             await().atMost(2, TimeUnit.MINUTES)

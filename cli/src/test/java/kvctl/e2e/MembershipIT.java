@@ -98,7 +98,7 @@ final class MembershipIT {
     private void assertCommandsWorkByAddress(String address) throws Exception {
         kvctl.run("-c", address, "kill", "n5").succeeds();
         String tokens = kvctl.clusterDir("demo").tokensDir().toString();
-        Kvctl elsewhere = kvctl.withContext(
+        Kvctl elsewhere = kvctl.withHomeAndEnvironment(
                 "elsewhere", List.of(), Map.of("KVCTL_HOME", home + "/elsewhere", "KVCTL_TOKENS", tokens));
         assertThat(elsewhere.run("-c", address, "start", "n5").fails(2).err())
                 .contains("None of your nodes on this machine runs at localhost:");

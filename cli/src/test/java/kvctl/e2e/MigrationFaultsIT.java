@@ -59,8 +59,8 @@ final class MigrationFaultsIT {
      */
     private static final int STEP_MISSED = 0;
 
-    private final List<Appender> migratingWriters = new ArrayList<>();
-    private final List<Appender> otherWriters = new ArrayList<>();
+    private final List<SequenceAppender> migratingWriters = new ArrayList<>();
+    private final List<SequenceAppender> otherWriters = new ArrayList<>();
     private ShardedTestCluster cluster;
     private int caseCount;
 
@@ -177,8 +177,8 @@ final class MigrationFaultsIT {
         awaitCondition(() -> cluster.fetchShardMap().shardGroups()[shardId] == target);
         long movingGapMs = longestGapMs(migratingWriters);
         long othersGapMs = longestGapMs(otherWriters);
-        migratingWriters.forEach(Appender::stopAndVerify);
-        otherWriters.forEach(Appender::stopAndVerify);
+        migratingWriters.forEach(SequenceAppender::stopAndVerify);
+        otherWriters.forEach(SequenceAppender::stopAndVerify);
         System.out.printf(
                 "%s, leader of the %s (n%d) killed: moved %d ms later; longest gap %d ms in the shard, %d ms in others;"
                         + " %d and %d appends%n",
@@ -190,10 +190,10 @@ final class MigrationFaultsIT {
                 othersGapMs,
                 countAppends(migratingWriters),
                 countAppends(otherWriters));
-        for (Appender appender : migratingWriters) {
+        for (SequenceAppender appender : migratingWriters) {
             cluster.client().delete(appender.key().getBytes(UTF_8));
         }
-        for (Appender appender : otherWriters) {
+        for (SequenceAppender appender : otherWriters) {
             cluster.client().delete(appender.key().getBytes(UTF_8));
         }
     }
@@ -203,9 +203,9 @@ final class MigrationFaultsIT {
         otherWriters.clear();
         for (int i = 0; i < 3; i++) {
             String name = "case-" + caseCount + "-writer-" + i;
-            migratingWriters.add(Appender.start(
+            migratingWriters.add(SequenceAppender.start(
                     cluster.client(), ShardedTestCluster.keyInShard(shardId, SHARD_COUNT, name), PAUSE_MS));
-            otherWriters.add(Appender.start(
+            otherWriters.add(SequenceAppender.start(
                     cluster.client(), ShardedTestCluster.keyInShard(2 + i * 2, SHARD_COUNT, name), PAUSE_MS));
         }
         awaitWrites();
@@ -213,9 +213,10 @@ final class MigrationFaultsIT {
 
     /** Waits until every writer has had three more appends acknowledged or has failed. */
     private void awaitWrites() {
-        List<Appender> all = new ArrayList<>(migratingWriters);
+        List<SequenceAppender> all = new ArrayList<>(migratingWriters);
         all.addAll(otherWriters);
-        List<Integer> before = all.stream().map(Appender::acknowledgedCount).toList();
+        List<Integer> before =
+                all.stream().map(SequenceAppender::acknowledgedCount).toList();
         awaitCondition(() -> {
             for (int i = 0; i < all.size(); i++) {
                 if (!all.get(i).hasFailed() && all.get(i).acknowledgedCount() < before.get(i) + 3) {
@@ -226,12 +227,15 @@ final class MigrationFaultsIT {
         });
     }
 
-    private static int countAppends(List<Appender> appenders) {
-        return appenders.stream().mapToInt(Appender::acknowledgedCount).sum();
+    private static int countAppends(List<SequenceAppender> appenders) {
+        return appenders.stream().mapToInt(SequenceAppender::acknowledgedCount).sum();
     }
 
-    private static long longestGapMs(List<Appender> appenders) {
-        return appenders.stream().mapToLong(Appender::longestGapMs).max().orElseThrow();
+    private static long longestGapMs(List<SequenceAppender> appenders) {
+        return appenders.stream()
+                .mapToLong(SequenceAppender::longestGapMs)
+                .max()
+                .orElseThrow();
     }
 
     private Migration startMigration(int shardId) {
@@ -250,7 +254,7 @@ final class MigrationFaultsIT {
      */
     private int advanceToStep(MigrationStep step, VictimGroup victim, Migration move, List<Integer> stopped)
             throws Exception {
-        int before = awaitVictimLeader(victim, move);
+        int before = awaitLeaderOfVictimGroup(victim, move);
         boolean observed = switch (step) {
             case COPYING_BEGUN, INSTALLED, BEFORE_THE_DROP ->
                 awaitShardState(move.source(), move, "copying", shard -> true);
@@ -285,7 +289,7 @@ final class MigrationFaultsIT {
         return now == 0 ? before : now; // Paused nodes do not respond, but they do not elect a new leader either.
     }
 
-    private int awaitVictimLeader(VictimGroup victim, Migration move) {
+    private int awaitLeaderOfVictimGroup(VictimGroup victim, Migration move) {
         return cluster.awaitLeader(victimGroupName(victim, move));
     }
 
@@ -333,11 +337,11 @@ final class MigrationFaultsIT {
     private void awaitShardDropped(Migration move) {
         awaitCondition(() -> move.source().nodeIds().stream().allMatch(node -> {
             List<ShardStatus> shards = cluster.queryShards(node);
-            return shards != null && shards.stream().noneMatch(shard -> isSourceCopy(move, shard));
+            return shards != null && shards.stream().noneMatch(shard -> isMigratingShardInSourceGroup(move, shard));
         }));
     }
 
-    private static boolean isSourceCopy(Migration move, ShardStatus shard) {
+    private static boolean isMigratingShardInSourceGroup(Migration move, ShardStatus shard) {
         return shard.shardId() == move.shardId()
                 && shard.groupId() == move.source().groupId();
     }

@@ -60,7 +60,7 @@ final class MultiHostIT {
                   n3: { host: db3, port: 7101 }
                 groups: { g1: [n1, n2, n3], g2: [n1, n2, n3] }
                 """);
-        kvctl = baseRunner.withContext(
+        kvctl = baseRunner.withHomeAndEnvironment(
                 "switch", hosts.commandPrefix(0), Map.of("KVCTL_CLUSTER", "db1:7101,db2:7101,db3:7101"));
     }
 
@@ -81,7 +81,7 @@ final class MultiHostIT {
         running.put(
                 node,
                 baseRunner
-                        .withContext("host-" + node, hosts.commandPrefix(hostNumber(node)), Map.of())
+                        .withHomeAndEnvironment("host-" + node, hosts.commandPrefix(hostNumber(node)), Map.of())
                         .start(args.toArray(String[]::new)));
     }
 
@@ -96,8 +96,8 @@ final class MultiHostIT {
         kvctl.run("wait", "healthy", "--timeout", "90s").succeeds();
     }
 
-    /** Kills, restarts, starts, pauses or resumes a node. Implements {@link TourScript.NodeController}. */
-    private void controlNode(String action, String node) throws IOException, InterruptedException {
+    /** Kills, restarts, starts, pauses or resumes a node. Implements {@link TourScriptRunner.NodeController}. */
+    private void runNodeLifecycleAction(String action, String node) throws IOException, InterruptedException {
         Process process = running.get(node).process();
         switch (action) {
             case "kill" -> process.destroyForcibly().waitFor();
@@ -125,10 +125,10 @@ final class MultiHostIT {
     void disconnectedLeaderIsReplacedAndStopsServing() throws Exception {
         startAll();
         kvctl.run("put", "k", "before").succeeds();
-        String leader = TourScript.awaitLeaderOfKey(kvctl, "k");
+        String leader = TourScriptRunner.awaitLeaderOfKey(kvctl, "k");
         hosts.disconnect(hostNumber(leader));
         kvctl.run("put", "k", "after").succeeds();
-        Kvctl isolated = baseRunner.withContext(
+        Kvctl isolated = baseRunner.withHomeAndEnvironment(
                 "alone", hosts.commandPrefix(hostNumber(leader)), Map.of("KVCTL_CLUSTER", "localhost:7101"));
         assertThat(isolated.run("get", "k", "--from", leader, "--timeout", "1s").code())
                 .isNotZero();
@@ -142,7 +142,7 @@ final class MultiHostIT {
         kvctl.run("cluster", "certs", "-f", topology.toString()).succeeds();
         String certs = temp.resolve("certs").toString();
         securityArgs = List.of("--tls", certs, "--tokens", certs);
-        kvctl = baseRunner.withContext(
+        kvctl = baseRunner.withHomeAndEnvironment(
                 "switch",
                 hosts.commandPrefix(0),
                 Map.ofEntries(
@@ -157,10 +157,10 @@ final class MultiHostIT {
     void clusterPassesTourAndSurvivesLinkFailuresAndAddressChange() throws Exception {
         enableTlsAndTokens();
         startAll();
-        TourScript.run(kvctl, temp, NODES, this::controlNode);
+        TourScriptRunner.run(kvctl, temp, NODES, this::runNodeLifecycleAction);
 
         Kvctl.RunningCommand check = kvctl.start("check", "run", "--for", "60s", "--seed", "1", "--timeout", "10s");
-        for (String node : List.of("n3", TourScript.awaitLeaderOfKey(kvctl, "k"))) {
+        for (String node : List.of("n3", TourScriptRunner.awaitLeaderOfKey(kvctl, "k"))) {
             kvctl.run("sleep", "5s").succeeds();
             hosts.disconnect(hostNumber(node));
             kvctl.run("sleep", "12s").succeeds();
@@ -169,7 +169,7 @@ final class MultiHostIT {
         }
         assertThat(check.awaitExit().succeeds().out()).contains("\nok\t");
 
-        controlNode("kill", "n2");
+        runNodeLifecycleAction("kill", "n2");
         hosts.changeAddress(2);
         startNode("n2");
         kvctl.run("wait", "healthy", "--timeout", "30s").succeeds();

@@ -56,7 +56,7 @@ final class NodeRunIT {
     }
 
     private Kvctl.RunningCommand startNode(String node, Map<String, String> environment) throws IOException {
-        return kvctl.withContext(node, List.of(), environment)
+        return kvctl.withHomeAndEnvironment(node, List.of(), environment)
                 .start("node", "run", "--data", temp.resolve(node + "/data").toString());
     }
 
@@ -95,7 +95,7 @@ final class NodeRunIT {
     @Test
     void nodeUsesConfiguredListenAndAdvertiseAddresses() throws Exception {
         String address = "127.0.0.1:" + (kvctl.basePort() + 1);
-        kvctl.withContext("n1", List.of(), Map.of("KVCTL_TOPOLOGY", topologyYaml(1), "KVCTL_NODE", "n1"))
+        kvctl.withHomeAndEnvironment("n1", List.of(), Map.of("KVCTL_TOPOLOGY", topologyYaml(1), "KVCTL_NODE", "n1"))
                 .start(
                         "node",
                         "run",

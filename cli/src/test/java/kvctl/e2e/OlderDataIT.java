@@ -70,8 +70,8 @@ final class OlderDataIT {
                 .until(() -> kvctl.run("get", "logged:expiring").code() == 3);
         assertKeys("keys.ndjson");
 
-        repeatWrites("flushed", "19a2b3c4d5e-7c1e9a0b12345678");
-        repeatWrites("logged", "19a2b3c4d5f-7c1e9a0b12345678");
+        replayIdempotentWrites("flushed", "19a2b3c4d5e-7c1e9a0b12345678");
+        replayIdempotentWrites("logged", "19a2b3c4d5f-7c1e9a0b12345678");
         assertKeys("keys.ndjson");
 
         long version = versionOf("get", "logged:counter");
@@ -100,7 +100,7 @@ final class OlderDataIT {
     }
 
     /** Repeats the writes that have a request id. Each must report its original result. */
-    private void repeatWrites(String prefix, String session) throws Exception {
+    private void replayIdempotentWrites(String prefix, String session) throws Exception {
         String script = """
                 incr PREFIX:counter 2 --request-id SESSION-1
                 append PREFIX:appended once --request-id SESSION-2
@@ -128,11 +128,12 @@ final class OlderDataIT {
         List<String> expected = Files.readAllLines(RELEASE_DIR.resolve(listing));
         List<String> actual =
                 kvctl.run("scan", "-o", "ndjson").succeeds().out().lines().toList();
-        assertThat(normalize(actual, ignoredFields)).containsExactlyElementsOf(normalize(expected, ignoredFields));
+        assertThat(normalizeRows(actual, ignoredFields))
+                .containsExactlyElementsOf(normalizeRows(expected, ignoredFields));
     }
 
     /** Keeps the stored fields of each row, with the TTL rounded to hours. */
-    private static List<JsonNode> normalize(List<String> rows, String... ignoredFields) throws IOException {
+    private static List<JsonNode> normalizeRows(List<String> rows, String... ignoredFields) throws IOException {
         List<JsonNode> normalized = new ArrayList<>();
         for (String line : rows) {
             ObjectNode row = (ObjectNode) JSON.readTree(line);

@@ -26,7 +26,7 @@ import kvctl.client.KvException;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.protocol.Build;
 import kvctl.protocol.Tls;
-import kvctl.text.Tokens;
+import kvctl.text.AccessTokenParser;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -232,7 +232,7 @@ final class OperationsGuideIT {
     }
 
     private void recoverFromLossOfMostDisks() throws Exception {
-        kvctl.awaitApplied("team", "n1");
+        kvctl.awaitCommittedEntriesApplied("team", "n1");
         killAndDeleteData("n2");
         killAndDeleteData("n3");
         runNextBlock("--from n1");
@@ -292,21 +292,21 @@ final class OperationsGuideIT {
      */
     private void runNextBlockUnderLoad(String expectedText) throws Exception {
         try (KvClient client = newClient(copyClientCredentials())) {
-            List<Appender> writers = IntStream.range(0, 2)
-                    .mapToObj(i -> Appender.start(client, "load" + clientCount + "-" + i, PAUSE_MS))
+            List<SequenceAppender> writers = IntStream.range(0, 2)
+                    .mapToObj(i -> SequenceAppender.start(client, "load" + clientCount + "-" + i, PAUSE_MS))
                     .toList();
             awaitWrites(writers);
             runNextBlock(expectedText);
             awaitWrites(writers);
-            for (Appender writer : writers) {
+            for (SequenceAppender writer : writers) {
                 writer.stopAndVerify();
                 written.put(writer.key(), client.get(writer.key()));
             }
         }
     }
 
-    private static void awaitWrites(List<Appender> writers) {
-        for (Appender writer : writers) {
+    private static void awaitWrites(List<SequenceAppender> writers) {
+        for (SequenceAppender writer : writers) {
             int before = writer.acknowledgedCount();
             await().atMost(Duration.ofMinutes(2))
                     .until(() -> writer.acknowledgedCount() > before || writer.hasFailed());
@@ -319,7 +319,7 @@ final class OperationsGuideIT {
         for (String name : List.of("ca.pem", "client.pem", "client-key.pem")) {
             Files.copy(certs.resolve(name), copy.resolve(name));
         }
-        return new Credentials(Tokens.parseFirst(Files.readString(certs.resolve("data.token"))), copy);
+        return new Credentials(AccessTokenParser.parseFirst(Files.readString(certs.resolve("data.token"))), copy);
     }
 
     private KvClient newClient(Credentials credentials) {

@@ -57,12 +57,14 @@ final class PowerCutIT {
     @BeforeEach
     void createDisk() throws Exception {
         assumeTrue(
-                "root".equals(System.getProperty("user.name")) && tryRun("mkfs.ext4", "-V") && tryRun("perl", "-v"),
+                "root".equals(System.getProperty("user.name"))
+                        && tryRunCommand("mkfs.ext4", "-V")
+                        && tryRunCommand("perl", "-v"),
                 "skipped: simulating a power failure needs root, mkfs.ext4 and perl");
         diskImage = temp.resolve("disk");
         mountPoint = Files.createDirectories(temp.resolve("home/clusters"));
-        assertThat(tryRun("truncate", "-s", "4G", diskImage.toString())).isTrue();
-        assertThat(tryRun("mkfs.ext4", "-q", "-F", diskImage.toString())).isTrue();
+        assertThat(tryRunCommand("truncate", "-s", "4G", diskImage.toString())).isTrue();
+        assertThat(tryRunCommand("mkfs.ext4", "-q", "-F", diskImage.toString())).isTrue();
         assumeTrue(mount(), "skipped: no loop device can be mounted here");
         kvctl = new Kvctl(temp.resolve("home"));
     }
@@ -85,7 +87,7 @@ final class PowerCutIT {
                     .pollDelay(LOAD_DURATION)
                     .atMost(LOAD_DURATION.multipliedBy(10))
                     .until(() -> writers.stream().allMatch(writer -> writer.acknowledged.size() > 3));
-            assertThat(tryRun("perl", "-e", SHUTDOWN_FS_SCRIPT, mountPoint.toString()))
+            assertThat(tryRunCommand("perl", "-e", SHUTDOWN_FS_SCRIPT, mountPoint.toString()))
                     .isTrue();
             kvctl.killNodes();
             for (Writer writer : writers) {
@@ -132,14 +134,14 @@ final class PowerCutIT {
     }
 
     private boolean mount() throws IOException, InterruptedException {
-        return tryRun("mount", "-o", "loop", diskImage.toString(), mountPoint.toString());
+        return tryRunCommand("mount", "-o", "loop", diskImage.toString(), mountPoint.toString());
     }
 
     private void unmount() {
-        Awaitility.await().atMost(Duration.ofMinutes(5)).until(() -> tryRun("umount", mountPoint.toString()));
+        Awaitility.await().atMost(Duration.ofMinutes(5)).until(() -> tryRunCommand("umount", mountPoint.toString()));
     }
 
-    private static boolean tryRun(String... command) throws InterruptedException {
+    private static boolean tryRunCommand(String... command) throws InterruptedException {
         try {
             return new ProcessBuilder(command)
                             .redirectErrorStream(true)

@@ -75,23 +75,23 @@ final class ReadmeIT {
      * A regular expression replacement that adapts a documented command to this test. {@code PORT} stands for the
      * test's base port.
      */
-    private record Substitution(String pattern, String replacement) {}
+    private record CommandSubstitution(String pattern, String replacement) {}
 
-    private static final List<Substitution> SUBSTITUTIONS = List.of(
+    private static final List<CommandSubstitution> SUBSTITUTIONS = List.of(
             // Run "cluster up" detached, or its REPL would consume the following lines.
-            new Substitution("cluster up(?! -f| --program)", "cluster up --base-port PORT"),
-            new Substitution(
+            new CommandSubstitution("cluster up(?! -f| --program)", "cluster up --base-port PORT"),
+            new CommandSubstitution(
                     "cluster up(.*?)( --detach)?$", "cluster up$1 --detach --wait 120s " + Kvctl.FAST_STARTUP_ARG),
             // Shrink the workloads of the documented commands.
-            new Substitution("check run --for \\S+", "check run --for 2s --min-ops 4"),
-            new Substitution("--duration \\S+", "--duration 300ms"),
-            new Substitution("--keys \\d+", "--keys 500"),
+            new CommandSubstitution("check run --for \\S+", "check run --for 2s --min-ops 4"),
+            new CommandSubstitution("--duration \\S+", "--duration 300ms"),
+            new CommandSubstitution("--keys \\d+", "--keys 500"),
             // Allow for slow elections on a busy machine.
-            new Substitution("(kvctl verify \\w+.*)", "$1 --patience 4"),
-            new Substitution("--seeds 1\\.\\.\\d+", "--seeds 1"),
+            new CommandSubstitution("(kvctl verify \\w+.*)", "$1 --patience 4"),
+            new CommandSubstitution("--seeds 1\\.\\.\\d+", "--seeds 1"),
             // Adapt the ports and paths in the documented commands to the test environment.
-            new Substitution("(kvctl cluster up --program .*)", "$1 --base-port 7105"),
-            new Substitution("~/\\.local/bin", COMMAND.getParent().toString()));
+            new CommandSubstitution("(kvctl cluster up --program .*)", "$1 --base-port 7105"),
+            new CommandSubstitution("~/\\.local/bin", COMMAND.getParent().toString()));
 
     /** Matches commands that modify the cluster, after which the next documentation page needs a new cluster. */
     private static final Pattern MODIFIES_CLUSTER =
@@ -126,16 +126,16 @@ final class ReadmeIT {
                 shells.add(new InteractiveShell(name, directory, shellEnvironment()));
             }
             int next = 0;
-            for (MarkdownPage page : LONG ? replacement() : runnablePages().subList(0, 1)) {
+            for (MarkdownPage page : LONG ? runnablePages() : runnablePages().subList(0, 1)) {
                 if (FULL) {
                     for (InteractiveShell shell : shells) {
                         prepareCluster(page);
-                        page.blocks().forEach(block -> pasteAndVerify(block, shell));
+                        page.blocks().forEach(block -> pasteBlockAndCheckOutput(block, shell));
                     }
                 } else {
                     prepareCluster(page);
                     for (MarkdownPage.CommandBlock block : page.blocks()) {
-                        pasteAndVerify(block, shells.get(next++ % shells.size()));
+                        pasteBlockAndCheckOutput(block, shells.get(next++ % shells.size()));
                     }
                 }
             }
@@ -146,7 +146,7 @@ final class ReadmeIT {
         }
     }
 
-    private void pasteAndVerify(MarkdownPage.CommandBlock block, InteractiveShell shell) {
+    private void pasteBlockAndCheckOutput(MarkdownPage.CommandBlock block, InteractiveShell shell) {
         List<String> lines = adaptForTest(block.lines()).stream()
                 .filter(line ->
                         FULL || SLOW_COMMANDS.keySet().stream().noneMatch(start -> startsWithTokens(line, start)))
@@ -208,7 +208,7 @@ final class ReadmeIT {
         Path directory = createWorkingDir("prompt");
         String run = "cd %s; PATH=%s:$PATH; kvctl -f page.kv ".formatted(directory, COMMAND.getParent());
         if (FULL) {
-            for (MarkdownPage page : replacement()) {
+            for (MarkdownPage page : runnablePages()) {
                 prepareCluster(page);
                 Files.writeString(directory.resolve("page.kv"), toReplScript(page));
                 assertShellLineSucceeds(directory, run + "--echo");
@@ -216,7 +216,7 @@ final class ReadmeIT {
         } else {
             Files.writeString(
                     directory.resolve("page.kv"),
-                    replacement().stream().map(this::toReplScript).collect(Collectors.joining()));
+                    runnablePages().stream().map(this::toReplScript).collect(Collectors.joining()));
             assertShellLineSucceeds(directory, run + "--dry-run");
         }
     }
@@ -255,7 +255,7 @@ final class ReadmeIT {
         assertThat(lines).hasSizeGreaterThan(50);
         Stream.concat(SKIPPED_COMMANDS.keySet().stream(), SLOW_COMMANDS.keySet().stream())
                 .forEach(start -> assertThat(lines).as(start).anyMatch(line -> startsWithTokens(line, start)));
-        for (Substitution rule : SUBSTITUTIONS) {
+        for (CommandSubstitution rule : SUBSTITUTIONS) {
             Pattern pattern = Pattern.compile(rule.pattern());
             assertThat(lines)
                     .as(rule.pattern())
@@ -267,7 +267,7 @@ final class ReadmeIT {
      * Returns the documentation pages that have commands to run: the top-level README, then the pages that leave the
      * cluster unchanged, then the rest. {@code -Dkvctl.page=cli/data.md} selects a single page.
      */
-    private List<MarkdownPage> replacement() {
+    private List<MarkdownPage> runnablePages() {
         String only = System.getProperty("kvctl.page", ".*");
         return pages.stream()
                 .filter(page -> page.file().matches(only))
@@ -393,7 +393,7 @@ final class ReadmeIT {
 
     private String adaptForTest(String line) {
         String adapted = line;
-        for (Substitution rule : SUBSTITUTIONS) {
+        for (CommandSubstitution rule : SUBSTITUTIONS) {
             adapted = adapted.replaceAll(rule.pattern(), rule.replacement());
         }
         return replacePorts(adapted);

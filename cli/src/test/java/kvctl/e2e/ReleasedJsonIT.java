@@ -56,8 +56,8 @@ final class ReleasedJsonIT {
     @Test
     void commandsOnRealNodesKeepTheirJsonFields() throws Exception {
         JsonOutputRecorder output = newRecorder("released-json-processes.txt");
-        recordSingleNodeCluster(output);
-        recordThreeNodeCluster(output);
+        recordSingleNodeClusterOutput(output);
+        recordThreeNodeClusterOutput(output);
         // Reuse the output of 'setup', which the test fixture has already run and which takes too long to repeat.
         output.addJsonFields(
                 "setup",
@@ -69,7 +69,7 @@ final class ReleasedJsonIT {
     }
 
     /** Uses TLS, which adds fields to {@code status}. One node keeps the restarts cheap. */
-    private void recordSingleNodeCluster(JsonOutputRecorder output) throws Exception {
+    private void recordSingleNodeClusterOutput(JsonOutputRecorder output) throws Exception {
         String topology = "nodes: { n1: {} }\ngroups: { g1: [n1] }\n";
         writeTopology(topology);
         output.recordJson("topology export --format compose -f DIR/topology.yaml --out DIR/compose");
@@ -79,14 +79,14 @@ final class ReleasedJsonIT {
         output.recordJson("status", "cluster status", "cluster list", "cluster logs");
         output.recordJson("cluster clean --dry-run");
         output.recordCsvColumns("cluster clean --dry-run");
-        output.recordAnyExitCode("doctor");
+        output.recordJsonIgnoringExitCode("doctor");
         output.recordJson("checkpoint save first", "checkpoint list", "pause n1", "resume n1", "stop n1");
         output.recordJson("checkpoint restore first --yes --wait 120s", "restart n1 --wait 120s");
         output.recordJson("cluster restart --at-once --wait 120s", "kill n1", "start n1 --wait 120s");
         output.recordJson("cluster down --purge --yes");
     }
 
-    private void recordThreeNodeCluster(JsonOutputRecorder output) throws Exception {
+    private void recordThreeNodeClusterOutput(JsonOutputRecorder output) throws Exception {
         writeTopology("nodes: { n1: {}, n2: {}, n3: {} }\ngroups: { g1: [n1, n2, n3] }\n");
         output.runSetup(CLUSTER_UP_COMMAND, "wait healthy");
         output.recordJson(
@@ -94,8 +94,8 @@ final class ReleasedJsonIT {
         output.recordJson("backup DIR/backup", "restore --missing DIR/backup", "cluster verify");
         output.recordCsvColumns("cluster verify");
         output.recordJson("slow 2", "mend --wait 120s");
-        recordChecks(output);
-        recordUi(output);
+        recordCheckCommandOutput(output);
+        recordUiCommandOutput(output);
         writeTopology("nodes: { n1: {}, n2: {}, n3: {}, n4: {} }\ngroups: { g1: [n1, n2, n3] }\n");
         output.recordJson("cluster up -f DIR/topology.yaml --apply --dry-run");
         output.runSetup("wait healthy");
@@ -104,16 +104,16 @@ final class ReleasedJsonIT {
         output.recordJson("node replace n3 --wait 120s", "node add n4 --empty --wait 120s", "node remove n4 --yes");
     }
 
-    private void recordChecks(JsonOutputRecorder output) throws Exception {
-        output.recordAnyExitCode("check run --for 200ms --min-ops 1 --seed 1");
+    private void recordCheckCommandOutput(JsonOutputRecorder output) throws Exception {
+        output.recordJsonIgnoringExitCode("check run --for 200ms --min-ops 1 --seed 1");
         Kvctl.CommandResult stopped =
                 kvctl.run("-o", "json", "-e", "check start --min-ops 1 --seed 1", "-e", "check stop");
         output.addJsonFields("check stop", stopped.out());
-        output.recordAnyExitCode("verify BasicAgree --seed 1 --patience 20");
-        output.recordAnyExitCode("demo stale");
+        output.recordJsonIgnoringExitCode("verify BasicAgree --seed 1 --patience 20");
+        output.recordJsonIgnoringExitCode("demo stale");
     }
 
-    private void recordUi(JsonOutputRecorder output) throws Exception {
+    private void recordUiCommandOutput(JsonOutputRecorder output) throws Exception {
         Kvctl.RunningCommand ui = kvctl.start("ui", "--share", "127.0.0.1", "-o", "json");
         try {
             output.addJsonFields(
@@ -129,7 +129,7 @@ final class ReleasedJsonIT {
     void commandsOnExternalProgramKeepTheirJsonFields() throws Exception {
         JsonOutputRecorder output = newRecorder("released-json-programs.txt");
         kvctl.startCluster("--program", pythonCommand("clumsy.py"), "--nodes", "1");
-        output.recordAnyExitCode("check echo");
+        output.recordJsonIgnoringExitCode("check echo");
         output.recordJson("status", "timeline --messages");
         output.recordCsvColumns("status");
         output.runSetup("cluster down --purge --yes");

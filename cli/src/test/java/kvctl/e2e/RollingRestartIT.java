@@ -62,11 +62,11 @@ final class RollingRestartIT {
                 .endpoints(List.of("127.0.0.1:" + kvctl.basePort()))
                 .requestTimeoutMs(REQUEST_TIMEOUT_MS)
                 .build()) {
-            List<Appender> writers = IntStream.range(0, WRITER_COUNT)
-                    .mapToObj(i -> Appender.start(client, "log" + i, PAUSE_MS))
+            List<SequenceAppender> writers = IntStream.range(0, WRITER_COUNT)
+                    .mapToObj(i -> SequenceAppender.start(client, "log" + i, PAUSE_MS))
                     .toList();
             kvctl.run("cluster", "restart", "--rolling").succeeds();
-            writers.forEach(Appender::stopAndVerify);
+            writers.forEach(SequenceAppender::stopAndVerify);
         }
         assertThat(nodePids()).hasSize(3).doesNotContainAnyElementsOf(before);
         await().atMost(Duration.ofMinutes(1))

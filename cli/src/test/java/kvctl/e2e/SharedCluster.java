@@ -40,7 +40,7 @@ final class SharedCluster {
             ClusterDir.deleteTree(home);
             Kvctl next = new Kvctl(home);
             next.startCluster("--nodes", "3", "--groups", "1");
-            initialState = captureState(next);
+            initialState = captureClusterState(next);
             kvctl = next;
         } else {
             isAcquired = true; // If resuming fails, the next test gets a new cluster.
@@ -65,7 +65,7 @@ final class SharedCluster {
         try {
             used.run("-e", "resume all", "-e", "heal", "-e", "start all").succeeds();
             deleteAllKeys(used);
-            assertThat(captureState(used)).isEqualTo(initialState);
+            assertThat(captureClusterState(used)).isEqualTo(initialState);
             used.run("pause", "all").succeeds();
             kvctl = used;
         } finally {
@@ -75,7 +75,7 @@ final class SharedCluster {
         }
     }
 
-    private static String captureState(Kvctl runner) throws IOException, InterruptedException {
+    private static String captureClusterState(Kvctl runner) throws IOException, InterruptedException {
         return runner.run("-e", "wait healthy --timeout 90s", "-e", "scan", "-e", "faults", "-e", "query")
                 .succeeds()
                 .out();

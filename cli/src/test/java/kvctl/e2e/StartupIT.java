@@ -44,7 +44,8 @@ final class StartupIT {
     void isolatedNodeStartsAndLostGroupDoesNotBlockOtherGroups() throws Exception {
         Path file = writeTopology("nodes: { a: , b: , c: , d: }\ncontroller: [c]\ngroups: { g1: [a, b], g2: [c, d] }");
         // This initial heap size exceeds a node's maximum heap. Some organizations set such an option for all JVMs.
-        kvctl.withContext("", List.of(), Map.of("_JAVA_OPTIONS", "-Xms200m")).startCluster("-f", file.toString());
+        kvctl.withHomeAndEnvironment("", List.of(), Map.of("_JAVA_OPTIONS", "-Xms200m"))
+                .startCluster("-f", file.toString());
         kvctl.run("isolate", "a").succeeds();
         kvctl.run("kill", "a").succeeds();
         assertThat(kvctl.run("start", "a", "--wait", "2m").succeeds().err())

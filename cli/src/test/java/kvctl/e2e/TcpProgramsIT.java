@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import kvctl.cluster.process.ProgramCommand;
+import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.text.ExitCode;
 import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterEach;
@@ -92,7 +92,8 @@ final class TcpProgramsIT {
 
     @Test
     void httpStoreServesRequestsAndIsAffectedByLinkFaults() throws Exception {
-        String command = "python3 " + ProgramCommand.shellQuote(HTTP_STORE.toString()) + " {name} {port} {peers}";
+        String command =
+                "python3 " + ExternalProgramCommand.shellQuote(HTTP_STORE.toString()) + " {name} {port} {peers}";
         List<String> up = List.of("--program", command, "--speaks", "http", "--nodes", "2");
         kvctl.startCluster(up.toArray(String[]::new));
         runOk("put", "a b/ü", "1");

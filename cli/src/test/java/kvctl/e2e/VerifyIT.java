@@ -43,7 +43,7 @@ final class VerifyIT {
                 """.formatted(nodes));
         kvctl.startCluster("-f", topology.toString());
         kvctl.run("put", "mine", "kept").succeeds();
-        initialState = captureState();
+        initialState = captureClusterState();
     }
 
     @AfterAll
@@ -52,7 +52,7 @@ final class VerifyIT {
     }
 
     /** Returns the user-visible state of the cluster, excluding terms, log indexes and the configuration number. */
-    private String captureState() throws IOException, InterruptedException {
+    private String captureClusterState() throws IOException, InterruptedException {
         return kvctl.run("-e", "wait healthy --timeout 90s", "-e", "scan", "-e", "faults", "-e", "query")
                 .succeeds()
                 .out();
@@ -89,7 +89,7 @@ final class VerifyIT {
                 .contains("isolate n");
         assertThat(result.out()).contains("\"verdict\":\"skip\"").contains("\"reason\":\"simulated");
         assertThat(result.err()).contains("4 passed, 0 failed, 1 skipped").contains("seed 11");
-        assertThat(captureState()).isEqualTo(initialState);
+        assertThat(captureClusterState()).isEqualTo(initialState);
     }
 
     @Test
@@ -104,7 +104,7 @@ final class VerifyIT {
                 // The second alternative in the pattern matches if the leader was elected between two polls.
                 .containsPattern("one leader among |leader within ");
         assertThat(result.err()).contains("isolate n", "rerun the failed cases: kvctl verify raft/ReElection");
-        assertThat(captureState()).isEqualTo(initialState);
+        assertThat(captureClusterState()).isEqualTo(initialState);
     }
 
     @Test
@@ -118,7 +118,7 @@ final class VerifyIT {
                 .contains("Persist3\traft\tskip")
                 .contains("interrupted");
         assertThat(result.out()).doesNotContain("Persist1");
-        assertThat(captureState()).isEqualTo(initialState);
+        assertThat(captureClusterState()).isEqualTo(initialState);
     }
 
     @Tag("long")
@@ -134,7 +134,7 @@ final class VerifyIT {
                 // closed.
                 .contains("raft/FollowerFailure  ")
                 .doesNotContain("raft/ReElection  ");
-        assertThat(captureState()).isEqualTo(initialState);
+        assertThat(captureClusterState()).isEqualTo(initialState);
     }
 
     @Test

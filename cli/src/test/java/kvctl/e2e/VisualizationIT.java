@@ -88,7 +88,7 @@ final class VisualizationIT {
             assertThat(shared.run("get", page.evaluate(LAST_COMMAND + ".split(' ')[2]"))
                             .out())
                     .isEqualTo("1");
-            page.awaitValue(entriesWithText("key1=1") + ".length", "3");
+            page.awaitValue(logEntriesWithTextExpression("key1=1") + ".length", "3");
 
             assertLessonSurvivesClickAndReportsFailure(page);
             assertNarrowLayoutPutsLogsBelowNodes(page);
@@ -110,7 +110,7 @@ final class VisualizationIT {
         }
     }
 
-    private static String entriesWithText(String text) {
+    private static String logEntriesWithTextExpression(String text) {
         return "[...document.querySelectorAll('.entry .holds')].filter(each => each.textContent === '" + text + "')";
     }
 
@@ -124,7 +124,7 @@ final class VisualizationIT {
         page.click(buttonExpression("#choices", "2  xx"));
         page.awaitValue(message + ".split('.')[0]", "Not quite");
         page.awaitValue("document.querySelector('#choices .right').textContent", "1  x");
-        page.awaitValue(entriesWithText("lesson+=x") + ".length", "6");
+        page.awaitValue(logEntriesWithTextExpression("lesson+=x") + ".length", "6");
         page.click(buttonExpression("#choices", "Next"));
         assertThat(page.evaluate("fetch('run', {method: 'POST', body: 'put lesson other'}).then(answer => answer.ok)"))
                 .isEqualTo("true");

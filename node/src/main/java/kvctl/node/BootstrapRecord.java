@@ -72,7 +72,7 @@ final class BootstrapRecord {
      * @param node the name of the node that owns the data
      * @throws NodeException if the data was created for a different cluster layout, or is missing
      */
-    void verify(String node) throws IOException {
+    void verifyDataMatchesTopology(String node) throws IOException {
         if (!Files.exists(file)) {
             return;
         }

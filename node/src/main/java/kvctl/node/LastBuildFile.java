@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import kvctl.protocol.Build;
 import kvctl.storage.StorageException;
 import kvctl.text.AtomicFile;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -69,7 +69,7 @@ final class LastBuildFile {
                 AtomicFile.replace(file, Build.CURRENT.name() + "\n");
             }
         } catch (IOException e) {
-            LOG.warn("can't write {}: {}", file, FileError.reason(e));
+            LOG.warn("can't write {}: {}", file, FileErrorMessages.reason(e));
         }
     }
 }

@@ -25,18 +25,18 @@ import kvctl.node.loop.NodeLoop;
 import kvctl.node.loop.RealClock;
 import kvctl.node.net.Gateway;
 import kvctl.node.net.HostMetrics;
-import kvctl.node.net.Peers;
+import kvctl.node.net.PeerConnections;
 import kvctl.node.net.Server;
 import kvctl.node.resp.RespDispatcher;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.Tls;
-import kvctl.storage.DiskFaults;
+import kvctl.storage.DiskFaultHook;
 import kvctl.storage.Storage;
 import kvctl.storage.StorageConfig;
 import kvctl.storage.StorageException;
 import kvctl.storage.StorageIdentity;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -78,7 +78,7 @@ public final class Node {
     private final EventLoopGroup networkThreads;
     private final ExecutorService backgroundExecutor;
     private final Server server;
-    private final Peers peers;
+    private final PeerConnections peers;
     private final NodeLoop loop;
     private boolean stopped;
 
@@ -87,7 +87,7 @@ public final class Node {
             EventLoopGroup networkThreads,
             ExecutorService backgroundExecutor,
             Server server,
-            Peers peers,
+            PeerConnections peers,
             NodeLoop loop) {
         this.self = self;
         this.networkThreads = networkThreads;
@@ -155,7 +155,7 @@ public final class Node {
         ExecutorService backgroundExecutor =
                 Executors.newSingleThreadExecutor(new DefaultThreadFactory(name + "-helper", true));
         Inbox inbox = new Inbox(1 << 16, 16 << 20, 8192, 16 << 20).withWakeUpExecutor(networkThreads.next());
-        Peers peers = new Peers(self, networkThreads, backgroundExecutor, faults, inbox::wake);
+        PeerConnections peers = new PeerConnections(self, networkThreads, backgroundExecutor, faults, inbox::wake);
         faults.start(networkThreads.next(), new LinkFaultApplier(faults, peers, inbox));
         SplittableRandom random = new SplittableRandom(new SecureRandom().nextLong());
         long nowMs = RealClock.nowMs();
@@ -167,15 +167,15 @@ public final class Node {
                 new NodeCore.Dependencies(storage, peers, random, processMetrics::snapshot),
                 nowMs);
         core.setVersionFloor(versionFloor);
-        Server server = new Server(self, inbox, core::map, peers::connectNow, stallTimeoutMs, onFatalError)
-                .withFaults(faults)
+        Server server = new Server(self, inbox, core::shardMap, peers::connectNow, stallTimeoutMs, onFatalError)
+                .withFaultRegistry(faults)
                 .withHostMetrics(new HostMetrics(dataDirectory, tls, backgroundExecutor, peers::linkStates))
                 .withPeerActivityListener(peers::recordPeerActivity);
         Gateway gateway =
                 Gateway.create(self, server, core, peers::isConnected, networkThreads.next(), backgroundExecutor);
         server.setGateway(
                 gateway, http -> HttpInitializer.addHandlers(http, gateway), new RespDispatcher(gateway)::initPipeline);
-        NodeLoop.Outputs links = new NodeLoop.Outputs(peers::flush, server::flush, server.metrics());
+        NodeLoop.OutputSinks links = new NodeLoop.OutputSinks(peers::flush, server::flush, server.metrics());
         NodeLoop loop = new NodeLoop(inbox, core, storage, links, faults, onFatalError);
         Node running = new Node(node, networkThreads, backgroundExecutor, server, peers, loop);
         try {
@@ -239,11 +239,11 @@ public final class Node {
     }
 
     /** Applies changes in the active faults to the messages in flight to and from other nodes. */
-    private record LinkFaultApplier(FaultRegistry faults, Peers peers, Inbox inbox)
+    private record LinkFaultApplier(FaultRegistry faults, PeerConnections peers, Inbox inbox)
             implements FaultRegistry.NetworkListener {
         @Override
         public void onFaultsChanged() {
-            inbox.discardMessagesFrom(faults::isCutFrom);
+            inbox.discardMessagesFrom(faults::isLinkCutFrom);
             peers.onFaultsChanged();
         }
 
@@ -257,7 +257,7 @@ public final class Node {
         try {
             return VersionFloor.read(dataDirectory);
         } catch (IOException e) {
-            throw new NodeException(FileError.describe(e));
+            throw new NodeException(FileErrorMessages.describe(e));
         }
     }
 
@@ -305,10 +305,10 @@ public final class Node {
             Topology topology, Topology.Node node, Path dataDirectory, FaultRegistry faults, LastBuildFile lastBuild) {
         BootstrapRecord bootstrapRecord = new BootstrapRecord(dataDirectory, topology);
         try {
-            bootstrapRecord.verify(node.name());
+            bootstrapRecord.verifyDataMatchesTopology(node.name());
             StorageIdentity identity = new StorageIdentity(topology.cluster(), node.name(), node.id());
             StorageConfig config = createStorageConfig(topology, node.settings());
-            DiskFaults diskFaults = node.settings().faults() ? faults.diskFaults() : DiskFaults.NONE;
+            DiskFaultHook diskFaults = node.settings().faults() ? faults.diskFaults() : DiskFaultHook.NONE;
             Storage storage = topology.isInMemory()
                     ? Storage.openVolatile(
                             dataDirectory, identity, config, node.settings().memoryBytes(), diskFaults)
@@ -319,7 +319,8 @@ public final class Node {
         } catch (StorageException e) {
             throw lastBuild.addBuildInfo(e);
         } catch (IOException e) {
-            throw new NodeException("can't read or write next to " + dataDirectory + ": " + FileError.describe(e));
+            throw new NodeException(
+                    "can't read or write next to " + dataDirectory + ": " + FileErrorMessages.describe(e));
         }
     }
 

@@ -4,7 +4,7 @@ import java.nio.file.Path;
 import java.util.List;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.topology.Topology;
-import kvctl.text.Tokens;
+import kvctl.text.AccessTokenParser;
 
 /**
  * The startup arguments of a node process.
@@ -95,9 +95,9 @@ public record NodeArguments(
      */
     Node.StartupConfig toStartupConfig(Topology loaded) {
         Topology.Node self = loaded.node(node);
-        AccessPolicy access = Tokens.parseAll(secrets.admin()).isEmpty()
+        AccessPolicy access = AccessTokenParser.parseAll(secrets.admin()).isEmpty()
                 ? Node.loadAccess(loaded, self)
-                : AccessPolicy.of(secrets.admin(), secrets.data());
+                : AccessPolicy.fromTokens(secrets.admin(), secrets.data());
         return new Node.StartupConfig(loaded, self, listen == null ? self : withAddress(self, listen), access);
     }
 

@@ -38,7 +38,7 @@ final class NodeLog {
         LoggerContext context = MinimalLogbackProvider.loggerContext();
         context.reset();
 
-        context.putObject(CoreConstants.EVALUATOR_MAP, Map.of("xodus", new XodusEventEvaluator()));
+        context.putObject(CoreConstants.EVALUATOR_MAP, Map.of("xodus", new XodusLogEventMatcher()));
         PatternLayoutEncoder encoder = new PatternLayoutEncoder();
         encoder.setContext(context);
         encoder.setCharset(StandardCharsets.UTF_8);
@@ -66,7 +66,7 @@ final class NodeLog {
      * Matches log events from Xodus so that their stack traces are omitted. These events report corrupt files, and the
      * message is sufficient.
      */
-    private static final class XodusEventEvaluator extends EventEvaluatorBase<ILoggingEvent> {
+    private static final class XodusLogEventMatcher extends EventEvaluatorBase<ILoggingEvent> {
         @Override
         public boolean evaluate(ILoggingEvent event) {
             return event.getLoggerName().startsWith("jetbrains.exodus");

@@ -69,7 +69,7 @@ public final class NodeMain {
     }
 
     /**
-     * Initializes a process that runs a {@link kvctl.node.external.ProgramHost} instead of a node. Its log goes to
+     * Initializes a process that runs a {@link kvctl.node.external.ExternalProgramHost} instead of a node. Its log goes to
      * standard output.
      */
     public static void initProgramHostProcess() {

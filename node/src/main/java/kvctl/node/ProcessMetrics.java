@@ -43,7 +43,7 @@ final class ProcessMetrics {
         this.dataDirectory = dataDirectory;
         this.backgroundExecutor = backgroundExecutor;
         this.startedMs = startedMs;
-        measureOtherFiles();
+        measureNonXodusFiles();
     }
 
     NodeCore.ProcessDetails snapshot() {
@@ -51,14 +51,14 @@ final class ProcessMetrics {
         if (nowMs - lastRefreshMs >= REFRESH_INTERVAL_MS) {
             lastRefreshMs = nowMs;
             rssBytes = readRssBytes();
-            backgroundExecutor.execute(this::measureOtherFiles);
+            backgroundExecutor.execute(this::measureNonXodusFiles);
         }
         long pid = ProcessHandle.current().pid();
         return new NodeCore.ProcessDetails(
                 pid, nowMs - startedMs, otherFileBytes, rssBytes, activeFaultIds.get(), VERSION);
     }
 
-    private void measureOtherFiles() {
+    private void measureNonXodusFiles() {
         try (Stream<Path> files = Files.walk(dataDirectory)) {
             otherFileBytes = files.filter(file -> !file.toString().endsWith(XODUS_LOG_SUFFIX))
                     .mapToLong(ProcessMetrics::sizeOf)

@@ -53,7 +53,7 @@ public final class VersionFloor {
      * Returns the file that holds, as a decimal number, a node's version floor: the lowest key version to assign after
      * a restore.
      */
-    public static Path file(Path dataDirectory) {
+    public static Path filePath(Path dataDirectory) {
         return BootstrapRecord.resolveMetadataFile(dataDirectory, "version-floor");
     }
 
@@ -62,7 +62,7 @@ public final class VersionFloor {
      * restored from a checkpoint.
      */
     public static long read(Path dataDirectory) throws IOException {
-        Path file = file(dataDirectory);
+        Path file = filePath(dataDirectory);
         if (Files.notExists(file)) {
             return 0;
         }

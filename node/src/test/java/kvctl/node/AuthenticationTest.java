@@ -35,7 +35,7 @@ import kvctl.client.KvException;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.auth.BindSafetyCheck;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.Certificates;
+import kvctl.protocol.CertificateGenerator;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
 import kvctl.protocol.Tls;
@@ -63,14 +63,14 @@ class AuthenticationTest {
     private static TestCluster cluster;
 
     @BeforeAll
-    static void start() throws IOException {
+    static void startCluster() throws IOException {
         certs = directory.resolve("certs");
         LocalDateTime now = LocalDateTime.now().minusMinutes(5);
-        assertThat(new Certificates(certs, now, 5).createMissing(Map.of("n1", LOCAL_HOSTS)))
+        assertThat(new CertificateGenerator(certs, now, 5).createMissingCertificates(Map.of("n1", LOCAL_HOSTS)))
                 .containsExactly("ca", "n1");
         Map<String, List<String>> all =
                 new TreeMap<>(Map.of("n1", LOCAL_HOSTS, "n2", LOCAL_HOSTS, "client", List.of()));
-        assertThat(new Certificates(certs, now, 5).createMissing(all))
+        assertThat(new CertificateGenerator(certs, now, 5).createMissingCertificates(all))
                 .as("new certificates reuse the existing CA")
                 .containsExactly("client", "n2");
         Files.writeString(certs.resolve(AccessPolicy.ADMIN_TOKEN_FILE), "for administrators\n");
@@ -87,7 +87,7 @@ class AuthenticationTest {
     }
 
     @AfterAll
-    static void stop() {
+    static void stopCluster() {
         cluster.close();
     }
 
@@ -114,7 +114,7 @@ class AuthenticationTest {
      * Creates a certificate directory that combines the CA certificate from one directory with the client certificate
      * and key from another.
      */
-    private static Path mixCertificates(String name, Path authority, Path client) throws IOException {
+    private static Path createMixedCertificateDir(String name, Path authority, Path client) throws IOException {
         Path certDir = Files.createDirectories(directory.resolve(name));
         Files.copy(authority.resolve("ca.pem"), certDir.resolve("ca.pem"));
         Files.copy(client.resolve("client.pem"), certDir.resolve("client.pem"));
@@ -274,7 +274,7 @@ class AuthenticationTest {
 
     @Test
     void privateKeyFileMayStartWithBagAttributes() throws Exception {
-        Path exported = mixCertificates("exported", certs, certs);
+        Path exported = createMixedCertificateDir("exported", certs, certs);
         Path key = exported.resolve("client-key.pem");
         Files.writeString(
                 key,
@@ -313,11 +313,12 @@ class AuthenticationTest {
     @Test
     void certificateFromAnotherCaIsRejectedByClientAndNode() throws IOException {
         Path other = directory.resolve("other");
-        new Certificates(other, LocalDateTime.now().minusDays(1), 5).createMissing(Map.of("client", List.of()));
+        new CertificateGenerator(other, LocalDateTime.now().minusDays(1), 5)
+                .createMissingCertificates(Map.of("client", List.of()));
         assertThat(assertForbidden(new Credentials("for data", other)))
                 .hasMessage(cluster.node(1).address() + " has a certificate from another authority than the one in "
                         + "ca.pem.");
-        assertThat(assertForbidden(new Credentials("for data", mixCertificates("foreigner", certs, other))))
+        assertThat(assertForbidden(new Credentials("for data", createMixedCertificateDir("foreigner", certs, other))))
                 .hasMessageContaining(" does not accept this program's certificate ");
     }
 
@@ -327,10 +328,11 @@ class AuthenticationTest {
         Files.createDirectories(old);
         Files.copy(certs.resolve("ca.pem"), old.resolve("ca.pem"));
         Files.copy(certs.resolve("ca-key.pem"), old.resolve("ca-key.pem"));
-        new Certificates(old, LocalDateTime.now().minusDays(9), 5).createMissing(Map.of("n1", LOCAL_HOSTS));
+        new CertificateGenerator(old, LocalDateTime.now().minusDays(9), 5)
+                .createMissingCertificates(Map.of("n1", LOCAL_HOSTS));
         Files.copy(old.resolve("n1.pem"), old.resolve("client.pem"));
         Files.copy(old.resolve("n1-key.pem"), old.resolve("client-key.pem"));
-        assertThat(assertForbidden(new Credentials("for data", mixCertificates("late", certs, old))))
+        assertThat(assertForbidden(new Credentials("for data", createMixedCertificateDir("late", certs, old))))
                 .hasMessage("TLS needs certificates: %s has expired.", directory.resolve("late/client.pem"));
         assertThatThrownBy(() ->
                         helloRejectionMessage(Tls.ofNode(old, "client"), Hello.ofClient("test", "who does not look")))
@@ -399,16 +401,16 @@ class AuthenticationTest {
 
     @Test
     void loopbackNodeIsReportedUnreachableForRemotePeers() {
-        assertThat(unreachableReason("127.0.1.1", "198.51.100.2"))
+        assertThat(findReachabilityProblem("127.0.1.1", "198.51.100.2"))
                 .startsWith(
                         "The host name '127.0.1.1' of n1 resolves to 127.0.1.1 on this machine, so n2 can't reach the node")
                 .contains("/etc/hosts")
                 .doesNotContain("\n");
         for (String other : List.of("127.0.0.1", "127.0.0.2", "localhost", "'::1'", "0.0.0.0")) {
-            assertThat(unreachableReason("127.0.0.1", other)).as(other).isNull();
-            assertThat(unreachableReason("localhost", other)).as(other).isNull();
+            assertThat(findReachabilityProblem("127.0.0.1", other)).as(other).isNull();
+            assertThat(findReachabilityProblem("localhost", other)).as(other).isNull();
         }
-        assertThat(unreachableReason("0.0.0.0", "198.51.100.2")).isNull();
+        assertThat(findReachabilityProblem("0.0.0.0", "198.51.100.2")).isNull();
     }
 
     @Test
@@ -417,11 +419,11 @@ class AuthenticationTest {
                 .flatMap(NetworkInterface::inetAddresses)
                 .filter(Inet4Address.class::isInstance)
                 .map(InetAddress::getHostAddress)
-                .forEach(localAddress ->
-                        assertThat(unreachableReason("127.0.0.1", localAddress)).isNull());
+                .forEach(localAddress -> assertThat(findReachabilityProblem("127.0.0.1", localAddress))
+                        .isNull());
     }
 
-    private static String unreachableReason(String host, String other) {
+    private static String findReachabilityProblem(String host, String other) {
         Topology topology = Topology.parse("c.yaml", """
                 cluster: c
                 nodes: { n1: { host: %s, port: 7101 }, n2: { host: %s, port: 7102 } }

@@ -27,22 +27,23 @@ final class BootstrapRecordTest {
     void simulatePreviousRun() throws IOException {
         data = home.resolve("n1").resolve("data");
         Files.createDirectories(data);
-        new BootstrapRecord(data, TOPOLOGY).verify("n1");
+        new BootstrapRecord(data, TOPOLOGY).verifyDataMatchesTopology("n1");
         Files.createFile(data.resolve("promises"));
         new BootstrapRecord(data, TOPOLOGY).persist();
-        new BootstrapRecord(data, TOPOLOGY).verify("n1");
+        new BootstrapRecord(data, TOPOLOGY).verifyDataMatchesTopology("n1");
     }
 
     @Test
     void D11_emptiedDataDirectoryIsNotTreatedAsNewNode() throws IOException {
         Files.delete(data.resolve("promises"));
-        assertThatThrownBy(() -> new BootstrapRecord(data, TOPOLOGY).verify("n1"))
+        assertThatThrownBy(() -> new BootstrapRecord(data, TOPOLOGY).verifyDataMatchesTopology("n1"))
                 .isInstanceOf(NodeException.class)
                 .hasMessageContaining("the record of the votes of n1 is missing: " + data.resolve("promises"))
                 .hasMessageContaining("'kvctl node replace n1' makes the node copy all data")
                 .hasMessageContaining("delete " + data + " and " + data.resolveSibling("origin"));
         Files.delete(data.resolveSibling("origin"));
-        assertThatCode(() -> new BootstrapRecord(data, TOPOLOGY).verify("n1")).doesNotThrowAnyException();
+        assertThatCode(() -> new BootstrapRecord(data, TOPOLOGY).verifyDataMatchesTopology("n1"))
+                .doesNotThrowAnyException();
     }
 
     /** In a container, /data is a volume, so a file next to it would be lost or could not be written. */
@@ -59,16 +60,17 @@ final class BootstrapRecordTest {
 
     @Test
     void M11_changedGroupsOrShardsAreRejected() {
-        assertThatThrownBy(() -> new BootstrapRecord(data, Topology.defaults("demo", 5, 1, 7101)).verify("n1"))
+        assertThatThrownBy(() -> new BootstrapRecord(data, Topology.defaults("demo", 5, 1, 7101))
+                        .verifyDataMatchesTopology("n1"))
                 .isInstanceOf(NodeException.class)
                 .hasMessageContaining("was created with other nodes, groups, shards or storage");
         Topology moreShards = new Topology(
                 "demo", 32, TOPOLOGY.nodes(), TOPOLOGY.controller(), TOPOLOGY.groups(), TOPOLOGY.service());
-        assertThatThrownBy(() -> new BootstrapRecord(data, moreShards).verify("n1"))
+        assertThatThrownBy(() -> new BootstrapRecord(data, moreShards).verifyDataMatchesTopology("n1"))
                 .hasMessageContaining("now: shards 32");
         Topology otherController =
                 new Topology("demo", 16, TOPOLOGY.nodes(), List.of(1), TOPOLOGY.groups(), TOPOLOGY.service());
-        assertThatThrownBy(() -> new BootstrapRecord(data, otherController).verify("n1"))
+        assertThatThrownBy(() -> new BootstrapRecord(data, otherController).verifyDataMatchesTopology("n1"))
                 .hasMessageContaining("now: controller [1]");
     }
 
@@ -84,13 +86,13 @@ final class BootstrapRecordTest {
                 nodes: { n1: { port: 1 }, n2: { port: 2 }, n3: { port: 3 } }
                 groups: { g1: [n1, n2, n3], g2: [n1, n2, n3] }
                 """);
-        assertThatThrownBy(() -> new BootstrapRecord(data, inMemory).verify("n1"))
+        assertThatThrownBy(() -> new BootstrapRecord(data, inMemory).verifyDataMatchesTopology("n1"))
                 .hasMessageContaining("now: storage memory");
         Path origin = data.resolveSibling("origin");
         List<String> lines = Files.readAllLines(origin);
         Files.write(origin, lines.subList(0, lines.size() - 2));
         Files.createDirectory(data.resolve("env"));
-        assertThatThrownBy(() -> new BootstrapRecord(data, inMemory).verify("n1"))
+        assertThatThrownBy(() -> new BootstrapRecord(data, inMemory).verifyDataMatchesTopology("n1"))
                 .hasMessageContaining("now: storage memory");
     }
 
@@ -99,7 +101,7 @@ final class BootstrapRecordTest {
         Path origin = data.resolveSibling("origin");
         List<String> lines = Files.readAllLines(origin);
         Files.write(origin, lines.subList(0, lines.size() - 2));
-        new BootstrapRecord(data, TOPOLOGY).verify("n1");
+        new BootstrapRecord(data, TOPOLOGY).verifyDataMatchesTopology("n1");
         new BootstrapRecord(data, TOPOLOGY).persist();
         assertThat(Files.readAllLines(origin)).isEqualTo(lines);
     }
@@ -116,7 +118,7 @@ final class BootstrapRecordTest {
         Topology removed = first.removing(1);
         Topology readded = removed.adding(4, "db.1", "127.0.0.1", 7104);
         for (Topology each : List.of(removed, readded, Topology.parse("t", readded.toYaml()))) {
-            assertThatCode(() -> new BootstrapRecord(otherData, each).verify("db.2"))
+            assertThatCode(() -> new BootstrapRecord(otherData, each).verifyDataMatchesTopology("db.2"))
                     .doesNotThrowAnyException();
         }
         assertThat(readded.present()).extracting(Topology.Node::name).containsExactly("db.2", "db.3", "db.1");
@@ -124,7 +126,8 @@ final class BootstrapRecordTest {
 
     @Test
     void M11_changedPortsAreAccepted() {
-        assertThatCode(() -> new BootstrapRecord(data, Topology.defaults("demo", 3, 2, 9_101)).verify("n1"))
+        assertThatCode(() -> new BootstrapRecord(data, Topology.defaults("demo", 3, 2, 9_101))
+                        .verifyDataMatchesTopology("n1"))
                 .doesNotThrowAnyException();
     }
 

@@ -73,7 +73,7 @@ class ColocatedClientTest {
                     .isInstanceOfSatisfying(
                             Response.Value.class,
                             value -> assertThat(value.value()).isEqualTo(bytes("1")));
-            assertThat(injector.hitCount(1, "f1")).isPositive();
+            assertThat(injector.faultHitCount(1, "f1")).isPositive();
             injector.heal("f1");
             assertThat(colocated.readToEnd())
                     .as("closed after healing, because lost bytes corrupt the stream")

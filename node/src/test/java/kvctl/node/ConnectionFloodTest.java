@@ -24,7 +24,7 @@ import kvctl.client.KvClient;
 import kvctl.node.net.InboundConnection;
 import kvctl.node.net.Server;
 import kvctl.node.net.UnauthenticatedConnections;
-import kvctl.protocol.Certificates;
+import kvctl.protocol.CertificateGenerator;
 import kvctl.protocol.Tls;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -53,8 +53,8 @@ class ConnectionFloodTest {
     @BeforeAll
     static void start() throws IOException {
         certs = directory.resolve("certs");
-        new Certificates(certs, LocalDateTime.now().minusMinutes(5), 5)
-                .createMissing(Map.of("n1", List.of("127.0.0.1")));
+        new CertificateGenerator(certs, LocalDateTime.now().minusMinutes(5), 5)
+                .createMissingCertificates(Map.of("n1", List.of("127.0.0.1")));
         cluster = new TestCluster(directory, 1, "{ g1: [n1] }", "{ heap: 128m }\ntls: " + certs)
                 .withCredentials(new Credentials("", certs))
                 .startAll();

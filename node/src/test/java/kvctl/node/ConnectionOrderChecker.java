@@ -59,11 +59,11 @@ final class ConnectionOrderChecker {
             List<Operation> heads = new ArrayList<>();
             order.pending.values().forEach(queue -> heads.add(queue.peek()));
             Operation next =
-                    heads.stream().filter(order::canExecute).findFirst().orElse(null);
+                    heads.stream().filter(order::canScheduleNext).findFirst().orElse(null);
             if (next == null) {
                 return heads;
             }
-            order.execute(next);
+            order.scheduleOperation(next);
         }
     }
 
@@ -71,7 +71,7 @@ final class ConnectionOrderChecker {
         return operation.kind() == Operation.Kind.GET;
     }
 
-    private boolean canExecute(Operation operation) {
+    private boolean canScheduleNext(Operation operation) {
         KeyValue current = new KeyValue(operation.key(), values.get(operation.key()));
         boolean matchesState = isRead(operation)
                 ? current.equals(new KeyValue(operation.key(), operation.value()))
@@ -92,7 +92,7 @@ final class ConnectionOrderChecker {
                 .orElse(Operation.OPEN);
     }
 
-    private void execute(Operation operation) {
+    private void scheduleOperation(Operation operation) {
         if (isRead(operation)) {
             pendingReads.merge(new KeyValue(operation.key(), operation.value()), -1, Integer::sum);
         } else {

@@ -60,7 +60,7 @@ class ConsistencyTest {
         return new Request.Put(new Request.Tag(1, 1, ++seq, 1), bytes("a"), bytes(value));
     }
 
-    private static Freshness staleFreshness(long maxAgeMs, long minVersion) {
+    private static Freshness staleReadLevel(long maxAgeMs, long minVersion) {
         return new Freshness(Level.STALE, true, maxAgeMs, minVersion);
     }
 
@@ -91,7 +91,7 @@ class ConsistencyTest {
                             response -> response.heardMs() >= 0 && response.heardMs() < 500);
             assertThat(value(staleRead)).isEqualTo("1");
             assertThat(staleRead.shardVersion()).isEqualTo(version);
-            assertThat(errorCode(get(follower, staleFreshness(0, version + 1)))).isEqualTo(Code.TOO_OLD);
+            assertThat(errorCode(get(follower, staleReadLevel(0, version + 1)))).isEqualTo(Code.TOO_OLD);
             Response page = call(
                     follower, new Request.ReadAs(new Request.Scan(0, bytes(""), bytes(""), 10), LOCAL_LINEARIZABLE));
             assertThat(page).isInstanceOf(Response.Page.class);
@@ -105,7 +105,7 @@ class ConsistencyTest {
             assertThat(accepted.index()).isPositive();
             Request.Write other = new Request.Delete(new Request.Tag(1, 1, ++seq, 1), bytes("a"), 99);
             assertThat(call(leader, new Request.AckBy(other, Ack.LEADER))).isInstanceOf(Response.Unchanged.class);
-            assertThat(value(get(follower, staleFreshness(1, 0))))
+            assertThat(value(get(follower, staleReadLevel(1, 0))))
                     .as("the follower must contact the leader")
                     .isEqualTo("2");
             assertThat(errorCode(call(follower, new Request.AckBy(newPut("3"), Ack.LEADER))))
@@ -132,7 +132,7 @@ class ConsistencyTest {
             assertThat(errorCode(call(leader, new Request.AckBy(newPut("3"), Ack.LEADER))))
                     .isEqualTo(Code.NOT_LEADER);
             assertThat(value(get(leader, Freshness.STALE))).isEqualTo("1");
-            Refused refused = (Refused) get(leader, staleFreshness(100, 0));
+            Refused refused = (Refused) get(leader, staleReadLevel(100, 0));
             assertThat(refused.code()).isEqualTo(Code.TOO_OLD);
             assertThat(refused.message())
                     .matches("n\\d got no response .* may be \\d+ ms old, but at most 100 ms are allowed\\.");

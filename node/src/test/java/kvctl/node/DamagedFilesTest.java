@@ -165,8 +165,8 @@ class DamagedFilesTest {
                 case HALF -> each.setLength(each.length() / 2);
                 case EMPTY -> each.setLength(0);
                 case FIRST_BYTE -> flipBit(each, 0);
-                case MIDDLE_BYTE -> flipBit(each, usedLength(file) / 2);
-                default -> flipBit(each, Math.max(1, usedLength(file)) - 1);
+                case MIDDLE_BYTE -> flipBit(each, lengthWithoutTrailingZeros(file) / 2);
+                default -> flipBit(each, Math.max(1, lengthWithoutTrailingZeros(file)) - 1);
             }
         }
     }
@@ -179,7 +179,7 @@ class DamagedFilesTest {
     }
 
     /** Returns the length of the file without its trailing zero bytes. */
-    private static int usedLength(Path file) throws IOException {
+    private static int lengthWithoutTrailingZeros(Path file) throws IOException {
         byte[] all = Files.readAllBytes(file);
         int end = all.length;
         while (end > 0 && all[end - 1] == 0) {
@@ -244,7 +244,7 @@ class DamagedFilesTest {
             for (Path file :
                     files.filter(each -> each.toString().endsWith(".xd")).toList()) {
                 try (RandomAccessFile each = new RandomAccessFile(file.toFile(), "rw")) {
-                    for (int offset = 1_000; offset < usedLength(file); offset += 60_000) {
+                    for (int offset = 1_000; offset < lengthWithoutTrailingZeros(file); offset += 60_000) {
                         flipBit(each, offset);
                     }
                 }
@@ -303,14 +303,14 @@ class DamagedFilesTest {
                 Request read = new Request.ReadAs(new Request.Get(bytes(each.getKey())), LOCAL_LINEARIZABLE);
                 Response response = await().atMost(
                                 Duration.ofSeconds(30)) // On a busy machine, a leader election may be in progress.
-                        .until(() -> rawClient.call(read), found -> !isTooOld(found));
+                        .until(() -> rawClient.call(read), found -> !isTooOldRejection(found));
                 assertThat(response).as("%s after %s", each.getKey(), files[0]).isInstanceOf(Response.Value.class);
                 assertThat(((Response.Value) response).value()).isEqualTo(each.getValue());
             }
         }
     }
 
-    private static boolean isTooOld(Response response) {
+    private static boolean isTooOldRejection(Response response) {
         return response instanceof Response.Refused refused && refused.code() == Response.Code.TOO_OLD;
     }
 }

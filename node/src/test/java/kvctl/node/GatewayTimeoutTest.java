@@ -23,7 +23,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
-import kvctl.protocol.Certificates;
+import kvctl.protocol.CertificateGenerator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -277,7 +277,8 @@ final class GatewayTimeoutTest {
         Credentials credentials = encrypted ? new Credentials("", certs) : Credentials.NONE;
         if (encrypted) {
             List<String> localHosts = List.of("127.0.0.1", "localhost");
-            new Certificates(certs, LocalDateTime.now().minusMinutes(5), 5).createMissing(Map.of("n1", localHosts));
+            new CertificateGenerator(certs, LocalDateTime.now().minusMinutes(5), 5)
+                    .createMissingCertificates(Map.of("n1", localHosts));
             // Both nodes run on localhost, so they can share a certificate.
             Files.copy(certs.resolve("n1.pem"), certs.resolve("n2.pem"));
             Files.copy(certs.resolve("n1-key.pem"), certs.resolve("n2-key.pem"));

@@ -81,7 +81,7 @@ final class HttpTest {
                 .method(method, body == null ? BodyPublishers.noBody() : BodyPublishers.ofByteArray(body));
         HttpRequest built = (headers.length == 0 ? request : request.headers(headers)).build();
         return client == REDIRECT_CLIENT
-                ? RetryingHttp.sendWithRetry(client, built, BodyHandlers.ofByteArray())
+                ? HttpRetries.sendWithRetry(client, built, BodyHandlers.ofByteArray())
                 : client.send(built, BodyHandlers.ofByteArray());
     }
 

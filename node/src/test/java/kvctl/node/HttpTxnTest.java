@@ -60,11 +60,11 @@ final class HttpTxnTest {
     }
 
     private static HttpResponse<String> sendForResponse(HttpRequest.Builder request) throws Exception {
-        return RetryingHttp.sendWithRetry(CLIENT, request.build(), BodyHandlers.ofString());
+        return HttpRetries.sendWithRetry(CLIENT, request.build(), BodyHandlers.ofString());
     }
 
     private static String send(HttpRequest.Builder request) throws Exception {
-        return RetryingHttp.sendForStatusAndBody(CLIENT, request);
+        return HttpRetries.sendForStatusAndBody(CLIENT, request);
     }
 
     private static String get(String path) throws Exception {
@@ -79,7 +79,7 @@ final class HttpTxnTest {
         return request("/v1/txn").POST(BodyPublishers.ofString(json.replace('\'', '"')));
     }
 
-    private static HttpRequest.Builder putRequest(String key) {
+    private static HttpRequest.Builder newPutRequest(String key) {
         return request("/v1/kv/" + key).PUT(BodyPublishers.ofString("new"));
     }
 
@@ -203,7 +203,7 @@ final class HttpTxnTest {
 
     @Test
     void conditionalHeadersFollowHttpRfc() throws Exception {
-        assertThat(send(putRequest("rfc").header("If-Match", "*"))).startsWith("412");
+        assertThat(send(newPutRequest("rfc").header("If-Match", "*"))).startsWith("412");
         get("/set?key=rfc&value=old");
         String etag = responseHeader("/v1/kv/rfc", "etag");
         for (String known : List.of("*", "W/" + etag, "\"999\", " + etag)) {
@@ -212,11 +212,11 @@ final class HttpTxnTest {
             assertThat(response.statusCode()).as(known).isEqualTo(304);
             assertThat(response.headers().map()).containsKey("date").doesNotContainKey("content-length");
         }
-        assertThat(send(putRequest("rfc").header("If-Match", "\"998\", \"999\"")))
+        assertThat(send(newPutRequest("rfc").header("If-Match", "\"998\", \"999\"")))
                 .startsWith("412");
-        assertThat(send(putRequest("rfc").header("If-Match", "\"999\", " + etag)))
+        assertThat(send(newPutRequest("rfc").header("If-Match", "\"999\", " + etag)))
                 .isEqualTo("200 ok");
-        assertThat(send(putRequest("rfc").header("If-Match", "*"))).isEqualTo("200 ok");
+        assertThat(send(newPutRequest("rfc").header("If-Match", "*"))).isEqualTo("200 ok");
         assertThat(send(request("/v1/kv/rfc").header("Accept", "text/plain, application/json;q=0")))
                 .isEqualTo("200 new");
     }

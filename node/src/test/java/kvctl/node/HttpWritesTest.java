@@ -53,7 +53,7 @@ final class HttpWritesTest {
     }
 
     private static String send(HttpRequest.Builder request) throws Exception {
-        return RetryingHttp.sendForStatusAndBody(CLIENT, request);
+        return HttpRetries.sendForStatusAndBody(CLIENT, request);
     }
 
     private static String get(String key) throws Exception {

@@ -215,7 +215,7 @@ class LargeValuesTest {
     }
 
     @Test
-    void eventSourceIsToldToRetryWhereOtherClientsGet503() throws IOException {
+    void eventStreamClientGetsRetryHintInsteadOf503() throws IOException {
         for (int i = 0; i < 32; i++) {
             openWatch("idle");
         }

@@ -161,7 +161,7 @@ class LinkFaultsTest {
 
         assertThat(proxy.bytesSent(from, to)).as("bytes across the cut").isEqualTo(sent);
         assertThat(proxy.openConnectionCount(from, to)).isZero();
-        assertThat(injector.hitCount(from, "f1")).isGreaterThanOrEqualTo(20);
+        assertThat(injector.faultHitCount(from, "f1")).isGreaterThanOrEqualTo(20);
 
         injector.heal("f1");
         injector.awaitLinkUp(from, to);
@@ -217,7 +217,7 @@ class LinkFaultsTest {
         long before = injector.sendProbe(leader, follower);
         startLoad();
         awaitWrites(20);
-        eventually().until(() -> injector.hitCount(follower, "f1") > 3); // The sender keeps reconnecting.
+        eventually().until(() -> injector.faultHitCount(follower, "f1") > 3); // The sender keeps reconnecting.
         injector.awaitLinkUp(follower, leader);
         for (int i = 0; i < 10; i++) {
             injector.sendProbe(leader, follower);
@@ -258,7 +258,7 @@ class LinkFaultsTest {
                     .until(
                             () -> { // Keep the link cut long enough for the reconnect backoff to reach its maximum.
                                 injector.sendProbe(leader, follower);
-                                return injector.hitCount(leader, "f1") > 20;
+                                return injector.faultHitCount(leader, "f1") > 20;
                             });
             long startNanos = System.nanoTime();
             injector.heal("f1");
@@ -317,7 +317,7 @@ class LinkFaultsTest {
         }
         startLoad();
         awaitWrites(20);
-        eventually().until(() -> injector.hitCount(leader, "f1") >= sent.size());
+        eventually().until(() -> injector.faultHitCount(leader, "f1") >= sent.size());
         assertThat(injector.receivedProbes(leader, follower)).doesNotContainAnyElementsOf(sent);
         injector.heal("f1");
         eventually().until(() -> injector.receivedProbes(leader, follower).containsAll(sent));
@@ -333,7 +333,7 @@ class LinkFaultsTest {
             for (int i = 0; i < 30; i++) {
                 shortTimeoutClient.putAsync(bytes("big" + i), value);
             }
-            eventually().until(() -> injector.hitCount(leader, "f1") > 20);
+            eventually().until(() -> injector.faultHitCount(leader, "f1") > 20);
             injector.awaitLinkUp(follower, third);
         }
         injector.heal("f1");

@@ -82,7 +82,7 @@ class NodeFaultsTest {
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
     }
 
-    private static Request.InjectFault injectRequest(String id, List<Fault> rules) {
+    private static Request.InjectFault newInjectFaultRequest(String id, List<Fault> rules) {
         return new Request.InjectFault(id, "", rules, 0, 1);
     }
 
@@ -102,7 +102,7 @@ class NodeFaultsTest {
             faultsDisabled.start(1);
             try (RawClient raw = RawClient.connect(faultsDisabled.node(1))) {
                 for (Request request : List.of(
-                        injectRequest("f1", List.of(new Fault.Cut(1, 2))),
+                        newInjectFaultRequest("f1", List.of(new Fault.Cut(1, 2))),
                         new Request.HealFaults(""),
                         new Request.ListFaults(),
                         new Request.SendProbe(2, 1),
@@ -124,15 +124,17 @@ class NodeFaultsTest {
     void invalidFaultRequestsAreRejectedWithoutEffect() throws Exception {
         List<Fault> validRules = List.of(new Fault.Cut(leader, other));
         int third = other % 3 + 1;
-        assertRejected(injectRequest("", validRules), Code.BAD_REQUEST, "must have 1 to 64 letters");
-        assertRejected(injectRequest("f 1", validRules), Code.BAD_REQUEST, "not 'f 1'");
-        assertRejected(injectRequest("f1", List.of()), Code.BAD_REQUEST, "at least one rule");
+        assertRejected(newInjectFaultRequest("", validRules), Code.BAD_REQUEST, "must have 1 to 64 letters");
+        assertRejected(newInjectFaultRequest("f 1", validRules), Code.BAD_REQUEST, "not 'f 1'");
+        assertRejected(newInjectFaultRequest("f1", List.of()), Code.BAD_REQUEST, "at least one rule");
         assertRejected(
-                injectRequest("f1", List.of(new Fault.Cut(other, third))),
+                newInjectFaultRequest("f1", List.of(new Fault.Cut(other, third))),
                 Code.BAD_REQUEST,
                 "does not involve n" + leader);
-        assertRejected(injectRequest("f1", List.of(new Fault.Cut(leader, 4))), Code.BAD_REQUEST, "does not involve");
-        assertRejected(injectRequest("f1", List.of(new Fault.FullDisk(other))), Code.BAD_REQUEST, "does not involve");
+        assertRejected(
+                newInjectFaultRequest("f1", List.of(new Fault.Cut(leader, 4))), Code.BAD_REQUEST, "does not involve");
+        assertRejected(
+                newInjectFaultRequest("f1", List.of(new Fault.FullDisk(other))), Code.BAD_REQUEST, "does not involve");
         String longText = "x".repeat(Limits.MAX_FAULT_DESCRIPTION_LENGTH + 1);
         assertRejected(new Request.InjectFault("f1", longText, validRules, 0, 1), Code.BAD_REQUEST, "at most 256");
         assertRejected(
@@ -147,19 +149,23 @@ class NodeFaultsTest {
     void A1_numberOfFaultsAndRulesIsLimited() throws Exception {
         List<Fault> mild = List.of(new Fault.Duplicate(leader, other, 1));
         for (int i = 1; i <= Limits.MAX_ACTIVE_FAULTS; i++) {
-            assertThat(injector.sendRequest(leader, injectRequest("f" + i, mild)))
+            assertThat(injector.sendRequest(leader, newInjectFaultRequest("f" + i, mild)))
                     .isInstanceOf(Response.FaultsReply.class);
         }
-        assertThat(injector.sendRequest(leader, injectRequest("more", mild))).isInstanceOf(Response.Refused.class);
-        assertThat(injector.sendRequest(leader, injectRequest("f7", mild)))
+        assertThat(injector.sendRequest(leader, newInjectFaultRequest("more", mild)))
+                .isInstanceOf(Response.Refused.class);
+        assertThat(injector.sendRequest(leader, newInjectFaultRequest("f7", mild)))
                 .as("replaced")
                 .isInstanceOf(Response.FaultsReply.class);
         assertThat(injector.listFaults(leader)).hasSize(Limits.MAX_ACTIVE_FAULTS);
         injector.heal("");
         List<Fault> half = Collections.nCopies(Limits.MAX_FAULT_RULES / 2 + 1, new Fault.Clog(leader, other));
-        assertThat(injector.sendRequest(leader, injectRequest("f1", half))).isInstanceOf(Response.FaultsReply.class);
-        assertThat(injector.sendRequest(leader, injectRequest("f2", half))).isInstanceOf(Response.Refused.class);
-        assertThat(injector.sendRequest(leader, injectRequest("f1", half))).isInstanceOf(Response.FaultsReply.class);
+        assertThat(injector.sendRequest(leader, newInjectFaultRequest("f1", half)))
+                .isInstanceOf(Response.FaultsReply.class);
+        assertThat(injector.sendRequest(leader, newInjectFaultRequest("f2", half)))
+                .isInstanceOf(Response.Refused.class);
+        assertThat(injector.sendRequest(leader, newInjectFaultRequest("f1", half)))
+                .isInstanceOf(Response.FaultsReply.class);
         injector.heal("f1");
         assertThat(injector.listFaults(leader)).isEmpty();
     }
@@ -198,10 +204,10 @@ class NodeFaultsTest {
     void A11_D13_slowDiskFaultDelaysSyncsAndHealsImmediately() throws Exception {
         injector.inject("f1", "disk n" + leader + " slow 100ms");
         client.put("a", "1");
-        eventually().until(() -> injector.hitCount(leader, "f1") >= 1);
+        eventually().until(() -> injector.faultHitCount(leader, "f1") >= 1);
         injector.inject("f1", "disk n" + leader + " slow 1m");
         client.put("a", "2"); // After this write, any node may be the leader.
-        eventually().until(() -> injector.hitCount(leader, "f1") >= 1);
+        eventually().until(() -> injector.faultHitCount(leader, "f1") >= 1);
         long startNanos = System.nanoTime();
         assertThat(injector.listFaults(leader))
                 .as("the node responds although its event loop is blocked")
@@ -319,6 +325,6 @@ class NodeFaultsTest {
         client.put("a", "1");
         // Send probes over the link, because the node may have no other messages to send if it is no longer the leader.
         injector.awaitLinkUp(leader, other);
-        eventually().until(() -> injector.hitCount(leader, "f1") > 0 && injector.hitCount(leader, "f2") > 0);
+        eventually().until(() -> injector.faultHitCount(leader, "f1") > 0 && injector.faultHitCount(leader, "f2") > 0);
     }
 }

@@ -34,7 +34,7 @@ class NodeMainTest {
     private NodeProcess node;
 
     @BeforeEach
-    void prepare() throws IOException {
+    void createTopology() throws IOException {
         port = TestCluster.findFreePorts(1).get(0);
         topology = writeTopology("topology.yaml", port);
         data = directory.resolve("solo").resolve("data");

@@ -39,7 +39,7 @@ final class PipelineWorkload implements AutoCloseable {
         clients.forEach(client -> new Thread(client.task, "workload").start());
     }
 
-    static boolean hasSingleWriter(Operation operation) {
+    static boolean isOnSingleWriterKey(Operation operation) {
         return !operation.key().contains(SHARED_KEY_NAME);
     }
 
@@ -60,7 +60,7 @@ final class PipelineWorkload implements AutoCloseable {
      * Stops the clients and returns all their operations. The operations of each connection are in the order in which
      * they were sent.
      */
-    List<Operation> finish() throws ExecutionException, InterruptedException {
+    List<Operation> stopAndCollectHistory() throws ExecutionException, InterruptedException {
         close();
         List<Operation> operations = new ArrayList<>();
         for (Client client : clients) {

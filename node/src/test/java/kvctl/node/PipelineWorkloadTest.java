@@ -73,7 +73,7 @@ final class PipelineWorkloadTest {
         assertThat(verdict.kind()).as("seed %d: %s", seed, verdict).isNotEqualTo(Verdict.Kind.VIOLATED);
         assertThat(verdict.counts().undecided()).isLessThan(verdict.counts().keys() / 4);
         assertThat(ConnectionOrderChecker.findViolation(operations.stream()
-                        .filter(PipelineWorkload::hasSingleWriter)
+                        .filter(PipelineWorkload::isOnSingleWriterKey)
                         .toList()))
                 .as("seed %d: operations that violate the order of their connections", seed)
                 .isEmpty();
@@ -102,7 +102,7 @@ final class PipelineWorkloadTest {
                     cluster.awaitLeader(2);
                     workload.awaitPipelines(PIPELINES_PER_PHASE);
                 }
-                return workload.finish();
+                return workload.stopAndCollectHistory();
             }
         }
     }
@@ -124,10 +124,10 @@ final class PipelineWorkloadTest {
                 int third = 6 - leader - other;
                 injector.inject(
                         "isolate",
-                        cutRule(leader, other),
-                        cutRule(other, leader),
-                        cutRule(leader, third),
-                        cutRule(third, leader));
+                        formatCutLinkRule(leader, other),
+                        formatCutLinkRule(other, leader),
+                        formatCutLinkRule(leader, third),
+                        formatCutLinkRule(third, leader));
                 workload.awaitPipelines(PIPELINES_PER_OUTAGE);
             }
             case TRANSFER_LEADERSHIP -> transferLeadership(groupId, other);
@@ -136,7 +136,7 @@ final class PipelineWorkloadTest {
         }
     }
 
-    private static String cutRule(int from, int to) {
+    private static String formatCutLinkRule(int from, int to) {
         return "cut n" + from + ">n" + to;
     }
 

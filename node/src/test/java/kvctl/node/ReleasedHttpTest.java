@@ -66,7 +66,7 @@ final class ReleasedHttpTest {
 
     @Test
     void everyReleasedRouteHasRecordedFieldsOrIsExempt() throws IOException {
-        Map<String, Set<String>> released = new ReleasedNames(GOLDEN_FILE).released();
+        Map<String, Set<String>> released = new ReleasedNames(GOLDEN_FILE).namesByHeading();
 
         Set<String> unpinned = new HashSet<>(released.get(ROUTES_HEADING));
         unpinned.removeAll(ROUTES_WITHOUT_JSON.keySet());
@@ -86,32 +86,32 @@ final class ReleasedHttpTest {
             cluster = started.startAll();
             recordKeyRoutes();
             recordTransactions();
-            recordErrors();
+            recordErrorResponses();
             recordOtherRoutes();
             recordWatchEvents();
             recordTerminatedWatch();
         }
-        names.verify();
+        names.assertNoneRemoved();
     }
 
     private void recordKeyRoutes() {
-        record("GET /set?key=b&value=1&ttl=1h", "", 200);
-        record("GET /get?key=b", "", 200);
-        record("GET /append?key=b&value=1", "", 200);
-        record("GET /incr?key=b&by=2", "", 200);
-        record("GET /expire?key=b&ttl=2h", "", 200);
-        record("GET /persist?key=b", "", 200);
-        record("GET /delete?key=b", "", 200);
-        record("GET /set?key=b&value=1&ack=leader", "", 202);
+        recordResponseFields("GET /set?key=b&value=1&ttl=1h", "", 200);
+        recordResponseFields("GET /get?key=b", "", 200);
+        recordResponseFields("GET /append?key=b&value=1", "", 200);
+        recordResponseFields("GET /incr?key=b&by=2", "", 200);
+        recordResponseFields("GET /expire?key=b&ttl=2h", "", 200);
+        recordResponseFields("GET /persist?key=b", "", 200);
+        recordResponseFields("GET /delete?key=b", "", 200);
+        recordResponseFields("GET /set?key=b&value=1&ack=leader", "", 202);
         // The key's group has only one replica, so the stale read below cannot miss this write.
-        write("/set?value=1&key=" + KEY_ON_N2);
-        record("GET /get?read=stale&key=" + KEY_ON_N2, "", 200);
-        record("GET /set?key=%FF&value=%FF", "", 200);
-        record("GET /v1/kv/%FF", "", 200);
-        record("PUT /v1/kv/b?ttl=1h", "1", 200);
-        record("POST /v1/kv/b", "1", 200);
-        record("GET /v1/kv/b", "", 200);
-        record("DELETE /v1/kv/b", "", 200);
+        sendWriteRequest("/set?value=1&key=" + KEY_ON_N2);
+        recordResponseFields("GET /get?read=stale&key=" + KEY_ON_N2, "", 200);
+        recordResponseFields("GET /set?key=%FF&value=%FF", "", 200);
+        recordResponseFields("GET /v1/kv/%FF", "", 200);
+        recordResponseFields("PUT /v1/kv/b?ttl=1h", "1", 200);
+        recordResponseFields("POST /v1/kv/b", "1", 200);
+        recordResponseFields("GET /v1/kv/b", "", 200);
+        recordResponseFields("DELETE /v1/kv/b", "", 200);
     }
 
     /**
@@ -119,7 +119,7 @@ final class ReleasedHttpTest {
      * still exist, because unknown ones are rejected.
      */
     private void recordTransactions() {
-        record("POST /v1/txn", """
+        recordResponseFields("POST /v1/txn", """
                 {"if": [{"key": "{t}1", "exists": false}, {"key_base64": "e3R9Mg==", "version": 0}],
                  "then": [{"op": "put", "key": "{t}1", "value": "x", "ttl": "1h"},
                           {"op": "append", "key": "{t}1", "value_base64": "/w=="},
@@ -127,18 +127,18 @@ final class ReleasedHttpTest {
                           {"op": "persist", "key": "{t}1"},
                           {"op": "delete", "key": "{t}2"},
                           {"op": "incr", "key": "{t}3", "by": 2}]}""", 200);
-        record("POST /v1/txn", "{\"if\": [{\"key\": \"{t}1\", \"value\": \"other\"}]}", 412);
+        recordResponseFields("POST /v1/txn", "{\"if\": [{\"key\": \"{t}1\", \"value\": \"other\"}]}", 412);
     }
 
-    private void recordErrors() {
-        record("GET /get", "", 400);
-        record("GET /get?key=missing", "", 404);
-        record("POST /v1/txn", "{}", 400);
-        record("GET /v1/watch", "", 400);
-        record("PUT /v1/status", "", 405);
+    private void recordErrorResponses() {
+        recordResponseFields("GET /get", "", 400);
+        recordResponseFields("GET /get?key=missing", "", 404);
+        recordResponseFields("POST /v1/txn", "{}", 400);
+        recordResponseFields("GET /v1/watch", "", 400);
+        recordResponseFields("PUT /v1/status", "", 405);
         // The error response for an unknown path lists all routes.
-        String routeList = record("GET /missing", "", 404);
-        names.add(
+        String routeList = recordResponseFields("GET /missing", "", 404);
+        names.addCurrentNames(
                 ROUTES_HEADING,
                 PATH_PATTERN
                         .matcher(routeList)
@@ -151,9 +151,9 @@ final class ReleasedHttpTest {
     private void recordOtherRoutes() throws Exception {
         for (String route : ROUTES_WITHOUT_JSON.keySet()) {
             send("GET " + route, "", 200, BodyHandlers.discarding());
-            names.add(ROUTES_HEADING, List.of(route));
+            names.addCurrentNames(ROUTES_HEADING, List.of(route));
         }
-        record("GET /v1/config", "", 200);
+        recordResponseFields("GET /v1/config", "", 200);
         await().atMost(TIMEOUT).pollInSameThread().until(() -> {
             String status = get(cluster.awaitLeader(1), "/v1/status", BodyHandlers.ofString());
             names.addJsonFields("GET /v1/status -> 200", status);
@@ -175,11 +175,11 @@ final class ReleasedHttpTest {
         try (Stream<String> lines =
                 send("GET /v1/watch?prefix=w", "", 200, BodyHandlers.ofLines()).body()) {
             Iterator<String> events = lines.iterator();
-            write("/set?key=w%FF&value=%FF");
+            sendWriteRequest("/set?key=w%FF&value=%FF");
             recordEvents("GET /v1/watch", events, "begun", "put");
-            write("/delete?key=w%FF");
+            sendWriteRequest("/delete?key=w%FF");
             recordEvents("GET /v1/watch", events, "delete");
-            write("/set?key=w&value=1&ttl=1ms");
+            sendWriteRequest("/set?key=w&value=1&ttl=1ms");
             recordEvents("GET /v1/watch", events, "put", "expire");
         }
     }
@@ -226,16 +226,16 @@ final class ReleasedHttpTest {
         return allData.toString();
     }
 
-    private void write(String path) {
+    private void sendWriteRequest(String path) {
         send("GET " + path, "", 200, BodyHandlers.discarding());
     }
 
     /** Records the fields and headers of a response, and returns its body. */
-    private String record(String request, String body, int status) {
+    private String recordResponseFields(String request, String body, int status) {
         HttpResponse<String> response = send(request, body, status, BodyHandlers.ofString());
         String heading = request + " -> " + status;
         names.addJsonFields(heading, response.body());
-        names.add(
+        names.addCurrentNames(
                 heading,
                 response.headers().map().keySet().stream()
                         .filter(header -> header.matches("etag|kvctl-.*"))
@@ -263,7 +263,7 @@ final class ReleasedHttpTest {
     }
 
     private <T> T get(int nodeId, String path, BodyHandler<T> handler) throws IOException, InterruptedException {
-        return RetryingHttp.sendWithRetry(client, request(nodeId, path).build(), handler)
+        return HttpRetries.sendWithRetry(client, request(nodeId, path).build(), handler)
                 .body();
     }
 

@@ -94,7 +94,7 @@ final class TestFaultInjector implements AutoCloseable {
         return ((Response.FaultsReply) sendRequest(nodeId, new Request.ListFaults())).faults();
     }
 
-    long hitCount(int nodeId, String id) throws IOException, ProtocolException {
+    long faultHitCount(int nodeId, String id) throws IOException, ProtocolException {
         return listFaults(nodeId).stream()
                 .filter(fault -> fault.id().equals(id))
                 .mapToLong(FaultStatus::hits)

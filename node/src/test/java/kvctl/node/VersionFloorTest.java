@@ -44,7 +44,7 @@ class VersionFloorTest {
     @Test
     void missingFileMeansNoFloorAndCorruptFileIsAnError(@TempDir Path data) throws IOException {
         assertThat(VersionFloor.read(data)).isZero();
-        Files.writeString(VersionFloor.file(data), "12x\n");
+        Files.writeString(VersionFloor.filePath(data), "12x\n");
         assertThatThrownBy(() -> VersionFloor.read(data)).hasMessageContaining("version-floor is corrupt");
     }
 }

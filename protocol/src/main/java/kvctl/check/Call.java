@@ -21,19 +21,19 @@ public record Call(
         String expectedValue,
         long startNs) {
     public static Call get(int process, String key, long startNs) {
-        return unconditional(process, Operation.Kind.GET, key, null, startNs);
+        return createUnconditional(process, Operation.Kind.GET, key, null, startNs);
     }
 
     public static Call put(int process, String key, String argument, long startNs) {
-        return unconditional(process, Operation.Kind.PUT, key, argument, startNs);
+        return createUnconditional(process, Operation.Kind.PUT, key, argument, startNs);
     }
 
     public static Call append(int process, String key, String argument, long startNs) {
-        return unconditional(process, Operation.Kind.APPEND, key, argument, startNs);
+        return createUnconditional(process, Operation.Kind.APPEND, key, argument, startNs);
     }
 
     public static Call delete(int process, String key, long startNs) {
-        return unconditional(process, Operation.Kind.DELETE, key, null, startNs);
+        return createUnconditional(process, Operation.Kind.DELETE, key, null, startNs);
     }
 
     /**
@@ -49,18 +49,19 @@ public record Call(
         return new Call(process, Operation.Kind.CAS, key, argument, Operation.NOT_TOLD, expectedValue, startNs);
     }
 
-    private static Call unconditional(int process, Operation.Kind kind, String key, String argument, long startNs) {
+    private static Call createUnconditional(
+            int process, Operation.Kind kind, String key, String argument, long startNs) {
         return new Call(process, kind, key, argument, Operation.NOT_TOLD, null, startNs);
     }
 
     /** Completes this invocation as a successful get. A null {@code value} means that the key did not exist. */
     public Operation read(long endNs, String value, long version) {
-        return completed(endNs, value, version, false);
+        return toCompletedOperation(endNs, value, version, false);
     }
 
     /** Completes this invocation as a write that took effect and was assigned {@code version}. */
     public Operation written(long endNs, long version) {
-        return completed(endNs, null, version, true);
+        return toCompletedOperation(endNs, null, version, true);
     }
 
     /**
@@ -68,7 +69,7 @@ public record Call(
      * did not exist).
      */
     public Operation unchanged(long endNs, long version) {
-        return completed(endNs, null, version, false);
+        return toCompletedOperation(endNs, null, version, false);
     }
 
     /**
@@ -92,14 +93,14 @@ public record Call(
      * time, or never.
      */
     public Operation unknown() {
-        return unknownButObservedBy(Operation.OPEN);
+        return completeAsUnknownButObserved(Operation.OPEN);
     }
 
     /**
      * Completes this invocation like {@link #unknown}, for an operation whose effect had been observed by
      * {@code endNs}.
      */
-    Operation unknownButObservedBy(long endNs) {
+    Operation completeAsUnknownButObserved(long endNs) {
         return new Operation(
                 this,
                 endNs,
@@ -111,7 +112,7 @@ public record Call(
                 Operation.NO_INDEX);
     }
 
-    private Operation completed(long endNs, String value, long version, boolean effective) {
+    private Operation toCompletedOperation(long endNs, String value, long version, boolean effective) {
         return new Operation(
                 this, endNs, Operation.Outcome.DONE, value, version, effective, Operation.NO_GROUP, Operation.NO_INDEX);
     }

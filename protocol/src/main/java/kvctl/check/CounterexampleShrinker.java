@@ -38,13 +38,13 @@ final class CounterexampleShrinker {
     /** Whether {@link StaleValueChecker} detects the violation, so that no search is needed. */
     private final boolean isStaleValueViolation;
 
-    private Register initialState = Register.INITIAL;
+    private RegisterModel initialState = RegisterModel.INITIAL;
     private List<Operation> window;
 
     CounterexampleShrinker(String key, List<Operation> operations, Budget budget) {
         this.key = key;
         operations.forEach(op -> recorded.put(op.call(), op));
-        this.window = new ArrayList<>(ObservedWrites.inferEndTimes(operations));
+        this.window = new ArrayList<>(ObservedWriteFinder.inferEndTimes(operations));
         this.isStaleValueViolation = StaleValueChecker.check(key, window) != null;
         long steps = Math.min(
                 budget.stepsMax(), isStaleValueViolation ? MAX_STEPS_PER_SHORT_ATTEMPT : MAX_STEPS_PER_ATTEMPT);
@@ -67,7 +67,7 @@ final class CounterexampleShrinker {
                 new LinearizationSearch(original.key(), shrinker.window, shrinker.budget).run(shrinker.initialState);
         boolean confirmed = searchVerdict.kind() == Verdict.Kind.VIOLATED;
         List<Operation> order =
-                confirmed ? shrinker.withCheckedOutcomes(searchVerdict.operations()) : original.operations();
+                confirmed ? shrinker.restoreWithOutcomesAsChecked(searchVerdict.operations()) : original.operations();
         String searchReason = confirmed
                 ? LinearizationSearch.describeViolation(original.key(), shrinker.window.size(), order)
                 : original.reason();
@@ -76,8 +76,8 @@ final class CounterexampleShrinker {
                 original.key(),
                 verdict == null ? searchReason : verdict.reason(),
                 order,
-                shrinker.withRecordedOutcomes(shrinker.window),
-                shrinker.initialState.equals(Register.UNCONSTRAINED),
+                shrinker.restoreOriginalOperations(shrinker.window),
+                shrinker.initialState.equals(RegisterModel.UNCONSTRAINED),
                 original.counts(),
                 false);
     }
@@ -86,7 +86,7 @@ final class CounterexampleShrinker {
      * Maps the operations of the shrunk history back to the originally recorded ones, but leaves the outcome unknown
      * where shrinking cut off the response, as the checker saw it.
      */
-    private List<Operation> withCheckedOutcomes(List<Operation> reduced) {
+    private List<Operation> restoreWithOutcomesAsChecked(List<Operation> reduced) {
         return reduced.stream()
                 .map(op -> op.isDone()
                         ? recorded.get(op.call())
@@ -98,7 +98,7 @@ final class CounterexampleShrinker {
      * Maps the operations of the shrunk history back to the originally recorded ones, including responses that
      * shrinking had cut off.
      */
-    private List<Operation> withRecordedOutcomes(List<Operation> reduced) {
+    private List<Operation> restoreOriginalOperations(List<Operation> reduced) {
         return reduced.stream().map(op -> recorded.get(op.call())).toList();
     }
 
@@ -115,9 +115,9 @@ final class CounterexampleShrinker {
         List<Operation> all = window;
         while (low < high) {
             int middle = (low + high) >>> 1;
-            List<Operation> reduced = prefixUntil(all, ends[middle]);
+            List<Operation> reduced = historyUpTo(all, ends[middle]);
             boolean violated = isStaleValueViolation
-                    ? StaleValueChecker.check(key, ObservedWrites.inferEndTimes(reduced)) != null
+                    ? StaleValueChecker.check(key, ObservedWriteFinder.inferEndTimes(reduced)) != null
                     : Linearizability.checkKey(key, reduced, budget).kind() == Verdict.Kind.VIOLATED;
             if (violated) {
                 window = reduced;
@@ -153,7 +153,7 @@ final class CounterexampleShrinker {
         List<Operation> reduced = findViolatingSuffix(all, starts, low);
         if (reduced != null) {
             window = reduced;
-            initialState = Register.UNCONSTRAINED;
+            initialState = RegisterModel.UNCONSTRAINED;
         }
     }
 
@@ -162,12 +162,12 @@ final class CounterexampleShrinker {
      * simplified form where that preserves the violation. Otherwise returns null.
      */
     private List<Operation> findViolatingSuffix(List<Operation> all, long[] starts, int i) {
-        List<Operation> reduced = suffixFrom(all, starts[i]);
-        List<Operation> simplified = simplify(reduced);
-        if (isViolated(simplified, Register.UNCONSTRAINED)) {
+        List<Operation> reduced = historyFrom(all, starts[i]);
+        List<Operation> simplified = dropUnobservedWrites(reduced);
+        if (isViolated(simplified, RegisterModel.UNCONSTRAINED)) {
             return simplified;
         }
-        return isViolated(reduced, Register.UNCONSTRAINED) ? reduced : null;
+        return isViolated(reduced, RegisterModel.UNCONSTRAINED) ? reduced : null;
     }
 
     /**
@@ -180,7 +180,7 @@ final class CounterexampleShrinker {
         for (int size = Math.max(1, readOnlyCount / 2); size >= 1; size /= 2) {
             int kept = 0;
             while (true) {
-                List<Operation> reduced = withoutReadOnlyRange(window, kept, size);
+                List<Operation> reduced = withoutReadOnlyOperations(window, kept, size);
                 if (reduced.size() == window.size()) {
                     break;
                 }
@@ -197,7 +197,7 @@ final class CounterexampleShrinker {
      * Removes {@code count} of the operations that do not change the register, after skipping the first {@code skip} of
      * them.
      */
-    private static List<Operation> withoutReadOnlyRange(List<Operation> operations, int skip, int count) {
+    private static List<Operation> withoutReadOnlyOperations(List<Operation> operations, int skip, int count) {
         List<Operation> reduced = new ArrayList<>();
         int readOnlyCount = 0;
         for (Operation op : operations) {
@@ -221,7 +221,7 @@ final class CounterexampleShrinker {
      * operations might depend on the removed writes, so a failed CAS is removed too, and any other CAS or effective
      * delete becomes unconditional.
      */
-    List<Operation> simplify(List<Operation> operations) {
+    List<Operation> dropUnobservedWrites(List<Operation> operations) {
         List<Operation> kept = new ArrayList<>();
         for (Operation op : operations) {
             boolean unobserved = !op.hasEndTime()
@@ -242,13 +242,13 @@ final class CounterexampleShrinker {
     private static Operation toUnconditional(Operation op) {
         if (op.kind() == Operation.Kind.CAS) {
             Call put = Call.put(op.process(), op.key(), op.argument(), op.startNs());
-            return op.isDone() ? put.written(op.endNs(), op.version()) : put.unknownButObservedBy(op.endNs());
+            return op.isDone() ? put.written(op.endNs(), op.version()) : put.completeAsUnknownButObserved(op.endNs());
         }
         boolean deletes = op.kind() == Operation.Kind.DELETE && op.effective();
-        return deletes ? op.call().unknownButObservedBy(op.endNs()) : op;
+        return deletes ? op.call().completeAsUnknownButObserved(op.endNs()) : op;
     }
 
-    private boolean isViolated(List<Operation> operations, Register start) {
+    private boolean isViolated(List<Operation> operations, RegisterModel start) {
         return new LinearizationSearch(key, operations, budget).run(start).kind() == Verdict.Kind.VIOLATED;
     }
 
@@ -256,7 +256,7 @@ final class CounterexampleShrinker {
      * Returns the history as it was known at {@code timeNs}: writes still in flight become indeterminate, and reads in
      * flight are dropped.
      */
-    static List<Operation> prefixUntil(List<Operation> operations, long timeNs) {
+    static List<Operation> historyUpTo(List<Operation> operations, long timeNs) {
         List<Operation> reduced = new ArrayList<>();
         for (Operation op : operations) {
             if (op.startNs() > timeNs) {
@@ -276,7 +276,7 @@ final class CounterexampleShrinker {
      * that was removed, so its response no longer constrains anything: a write becomes indeterminate, and any other
      * operation is dropped.
      */
-    static List<Operation> suffixFrom(List<Operation> operations, long timeNs) {
+    static List<Operation> historyFrom(List<Operation> operations, long timeNs) {
         List<Operation> reduced = new ArrayList<>();
         for (Operation op : operations) {
             if (op.startNs() >= timeNs || !op.hasEndTime()) {

@@ -16,7 +16,7 @@ import java.util.Set;
  * @param warning a sentence that tells the user which order was chosen when lines and timestamps disagree; null if they
  *     agree
  */
-record EventOrder(List<Event> events, long[] timesNs, String warning) {
+record EventOrder(List<HistoryEvent> events, long[] timesNs, String warning) {
     /**
      * The threshold for deciding that a history's timestamps come from a nanosecond clock: the clock's resolution must
      * be finer than this, and the average gap between events at least this long.
@@ -29,16 +29,16 @@ record EventOrder(List<Event> events, long[] timesNs, String warning) {
      */
     private static final long MAX_LOGGING_DELAY_NS = 10_000_000;
 
-    static EventOrder of(List<Event> events) throws HistoryFormatException {
-        long[] timesNs = EventTime.parseNanos(events);
+    static EventOrder inferFromEvents(List<HistoryEvent> events) throws HistoryFormatException {
+        long[] timesNs = EventTimestampParser.parseNanos(events);
         boolean isOneFile = true;
-        for (Event event : events) {
+        for (HistoryEvent event : events) {
             isOneFile &= event.source() == events.get(0).source();
         }
         if (!isOneFile) {
-            return ofMultipleFiles(events, timesNs);
+            return inferForMultipleFiles(events, timesNs);
         }
-        return timesNs == null ? new EventOrder(events, null, null) : ofSingleFile(events, timesNs);
+        return timesNs == null ? new EventOrder(events, null, null) : inferForSingleFile(events, timesNs);
     }
 
     /**
@@ -46,7 +46,8 @@ record EventOrder(List<Event> events, long[] timesNs, String warning) {
      * each write their own file may all use the same process name, so if operations of one process would overlap,
      * process names are made unique per file.
      */
-    private static EventOrder ofMultipleFiles(List<Event> events, long[] timesNs) throws HistoryFormatException {
+    private static EventOrder inferForMultipleFiles(List<HistoryEvent> events, long[] timesNs)
+            throws HistoryFormatException {
         if (timesNs == null) {
             throw events.get(0).error("several files can be checked together only if each event has a time");
         }
@@ -54,10 +55,15 @@ record EventOrder(List<Event> events, long[] timesNs, String warning) {
         EventOrder order = sortByTime(events, timesNs, warning);
         return hasSequentialProcesses(order.events)
                 ? order
-                : sortByTime(events.stream().map(Event::withProcessScopedToFile).toList(), timesNs, warning);
+                : sortByTime(
+                        events.stream()
+                                .map(HistoryEvent::withProcessScopedToFile)
+                                .toList(),
+                        timesNs,
+                        warning);
     }
 
-    private static EventOrder sortByTime(List<Event> events, long[] timesNs, String warning) {
+    private static EventOrder sortByTime(List<HistoryEvent> events, long[] timesNs, String warning) {
         List<Integer> indexes = new ArrayList<>();
         for (int i = 0; i < timesNs.length; i++) {
             indexes.add(i);
@@ -69,7 +75,8 @@ record EventOrder(List<Event> events, long[] timesNs, String warning) {
                 warning);
     }
 
-    private static EventOrder ofSingleFile(List<Event> events, long[] timesNs) throws HistoryFormatException {
+    private static EventOrder inferForSingleFile(List<HistoryEvent> events, long[] timesNs)
+            throws HistoryFormatException {
         int firstOutOfOrder = 1;
         while (firstOutOfOrder < timesNs.length && timesNs[firstOutOfOrder] >= timesNs[firstOutOfOrder - 1]) {
             firstOutOfOrder++;
@@ -99,7 +106,8 @@ record EventOrder(List<Event> events, long[] timesNs, String warning) {
      * concurrent, which hides violations. So if an invocation follows a response with the same timestamp, and the
      * timestamps do not have nanosecond precision, line order is used instead.
      */
-    private static boolean hasPreciseTimestamps(List<Event> events, long[] timesNs) throws HistoryFormatException {
+    private static boolean hasPreciseTimestamps(List<HistoryEvent> events, long[] timesNs)
+            throws HistoryFormatException {
         long lastNs = Long.MIN_VALUE;
         boolean sawResponse = false; // Whether a response has been seen at the timestamp {@code lastNs}.
         boolean tied = false;
@@ -122,7 +130,7 @@ record EventOrder(List<Event> events, long[] timesNs, String warning) {
      * belongs to another block if it is listed after a complete operation whose invocation and response both have later
      * timestamps, or if it would be more than {@link #MAX_LOGGING_DELAY_NS} late.
      */
-    private static boolean hasOutOfOrderBlock(List<Event> events, long[] timesNs) throws HistoryFormatException {
+    private static boolean hasOutOfOrderBlock(List<HistoryEvent> events, long[] timesNs) throws HistoryFormatException {
         Map<Object, Long> invokedNs = new HashMap<>();
         long overtakenNs = Long.MIN_VALUE;
         long latestNs = timesNs[0];
@@ -131,7 +139,7 @@ record EventOrder(List<Event> events, long[] timesNs, String warning) {
             if (timesNs[i] < overtakenNs || latestNs - timesNs[i] > MAX_LOGGING_DELAY_NS) {
                 return true;
             }
-            Object process = events.get(i).get("process");
+            Object process = events.get(i).getField("process");
             if (events.get(i).requireKeyword("type").equals("invoke")) {
                 invokedNs.put(process, timesNs[i]);
             } else {
@@ -146,10 +154,10 @@ record EventOrder(List<Event> events, long[] timesNs, String warning) {
      * Returns whether invocations and responses alternate in every process, so that no process has two pending
      * operations.
      */
-    private static boolean hasSequentialProcesses(List<Event> events) throws HistoryFormatException {
+    private static boolean hasSequentialProcesses(List<HistoryEvent> events) throws HistoryFormatException {
         Set<Object> pending = new HashSet<>();
-        for (Event event : events) {
-            Object process = event.get("process");
+        for (HistoryEvent event : events) {
+            Object process = event.getField("process");
             boolean isInvocation = event.requireKeyword("type").equals("invoke");
             if (isInvocation ? !pending.add(process) : !pending.remove(process)) {
                 return false;

@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
 import kvctl.text.SourceReader;
 
 /**
- * Parses Porcupine operations (see {@link PorcupineHistory}) that Go printed with {@code %v} or {@code %+v},
+ * Parses Porcupine operations (see {@link PorcupineHistoryBuilder}) that Go printed with {@code %v} or {@code %+v},
  * individually or as a slice. These formats do not quote strings, so ambiguous input is rejected. Stateless.
  */
 final class GoStructParser {
@@ -49,7 +49,7 @@ final class GoStructParser {
     }
 
     static HistoryFormat.Reading read(List<HistoryLexer> sources) throws IOException {
-        PorcupineHistory history = new PorcupineHistory();
+        PorcupineHistoryBuilder history = new PorcupineHistoryBuilder();
         for (HistoryLexer text : sources) {
             while (text.peek() != SourceReader.EOF) {
                 int line = text.line();
@@ -59,7 +59,7 @@ final class GoStructParser {
         return history.build();
     }
 
-    private static void parseLine(String row, int line, int source, PorcupineHistory history)
+    private static void parseLine(String row, int line, int source, PorcupineHistoryBuilder history)
             throws HistoryFormatException {
         Matcher separators = SEPARATORS.matcher(row);
         int offset = 0;
@@ -85,7 +85,7 @@ final class GoStructParser {
             if (fields.containsValue(null)) {
                 throw ambiguousInputError(line, offset, source);
             }
-            history.add(fields, line, offset + 1, source);
+            history.addOperation(fields, line, offset + 1, source);
             offset = operation.end();
         }
     }
@@ -121,6 +121,6 @@ final class GoStructParser {
                         offset + 1,
                         "this Go output does not show where a key ends and its value begins: write the"
                                 + " operations as JSON, with json.Marshal, or print them with %+v")
-                .inFile(source);
+                .attachFileIndex(source);
     }
 }

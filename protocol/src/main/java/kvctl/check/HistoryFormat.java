@@ -17,14 +17,14 @@ public enum HistoryFormat {
     EDN {
         @Override
         public void write(History history, Appendable out) throws IOException {
-            EdnHistory.write(history, out);
+            EdnHistoryCodec.write(history, out);
         }
     },
     /** kvctl's native format, with one JSON object per operation. */
     JSON {
         @Override
         public void write(History history, Appendable out) throws IOException {
-            JsonHistory.write(history, out);
+            JsonHistoryCodec.write(history, out);
         }
     };
 
@@ -77,14 +77,14 @@ public enum HistoryFormat {
         try {
             return read(sources);
         } catch (HistoryFormatException e) {
-            throw e.inFile(lastStartedFileIndex(sources));
+            throw e.attachFileIndex(indexOfFileBeingRead(sources));
         } catch (TextDecoder.UnreadableTextException e) {
             throw new HistoryFormatException(e.line(), e.column(), e.getMessage())
-                    .inFile(lastStartedFileIndex(sources));
+                    .attachFileIndex(indexOfFileBeingRead(sources));
         }
     }
 
-    private static int lastStartedFileIndex(List<HistoryLexer> sources) {
+    private static int indexOfFileBeingRead(List<HistoryLexer> sources) {
         int last = 0;
         for (HistoryLexer text : sources) {
             last = text.hasStarted() ? text.source() : last;
@@ -106,11 +106,11 @@ public enum HistoryFormat {
         boolean isObject = text.peek(ahead) == '{';
         int inside = isObject ? findNonWhitespace(text, ahead + 1) : 0;
         if (isObject && (text.peek(inside) == '"' || ahead == 0 && text.peek(inside) == '}')) {
-            return JsonHistory.read(sources);
+            return JsonHistoryCodec.read(sources);
         }
         boolean isComment = text.peek() == '#' && Character.isWhitespace(text.peek(1));
         boolean isEdn = text.peek() == SourceReader.EOF || EDN_START_CHARS.indexOf(text.peek()) >= 0 && !isComment;
-        return isEdn ? EdnHistory.read(sources) : TableHistory.read(sources);
+        return isEdn ? EdnHistoryCodec.read(sources) : TableHistoryReader.read(sources);
     }
 
     /**

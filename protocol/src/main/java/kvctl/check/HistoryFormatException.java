@@ -17,7 +17,7 @@ public final class HistoryFormatException extends IOException {
     }
 
     /** Records the index of the file that contains the error, unless one is already set, and returns this exception. */
-    HistoryFormatException inFile(int fileIndex) {
+    HistoryFormatException attachFileIndex(int fileIndex) {
         source = source < 0 ? fileIndex : source;
         return this;
     }

@@ -45,7 +45,7 @@ final class HistoryLexer extends SourceReader {
     void expect(char expected, String context) throws IOException {
         if (peek() != expected) {
             if (Confusables.asciiReplacement(peek()) != null) {
-                throw error(Confusables.formatAdvice(peek()));
+                throw error(Confusables.formatCorrectionHint(peek()));
             }
             throw error("expected '" + expected + "' " + context + ", not " + describeChar(peek()));
         }
@@ -104,7 +104,7 @@ final class HistoryLexer extends SourceReader {
         return new HistoryFormatException(
                 line,
                 column,
-                Confusables.formatAdvice(character)
+                Confusables.formatCorrectionHint(character)
                         + ", or put the whole value between two \" if it is part of the value");
     }
 

@@ -13,7 +13,7 @@ final class KeyColumnDetector {
     private static final int LEADING_COLUMNS = 3;
 
     /** The evidence that a single table row gives about the presence of a key column. */
-    private enum Evidence {
+    private enum KeyColumnEvidence {
         NONE,
         KEY,
         NO_KEY,
@@ -22,54 +22,55 @@ final class KeyColumnDetector {
 
     private KeyColumnDetector() {}
 
-    static boolean hasKeyColumn(List<TableHistory.Row> rows) throws HistoryFormatException {
-        Map<Evidence, TableHistory.Row> firstRowByEvidence = new EnumMap<>(Evidence.class);
+    static boolean hasKeyColumn(List<TableHistoryReader.Row> rows) throws HistoryFormatException {
+        Map<KeyColumnEvidence, TableHistoryReader.Row> firstRowByEvidence = new EnumMap<>(KeyColumnEvidence.class);
         boolean hasEnoughCells = false;
-        for (TableHistory.Row row : rows) {
+        for (TableHistoryReader.Row row : rows) {
             List<String> cells = TableTokenizer.split(row.text(), ' ');
             hasEnoughCells |= cells.size() > LEADING_COLUMNS + 1;
             firstRowByEvidence.putIfAbsent(classifyRow(cells), row);
         }
         if (!hasEnoughCells
-                || !firstRowByEvidence.containsKey(Evidence.KEY)
-                        && !firstRowByEvidence.containsKey(Evidence.AMBIGUOUS)) {
+                || !firstRowByEvidence.containsKey(KeyColumnEvidence.KEY)
+                        && !firstRowByEvidence.containsKey(KeyColumnEvidence.AMBIGUOUS)) {
             return false;
         }
-        TableHistory.Row ambiguousRow =
-                firstRowByEvidence.getOrDefault(Evidence.AMBIGUOUS, firstRowByEvidence.get(Evidence.NO_KEY));
+        TableHistoryReader.Row ambiguousRow = firstRowByEvidence.getOrDefault(
+                KeyColumnEvidence.AMBIGUOUS, firstRowByEvidence.get(KeyColumnEvidence.NO_KEY));
         if (ambiguousRow != null) {
             throw new HistoryFormatException(
                             ambiguousRow.line(),
                             ambiguousRow.column(),
                             "it is unclear where the key ends if the columns are separated only by"
-                                    + " spaces: put tabs between them, or" + TableHistory.HEADER_HINT)
-                    .inFile(ambiguousRow.source());
+                                    + " spaces: put tabs between them, or" + TableHistoryReader.HEADER_HINT)
+                    .attachFileIndex(ambiguousRow.source());
         }
         return true;
     }
 
-    private static Evidence classifyRow(List<String> cells) {
+    private static KeyColumnEvidence classifyRow(List<String> cells) {
         boolean isInvocation = cells.size() >= LEADING_COLUMNS
-                && Event.normalizeKeyword(cells.get(1)).equals("invoke");
-        Operation.Kind kind = isInvocation ? EventHistory.parseKind(Event.normalizeKeyword(cells.get(2))) : null;
+                && HistoryEvent.normalizeKeyword(cells.get(1)).equals("invoke");
+        Operation.Kind kind =
+                isInvocation ? EventHistoryBuilder.parseKind(HistoryEvent.normalizeKeyword(cells.get(2))) : null;
         if (kind == null) {
-            return Evidence.NONE;
+            return KeyColumnEvidence.NONE;
         }
         List<String> arguments = cells.subList(LEADING_COLUMNS, cells.size());
         boolean takesNoValue = kind == Operation.Kind.GET || kind == Operation.Kind.DELETE;
         if (arguments.isEmpty()
                 || TableTokenizer.isCollection(arguments.get(0))
                 || takesNoValue && TableTokenizer.isNullLiteral(TableTokenizer.unquote(arguments.get(0)))) {
-            return Evidence.NO_KEY;
+            return KeyColumnEvidence.NO_KEY;
         } else if (arguments.size() == 1) {
-            return takesNoValue ? Evidence.KEY : Evidence.NO_KEY;
+            return takesNoValue ? KeyColumnEvidence.KEY : KeyColumnEvidence.NO_KEY;
         } else if (takesNoValue) {
             return arguments.size() == 2 && TableTokenizer.isNullLiteral(TableTokenizer.unquote(arguments.get(1)))
-                    ? Evidence.KEY
-                    : Evidence.AMBIGUOUS;
+                    ? KeyColumnEvidence.KEY
+                    : KeyColumnEvidence.AMBIGUOUS;
         }
         return kind == Operation.Kind.CAS && TableTokenizer.isCollection(arguments.get(1))
-                ? Evidence.KEY
-                : Evidence.NONE;
+                ? KeyColumnEvidence.KEY
+                : KeyColumnEvidence.NONE;
     }
 }

@@ -86,17 +86,17 @@ public final class Linearizability {
      * linearization without the unobserved indeterminate writes, and includes those writes only if that fails.
      */
     static Verdict checkBySearch(String key, List<Operation> operations, Budget budget) {
-        List<Operation> bounded = ObservedWrites.inferEndTimes(operations);
+        List<Operation> bounded = ObservedWriteFinder.inferEndTimes(operations);
         Verdict violation = StaleValueChecker.check(key, bounded);
         if (violation != null) {
             return violation;
         }
         List<Operation> observed = dropUnobservedWrites(bounded);
-        Verdict verdict = new LinearizationSearch(key, observed, budget).run(Register.INITIAL);
+        Verdict verdict = new LinearizationSearch(key, observed, budget).run(RegisterModel.INITIAL);
         if (verdict.kind() == Verdict.Kind.OK || observed.size() == bounded.size()) {
             return verdict;
         }
-        return new LinearizationSearch(key, bounded, budget).run(Register.INITIAL);
+        return new LinearizationSearch(key, bounded, budget).run(RegisterModel.INITIAL);
     }
 
     /**
@@ -108,14 +108,14 @@ public final class Linearizability {
         List<Operation> observed = new ArrayList<>();
         for (Operation op : operations) {
             boolean droppable = !op.hasEndTime() && op.argument() != null;
-            if (!droppable || isObserved(op, operations)) {
+            if (!droppable || isWriteObserved(op, operations)) {
                 observed.add(op);
             }
         }
         return observed;
     }
 
-    private static boolean isObserved(Operation write, List<Operation> operations) {
+    private static boolean isWriteObserved(Operation write, List<Operation> operations) {
         for (Operation op : operations) {
             if (op.value() != null && op.value().contains(write.argument())) {
                 return true;

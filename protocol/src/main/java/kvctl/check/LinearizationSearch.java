@@ -16,19 +16,19 @@ import java.util.TreeMap;
  */
 final class LinearizationSearch {
     /** An invocation or response in the doubly linked list of events that have not been linearized yet. */
-    private static final class Event {
+    private static final class EventListNode {
         final int id;
         final Operation call;
-        Event response;
-        Event previous;
-        Event next;
+        EventListNode response;
+        EventListNode previous;
+        EventListNode next;
 
         /**
          * Creates a list entry for an invocation or a response.
          *
          * @param call the operation if this is its invocation, or null if this is its response
          */
-        Event(int id, Operation call) {
+        EventListNode(int id, Operation call) {
             this.id = id;
             this.call = call;
         }
@@ -54,9 +54,10 @@ final class LinearizationSearch {
     }
 
     /** An entry of the backtracking stack: the operation that was linearized, and the search state before that step. */
-    private record BacktrackFrame(Event event, Register state, LinearizedSet linearized, int branch) {}
+    private record BacktrackFrame(
+            EventListNode event, RegisterModel state, LinearizedOperationSet linearized, int branch) {}
 
-    private record VisitedState(LinearizedSet linearized, Register state) {
+    private record VisitedState(LinearizedOperationSet linearized, RegisterModel state) {
         /** Returns the approximate memory footprint of this cache entry. */
         int estimatedBytes() {
             return STATE_OVERHEAD_BYTES
@@ -74,7 +75,7 @@ final class LinearizationSearch {
     private final String key;
     private final List<Operation> operations;
     private final Budget budget;
-    private final Event head = new Event(-1, null);
+    private final EventListNode head = new EventListNode(-1, null);
 
     /**
      * The operations, indexed by id. Optional operations (those without an end time) come first; the others follow in
@@ -107,11 +108,11 @@ final class LinearizationSearch {
      *
      * @param initialState the state of the register before all operations
      */
-    Verdict run(Register initialState) {
+    Verdict run(RegisterModel initialState) {
         int remaining = buildEventList();
-        Register state = initialState;
-        LinearizedSet linearized = new LinearizedSet(optionalWords);
-        Event cursor = head.next;
+        RegisterModel state = initialState;
+        LinearizedOperationSet linearized = new LinearizedOperationSet(optionalWords);
+        EventListNode cursor = head.next;
         int branch = 0;
         boolean tryingOptional = false;
         for (long steps = 0; remaining > 0; steps++) {
@@ -122,13 +123,13 @@ final class LinearizationSearch {
             if (cursor != null && cursor.call != null) {
                 boolean eligible =
                         cursor.call.hasEndTime() != tryingOptional && isPreviousWriteLinearized(cursor, linearized);
-                List<Register> after = eligible ? state.step(cursor.call) : List.of();
+                List<RegisterModel> after = eligible ? state.nextStates(cursor.call) : List.of();
                 if (branch >= after.size()) {
                     cursor = cursor.next;
                     branch = 0;
                     continue;
                 }
-                LinearizedSet extended = linearized.with(cursor.id);
+                LinearizedOperationSet extended = linearized.withOperation(cursor.id);
                 VisitedState visitedState = new VisitedState(extended, after.get(branch));
                 if (!visited.add(visitedState)) {
                     branch++;
@@ -167,7 +168,7 @@ final class LinearizationSearch {
         return Verdict.OK;
     }
 
-    private boolean isPreviousWriteLinearized(Event event, LinearizedSet linearized) {
+    private boolean isPreviousWriteLinearized(EventListNode event, LinearizedOperationSet linearized) {
         return previousWriteId[event.id] < 0 || linearized.contains(previousWriteId[event.id]);
     }
 
@@ -192,20 +193,20 @@ final class LinearizationSearch {
     private int buildEventList() {
         assignIds();
         linkWritesByVersion();
-        List<Event> events = new ArrayList<>();
+        List<EventListNode> events = new ArrayList<>();
         int required = 0;
         for (int id = 0; id < byId.length; id++) {
             if (byId[id] != null) {
-                Event call = new Event(id, byId[id]);
-                call.response = new Event(id, null);
+                EventListNode call = new EventListNode(id, byId[id]);
+                call.response = new EventListNode(id, null);
                 events.add(call);
                 events.add(call.response);
                 required += byId[id].hasEndTime() ? 1 : 0;
             }
         }
         events.sort(Comparator.comparingLong(this::timeOf).thenComparing(event -> event.call == null));
-        Event last = head;
-        for (Event event : events) {
+        EventListNode last = head;
+        for (EventListNode event : events) {
             last.next = event;
             event.previous = last;
             last = event;
@@ -245,11 +246,11 @@ final class LinearizationSearch {
         }
     }
 
-    private long timeOf(Event event) {
+    private long timeOf(EventListNode event) {
         return event.call != null ? event.call.startNs() : byId[event.id].endNs();
     }
 
-    private void recordLongestPrefix(Event cursor) {
+    private void recordLongestPrefix(EventListNode cursor) {
         if (cursor != null && (stuckAt == null || choices.size() > longestPrefix.size())) {
             stuckAt = byId[cursor.id];
             longestPrefix = new ArrayList<>();

@@ -40,11 +40,11 @@ final class LogOrderChecker {
             order.add(op);
         }
         order.sort(LOG_ORDER);
-        Register state = Register.INITIAL;
+        RegisterModel state = RegisterModel.INITIAL;
         long latestStartNs = Long.MIN_VALUE;
         for (Operation op : order) {
             latestStartNs = Math.max(latestStartNs, op.startNs());
-            List<Register> after = state.step(op);
+            List<RegisterModel> after = state.nextStates(op);
             if (op.endNs() < latestStartNs || after.isEmpty()) {
                 return false;
             }

@@ -25,15 +25,15 @@ final class StaleValueChecker {
      * Records that an operation observed {@code value} at some point between {@code startNs} and {@code endNs}. A null
      * value means that the key did not exist.
      */
-    private record Observation(Operation observer, String value, long startNs, long endNs) {
+    private record ValueObservation(Operation observer, String value, long startNs, long endNs) {
         /** Returns the observation implied by an operation's response, or null if the response reveals no value. */
-        static Observation of(Operation op) {
+        static ValueObservation fromOperation(Operation op) {
             boolean foundNone = op.kind() == Operation.Kind.DELETE && op.isDone() && !op.effective()
                     || definitelyTookEffect(op) && op.call().expectedVersion() == 0;
             boolean found = op.kind() == Operation.Kind.GET || definitelyTookEffect(op) && op.expectsValue();
             String value =
                     op.kind() == Operation.Kind.GET ? op.value() : op.call().expectedValue();
-            return found || foundNone ? new Observation(op, value, op.startNs(), op.endNs()) : null;
+            return found || foundNone ? new ValueObservation(op, value, op.startNs(), op.endNs()) : null;
         }
     }
 
@@ -45,17 +45,17 @@ final class StaleValueChecker {
      * @param other the most recently invoked one that shows a different value than {@code last}, or null if there is
      *     none
      */
-    private record ValueSummary(Operation last, Object value, Operation other) {
-        ValueSummary with(Operation op, Object newValue) {
+    private record ObservedValueSummary(Operation last, Object value, Operation other) {
+        ObservedValueSummary withObservation(Operation op, Object newValue) {
             boolean same = last != null && newValue != APPENDED_VALUE && Objects.equals(newValue, value);
             if (last == null || op.startNs() > last.startNs()) {
-                return new ValueSummary(op, newValue, same ? other : last);
+                return new ObservedValueSummary(op, newValue, same ? other : last);
             }
             boolean later = !same && (other == null || op.startNs() > other.startNs());
-            return later ? new ValueSummary(last, value, op) : this;
+            return later ? new ObservedValueSummary(last, value, op) : this;
         }
 
-        Operation latestWithValueOtherThan(String observedValue) {
+        Operation latestOperationWithOtherValue(String observedValue) {
             return Objects.equals(observedValue, value) ? other : last;
         }
     }
@@ -69,7 +69,7 @@ final class StaleValueChecker {
      */
     private final List<Operation> completed;
 
-    private final ValueSummary[] summaries;
+    private final ObservedValueSummary[] summaries;
 
     /** The append operations for which the key's value before the append has already been checked. */
     private final Set<Call> checkedAppends = new HashSet<>();
@@ -85,26 +85,26 @@ final class StaleValueChecker {
                 .filter(op -> definitelyTookEffect(op) || op.isDone() && op.kind() != Operation.Kind.CAS)
                 .sorted(Comparator.comparingLong(Operation::endNs))
                 .toList();
-        this.summaries = new ValueSummary[completed.size() + 1];
-        summaries[0] = new ValueSummary(null, null, null);
+        this.summaries = new ObservedValueSummary[completed.size() + 1];
+        summaries[0] = new ObservedValueSummary(null, null, null);
         for (int i = 0; i < completed.size(); i++) {
             Operation op = completed.get(i);
             Object valueAfter = op.kind() == Operation.Kind.APPEND
                     ? APPENDED_VALUE
                     : op.kind() == Operation.Kind.GET ? op.value() : op.argument();
-            summaries[i + 1] = summaries[i].with(op, valueAfter);
+            summaries[i + 1] = summaries[i].withObservation(op, valueAfter);
         }
     }
 
     /**
      * Returns a verdict for the first impossible response found, or null if there is none.
      *
-     * @param operations the operations of one key, after {@link ObservedWrites} has inferred their end times
+     * @param operations the operations of one key, after {@link ObservedWriteFinder} has inferred their end times
      */
     static Verdict check(String key, List<Operation> operations) {
         StaleValueChecker checker = new StaleValueChecker(key, operations);
         for (Operation op : operations) {
-            Observation observation = Observation.of(op);
+            ValueObservation observation = ValueObservation.fromOperation(op);
             Verdict verdict = observation == null ? null : checker.checkObservation(observation);
             if (verdict != null) {
                 return verdict;
@@ -121,12 +121,12 @@ final class StaleValueChecker {
      * Checks that some write can have produced an observed value. If the only candidate is an append, checks the value
      * before that append in the same way.
      */
-    private Verdict checkObservation(Observation first) {
-        Observation observation = first;
+    private Verdict checkObservation(ValueObservation first) {
+        ValueObservation observation = first;
         while (true) {
             List<Operation> candidates = findCandidateWrites(observation);
             if (candidates.isEmpty()) {
-                return violation(observation);
+                return violationVerdict(observation);
             }
             Operation append = candidates.get(0);
             boolean isSingleAppend = candidates.size() == 1 && append.kind() == Operation.Kind.APPEND;
@@ -135,13 +135,13 @@ final class StaleValueChecker {
             }
             String previousValue = observation.value.substring(
                     0, observation.value.length() - append.argument().length());
-            observation = new Observation(
+            observation = new ValueObservation(
                     append, previousValue, append.startNs(), Math.min(append.endNs(), observation.endNs));
             if (previousValue.isEmpty()) { // The append found either an empty value or a missing key.
-                Observation missing = new Observation(append, null, observation.startNs, observation.endNs);
+                ValueObservation missing = new ValueObservation(append, null, observation.startNs, observation.endNs);
                 return findCandidateWrites(observation).isEmpty()
                                 && findCandidateWrites(missing).isEmpty()
-                        ? violation(missing)
+                        ? violationVerdict(missing)
                         : null;
             }
         }
@@ -151,11 +151,11 @@ final class StaleValueChecker {
      * Returns writes that can have produced an observed value. Stops after two, or at the first one that is not an
      * append.
      */
-    private List<Operation> findCandidateWrites(Observation observation) {
+    private List<Operation> findCandidateWrites(ValueObservation observation) {
         Operation intervening = findInterveningOperation(observation);
         List<Operation> found = new ArrayList<>(2);
         for (List<Operation> writes : writeIndex.findCandidates(observation.value)) {
-            for (int i = countUpTo(writes, Operation::startNs, observation.endNs) - 1; i >= 0; i--) {
+            for (int i = countOperationsUpToTime(writes, Operation::startNs, observation.endNs) - 1; i >= 0; i--) {
                 Operation write = writes.get(i);
                 if (intervening == null || write.endNs() >= intervening.startNs()) {
                     found.add(write);
@@ -172,12 +172,12 @@ final class StaleValueChecker {
      * Returns the most recently invoked operation that shows a different value and completed before the observation
      * started, or null.
      */
-    private Operation findInterveningOperation(Observation observation) {
-        return summaries[countUpTo(completed, Operation::endNs, observation.startNs - 1)].latestWithValueOtherThan(
-                observation.value);
+    private Operation findInterveningOperation(ValueObservation observation) {
+        return summaries[countOperationsUpToTime(completed, Operation::endNs, observation.startNs - 1)]
+                .latestOperationWithOtherValue(observation.value);
     }
 
-    private Verdict violation(Observation observation) {
+    private Verdict violationVerdict(ValueObservation observation) {
         Operation intervening = findInterveningOperation(observation);
         List<Operation> counterexample =
                 intervening == null ? List.of(observation.observer) : List.of(intervening, observation.observer);
@@ -188,7 +188,7 @@ final class StaleValueChecker {
     }
 
     /** Returns the number of operations in a sorted list whose time is at most {@code timeNs}. */
-    private static int countUpTo(List<Operation> sorted, ToLongFunction<Operation> timeOf, long timeNs) {
+    private static int countOperationsUpToTime(List<Operation> sorted, ToLongFunction<Operation> timeOf, long timeNs) {
         int low = 0;
         int high = sorted.size();
         while (low < high) {

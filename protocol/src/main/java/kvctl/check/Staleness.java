@@ -102,14 +102,14 @@ public final class Staleness {
                 deletes.put(op.version(), op);
             }
         }
-        return checkRecency(operations);
+        return checkBoundAndSessionGuarantees(operations);
     }
 
     /**
      * Checks the staleness bound and the session guarantees by scanning the operations in invocation order, alongside
      * the writes in acknowledgement order.
      */
-    private Verdict checkRecency(List<Operation> operations) {
+    private Verdict checkBoundAndSessionGuarantees(List<Operation> operations) {
         List<Operation> calls =
                 operations.stream().filter(Operation::isDone).sorted(BY_START).toList();
         List<Operation> acknowledged = writes.values().stream().sorted(BY_END).toList();
@@ -119,25 +119,26 @@ public final class Staleness {
         int next = 0;
         for (Operation op : calls) {
             while (next < acknowledged.size() && mustBeVisibleTo(acknowledged.get(next), op)) {
-                requiredWrite = newer(requiredWrite, acknowledged.get(next++));
+                requiredWrite = pickNewerVersion(requiredWrite, acknowledged.get(next++));
             }
             Operation sessionNewest = newestByProcess.get(op.process());
             if (op.isWrite()) {
-                newestByProcess.put(op.process(), newer(sessionNewest, op));
+                newestByProcess.put(op.process(), pickNewerVersion(sessionNewest, op));
                 continue;
             }
             if (findObservedVersion(op, requiredWrite) == null) {
-                return violation("a read missed a write that is older than the staleness limit", requiredWrite, op);
+                return violationVerdict(
+                        "a read missed a write that is older than the staleness limit", requiredWrite, op);
             }
             if (findObservedVersion(op, sessionNewest) == null) {
-                return violation("a client read an older version after a newer one", sessionNewest, op);
+                return violationVerdict("a client read an older version after a newer one", sessionNewest, op);
             }
-            Operation observed = findObservedVersion(op, newer(sessionNewest, requiredWrite));
+            Operation observed = findObservedVersion(op, pickNewerVersion(sessionNewest, requiredWrite));
             Operation sourceWrite = writes.get(observed.version());
             if (sourceWrite != null && sourceWrite.startNs() > op.endNs()) {
-                return violation("the value was read before it was written", sourceWrite, op);
+                return violationVerdict("the value was read before it was written", sourceWrite, op);
             }
-            newestByProcess.put(op.process(), newer(sessionNewest, observed));
+            newestByProcess.put(op.process(), pickNewerVersion(sessionNewest, observed));
         }
         return Verdict.OK;
     }
@@ -150,7 +151,7 @@ public final class Staleness {
         return maxAgeNs > 0 && write.endNs() < read.startNs() - maxAgeNs;
     }
 
-    private static Operation newer(Operation one, Operation other) {
+    private static Operation pickNewerVersion(Operation one, Operation other) {
         return one == null || other != null && other.version() > one.version() ? other : one;
     }
 
@@ -169,7 +170,7 @@ public final class Staleness {
         return deleteStarted ? delete.getValue() : hasIndeterminateDelete ? read : null;
     }
 
-    private Verdict violation(String reason, Operation... operations) {
+    private Verdict violationVerdict(String reason, Operation... operations) {
         List<Operation> counterexample = List.of(operations);
         return Verdict.violated(key, reason + ": " + counterexample.get(counterexample.size() - 1), counterexample);
     }

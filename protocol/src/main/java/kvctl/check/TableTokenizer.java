@@ -159,7 +159,7 @@ final class TableTokenizer {
             int end = opens ? findClosingQuote(cell, i) : -1;
             if (end >= 0) {
                 i = end;
-            } else if (Confusables.isConfusableAt(cell, i) && !isInWord(cell, i)) {
+            } else if (Confusables.isConfusableAt(cell, i) && !isBetweenLetters(cell, i)) {
                 return i;
             }
         }
@@ -169,7 +169,7 @@ final class TableTokenizer {
     /**
      * Returns whether a typographic character is visible and lies between two letters, like the apostrophe in O’Brien.
      */
-    private static boolean isInWord(String cell, int index) {
+    private static boolean isBetweenLetters(String cell, int index) {
         return index > 0
                 && index + 1 < cell.length()
                 && Character.isLetter(cell.charAt(index - 1))

@@ -37,7 +37,7 @@ public final class TxnCheck {
         Map<String, List<TxnOperation>> tags = history.operations().stream()
                 .collect(Collectors.groupingBy(TxnOperation::tag, TreeMap::new, Collectors.toList()));
         List<Finding> findings = tags.entrySet().stream()
-                .map(tag -> new TxnSearch(tag.getKey(), tag.getValue(), history.clocks()).run(budget))
+                .map(tag -> new TxnLinearizationSearch(tag.getKey(), tag.getValue(), history.clocks()).run(budget))
                 .toList();
         List<Finding> violated = filterByKind(findings, Verdict.Kind.VIOLATED);
         List<Finding> undecided = filterByKind(findings, Verdict.Kind.UNKNOWN);

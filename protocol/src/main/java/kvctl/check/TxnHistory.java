@@ -71,14 +71,14 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
      * describes the format.
      */
     public void write(Appendable out) throws IOException {
-        TxnJson.write(this, out);
+        TxnHistoryJsonCodec.write(this, out);
     }
 
     /** Returns whether the stream starts with the header that {@link #write} produces, without consuming any bytes. */
     public static boolean isNext(BufferedInputStream in) throws IOException {
-        in.mark(TxnJson.HEADER_PREFIX.length());
-        boolean matches =
-                TxnOperation.text(in.readNBytes(TxnJson.HEADER_PREFIX.length())).equals(TxnJson.HEADER_PREFIX);
+        in.mark(TxnHistoryJsonCodec.HEADER_PREFIX.length());
+        boolean matches = TxnOperation.text(in.readNBytes(TxnHistoryJsonCodec.HEADER_PREFIX.length()))
+                .equals(TxnHistoryJsonCodec.HEADER_PREFIX);
         in.reset();
         return matches;
     }
@@ -89,6 +89,6 @@ public record TxnHistory(List<TxnOperation> operations, Clocks clocks) {
      * @throws HistoryFormatException if the input is not in that format; the message gives the line and column
      */
     public static TxnHistory read(InputStream in) throws IOException {
-        return TxnJson.read(in);
+        return TxnHistoryJsonCodec.read(in);
     }
 }

@@ -37,7 +37,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
      * Returns the state after applying an operation, or null if its response is impossible in this state. An operation
      * with an unknown outcome is assumed to take effect.
      */
-    TxnModel step(TxnOperation op, TxnHistory.Clocks clocks) {
+    TxnModel nextState(TxnOperation op, TxnHistory.Clocks clocks) {
         if (op.txn() == null) {
             return isValidRead(op, keyStates.get(op.key()), clocks) ? this : null;
         }
@@ -46,11 +46,11 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
         for (Txn.Condition condition : op.txn().conditions()) {
             KeyState keyState = keyStates.get(TxnOperation.text(condition.key()));
             if (answer.outcome() == Outcome.UNMET && answer.number() == conditionIndex++) {
-                return canEvaluateTo(false, condition, keyState) && matchesVersion(keyState, answer.version())
+                return canConditionEvaluateTo(false, condition, keyState) && matchesVersion(keyState, answer.version())
                         ? this
                         : null;
             }
-            if (!canEvaluateTo(true, condition, keyState)) {
+            if (!canConditionEvaluateTo(true, condition, keyState)) {
                 return null;
             }
         }
@@ -79,7 +79,7 @@ record TxnModel(Map<String, KeyState> keyStates, long version) {
      * Returns whether a condition can evaluate to {@code holds}. Both results are possible if the model does not know
      * the key's version or remaining TTL.
      */
-    private static boolean canEvaluateTo(boolean holds, Txn.Condition condition, KeyState keyState) {
+    private static boolean canConditionEvaluateTo(boolean holds, Txn.Condition condition, KeyState keyState) {
         long number = condition.number();
         return switch (condition.test()) {
             case VERSION_IS, VERSION_IS_NOT -> {

@@ -96,7 +96,7 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
     }
 
     /** Returns the part of a key after its hash tag, which identifies the key where the tag is already known. */
-    static String stripTag(String key) {
+    static String stripHashTag(String key) {
         String tag = tagOf(key);
         return key.substring(key.length() == tag.length() ? 0 : key.indexOf(tag) + tag.length());
     }
@@ -109,16 +109,16 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
     }
 
     private static String formatConditions(Txn txn) {
-        return txn.conditions().stream().map(TxnOperation::text).collect(Collectors.joining(", "));
+        return txn.conditions().stream().map(TxnOperation::formatCondition).collect(Collectors.joining(", "));
     }
 
     private static String formatWrites(Txn txn) {
-        return txn.writes().stream().map(TxnOperation::text).collect(Collectors.joining(", "));
+        return txn.writes().stream().map(TxnOperation::formatWrite).collect(Collectors.joining(", "));
     }
 
-    private static String text(Txn.Condition condition) {
+    private static String formatCondition(Txn.Condition condition) {
         long number = condition.number();
-        return stripTag(text(condition.key()))
+        return stripHashTag(text(condition.key()))
                 + switch (condition.test()) {
                     case VERSION_IS -> number == 0 ? " is missing" : " is v" + number;
                     case VERSION_IS_NOT -> number == 0 ? " exists" : " is not v" + number;
@@ -129,10 +129,10 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
                 };
     }
 
-    private static String text(Txn.Write write) {
+    private static String formatWrite(Txn.Write write) {
         String value = " \"" + text(write.value()) + "\"";
         String ttlText = write.number() == Txn.KEEP_TTL ? " keeping its TTL" : " for " + write.number() + " ms";
-        return write.action().name().toLowerCase(Locale.ROOT) + " " + stripTag(text(write.key()))
+        return write.action().name().toLowerCase(Locale.ROOT) + " " + stripHashTag(text(write.key()))
                 + switch (write.action()) {
                     case PUT -> write.number() == 0 ? value : value + ttlText;
                     case APPEND, PUBLISH -> value;
@@ -165,7 +165,7 @@ public record TxnOperation(int process, String key, Txn txn, long startNs, long 
      */
     @Override
     public String toString() {
-        String call = txn == null ? "get " + stripTag(key) : text(txn);
+        String call = txn == null ? "get " + stripHashTag(key) : text(txn);
         return "p" + process + " " + call + " -> " + formatResponse() + " [" + startNs + ".."
                 + (endNs == Operation.OPEN ? "" : endNs) + "]";
     }

@@ -88,7 +88,7 @@ public final class TxnWorkload {
      */
     public CompletableFuture<TxnOperation> write(KvClient client, int process, RandomGenerator random) {
         int tagIndex = random.nextInt(unknownWrites.length);
-        RequestGenerator generator = newGenerator(tagIndex, random);
+        TxnRequestGenerator generator = newGenerator(tagIndex, random);
         CompletableFuture<TxnOperation> sent;
         if (random.nextInt(8) == 0) {
             sent = sendNonTransactionalWrite(client, process, generator);
@@ -98,14 +98,14 @@ public final class TxnWorkload {
         }
         return sent.whenComplete((operation, thrown) -> {
             if (thrown != null && isOutcomeUnknown(thrown)) {
-                countUnknownWrite(tagIndex);
+                countIndeterminateWrite(tagIndex);
             }
         });
     }
 
     /** Returns a random key from those currently in use. */
     public String anyKey(RandomGenerator random) {
-        return currentTag(random.nextInt(unknownWrites.length)) + NAMES.get(random.nextInt(NAMES.size()));
+        return currentHashTag(random.nextInt(unknownWrites.length)) + NAMES.get(random.nextInt(NAMES.size()));
     }
 
     /**
@@ -117,20 +117,20 @@ public final class TxnWorkload {
         return sendAndRecord(process, key, null, () -> client.getAsync(TxnOperation.toBytes(key)));
     }
 
-    private synchronized RequestGenerator newGenerator(int tagIndex, RandomGenerator random) {
-        return new RequestGenerator(currentTag(tagIndex), "x" + ++valueCounter, random);
+    private synchronized TxnRequestGenerator newGenerator(int tagIndex, RandomGenerator random) {
+        return new TxnRequestGenerator(currentHashTag(tagIndex), "x" + ++valueCounter, random);
     }
 
-    private synchronized String currentTag(int tagIndex) {
+    private synchronized String currentHashTag(int tagIndex) {
         int generation = unknownWrites[tagIndex] / MAX_UNKNOWN_WRITES_PER_TAG;
         return prefix + "{" + tagIndex + (generation == 0 ? "" : "-" + generation) + "}";
     }
 
-    private synchronized void countUnknownWrite(int tagIndex) {
+    private synchronized void countIndeterminateWrite(int tagIndex) {
         unknownWrites[tagIndex]++;
     }
 
-    private synchronized Answer lastObservation(byte[] key) {
+    private synchronized Answer lastObservedKeyState(byte[] key) {
         return lastObserved.getOrDefault(TxnOperation.text(key), NO_OBSERVATION);
     }
 
@@ -139,10 +139,10 @@ public final class TxnWorkload {
      * TTL. The write is recorded as the equivalent transaction.
      */
     private CompletableFuture<TxnOperation> sendNonTransactionalWrite(
-            KvClient client, int process, RequestGenerator generator) {
-        byte[] key = generator.key("s");
+            KvClient client, int process, TxnRequestGenerator generator) {
+        byte[] key = generator.keyWithHashTag("s");
         byte[] value = generator.value;
-        long version = lastObservation(key).version();
+        long version = lastObservedKeyState(key).version();
         return switch (generator.random.nextInt(4)) {
             case 0 -> sendAndRecord(process, null, Txn.of(Write.put(key, value)), () -> client.putAsync(key, value));
             case 1 ->
@@ -159,18 +159,18 @@ public final class TxnWorkload {
     }
 
     /** Generates one random request for a given hash tag and unique value. */
-    private final class RequestGenerator {
+    private final class TxnRequestGenerator {
         final String tag;
         final byte[] value;
         final RandomGenerator random;
 
-        RequestGenerator(String tag, String value, RandomGenerator random) {
+        TxnRequestGenerator(String tag, String value, RandomGenerator random) {
             this.tag = tag;
             this.value = TxnOperation.toBytes(value);
             this.random = random;
         }
 
-        byte[] key(String name) {
+        byte[] keyWithHashTag(String name) {
             return TxnOperation.toBytes(tag + name);
         }
 
@@ -178,60 +178,62 @@ public final class TxnWorkload {
             return 1L + random.nextInt(Math.max(1, maxTtlMs >> (2 * random.nextInt(3))));
         }
 
-        Condition valueUnchanged(byte[] key) {
+        Condition valueUnchangedCondition(byte[] key) {
             return Condition.value(
-                    key, TxnOperation.toBytes(lastObservation(key).value()));
+                    key, TxnOperation.toBytes(lastObservedKeyState(key).value()));
         }
 
-        Condition versionUnchanged(byte[] key) {
-            return Condition.version(key, lastObservation(key).version());
+        Condition versionUnchangedCondition(byte[] key) {
+            return Condition.version(key, lastObservedKeyState(key).version());
         }
 
         Txn randomTxn() {
             return switch (random.nextInt(4)) {
-                case 0 -> randomLockTxn(key(LOCK));
-                case 1 -> randomPairTxn(key("a"), key("b"));
-                case 2 -> randomCounterTxn(key("n"));
-                default -> randomSessionTxn(key("s"));
+                case 0 -> randomLockTxn(keyWithHashTag(LOCK));
+                case 1 -> randomKeyPairTxn(keyWithHashTag("a"), keyWithHashTag("b"));
+                case 2 -> randomCounterTxn(keyWithHashTag("n"));
+                default -> randomSessionKeyTxn(keyWithHashTag("s"));
             };
         }
 
         Txn randomLockTxn(byte[] lock) {
             return switch (random.nextInt(8)) {
-                case 0 -> Txn.when(valueUnchanged(lock)).then(Write.delete(lock));
-                case 1 -> Txn.when(valueUnchanged(lock)).then(Write.expire(lock, randomTtlMs()));
+                case 0 -> Txn.when(valueUnchangedCondition(lock)).then(Write.delete(lock));
+                case 1 -> Txn.when(valueUnchangedCondition(lock)).then(Write.expire(lock, randomTtlMs()));
                 default ->
-                    Txn.when(Condition.absent(lock)).then(Write.put(lock, value, randomTtlMs()), incrementCounter());
+                    Txn.when(Condition.absent(lock))
+                            .then(Write.put(lock, value, randomTtlMs()), randomCounterIncrement());
             };
         }
 
-        Txn randomPairTxn(byte[] a, byte[] b) {
-            Txn unchanged = Txn.when(versionUnchanged(a), valueUnchanged(b));
+        Txn randomKeyPairTxn(byte[] a, byte[] b) {
+            Txn unchanged = Txn.when(versionUnchangedCondition(a), valueUnchangedCondition(b));
             return switch (random.nextInt(6)) {
                 case 0 -> unchanged;
                 // If {@code b} does not hold an integer, the increment fails and the transaction is rejected after its
                 // put.
                 case 1 -> Txn.of(Write.put(a, value), Write.incr(b, 1));
-                case 2 -> Txn.of(Write.put(a, value), Write.put(b, value), Write.publish(key("news"), value));
+                case 2 ->
+                    Txn.of(Write.put(a, value), Write.put(b, value), Write.publish(keyWithHashTag("news"), value));
                 case 3 -> {
                     long ttlMs = randomTtlMs();
                     yield Txn.of(Write.put(a, value, ttlMs), Write.put(b, value, ttlMs));
                 }
-                default -> unchanged.then(Write.put(a, value), incrementCounter(), Write.put(b, value));
+                default -> unchanged.then(Write.put(a, value), randomCounterIncrement(), Write.put(b, value));
             };
         }
 
         Txn randomCounterTxn(byte[] counter) {
             return random.nextInt(8) == 0
-                    ? Txn.of(incrementCounter(), Write.expire(counter, randomTtlMs()))
-                    : Txn.of(incrementCounter());
+                    ? Txn.of(randomCounterIncrement(), Write.expire(counter, randomTtlMs()))
+                    : Txn.of(randomCounterIncrement());
         }
 
-        Write incrementCounter() {
-            return Write.incr(key("n"), 1 + random.nextInt(9));
+        Write randomCounterIncrement() {
+            return Write.incr(keyWithHashTag("n"), 1 + random.nextInt(9));
         }
 
-        Txn randomSessionTxn(byte[] session) {
+        Txn randomSessionKeyTxn(byte[] session) {
             return switch (random.nextInt(8)) {
                 case 0 -> Txn.of(Write.put(session, value, Txn.KEEP_TTL));
                 case 1 -> Txn.of(Write.append(session, value));

@@ -99,7 +99,7 @@ final class VersionOrderChecker {
                                         ? observedValue.endsWith(write.argument())
                                         : observedValue.equals(write.argument()));
                 if (!written) {
-                    return violation("nobody wrote the value that was read", reader);
+                    return violationVerdict("nobody wrote the value that was read", reader);
                 }
             }
         }
@@ -115,7 +115,7 @@ final class VersionOrderChecker {
             } else if (op.effective()) {
                 VersionEntry versionEntry = versions.computeIfAbsent(op.version(), version -> new VersionEntry());
                 if (op.version() <= 0 || versionEntry.write != null) {
-                    return violation(
+                    return violationVerdict(
                             "two writes got the same version",
                             op,
                             versionEntry.write == null ? op : versionEntry.write);
@@ -124,10 +124,10 @@ final class VersionOrderChecker {
             } else if (op.version() == 0) {
                 missingKeyReads.add(op);
                 if (op.value() != null) {
-                    return violation("a value was read, but with version 0", op);
+                    return violationVerdict("a value was read, but with version 0", op);
                 }
                 if (op.kind() == Operation.Kind.CAS && op.call().expectedVersion() == 0) {
-                    return violation("a cas for a missing key found no key, but changed nothing", op);
+                    return violationVerdict("a cas for a missing key found no key, but changed nothing", op);
                 }
             } else {
                 versions.computeIfAbsent(op.version(), version -> new VersionEntry())
@@ -146,24 +146,24 @@ final class VersionOrderChecker {
         long version = 0;
         VersionEntry previous = versions.get(0L);
         if (!previous.readers.isEmpty()) {
-            return violation("version 0 was read", previous.readers.get(0));
+            return violationVerdict("version 0 was read", previous.readers.get(0));
         }
         for (Map.Entry<Long, VersionEntry> entry : versions.tailMap(0L, false).entrySet()) {
             VersionEntry versionEntry = entry.getValue();
             if (versionEntry.write == null) {
                 versionEntry.write = findUniqueWriter(versionEntry, previous, version);
                 if (versionEntry.write == null) {
-                    return violation("nobody wrote version " + entry.getKey(), versionEntry.readers.get(0));
+                    return violationVerdict("nobody wrote version " + entry.getKey(), versionEntry.readers.get(0));
                 }
             }
             if (!canTakeEffect(versionEntry.write, previous, version)) {
-                return violation(
+                return violationVerdict(
                         "the write found version " + version + " and should not have succeeded", versionEntry.write);
             }
-            versionEntry.value = valueAfter(versionEntry.write, previous);
+            versionEntry.value = valueAfterWrite(versionEntry.write, previous);
             for (Operation reader : versionEntry.readers) {
-                if (!canHaveObserved(reader, versionEntry.value)) {
-                    return violation(VALUE_MISMATCH_REASON, versionEntry.write, reader);
+                if (!isResponseConsistentWithValue(reader, versionEntry.value)) {
+                    return violationVerdict(VALUE_MISMATCH_REASON, versionEntry.write, reader);
                 }
             }
             // Release the previous value; otherwise memory use is quadratic in the length of a value that is built by
@@ -189,10 +189,10 @@ final class VersionOrderChecker {
                 boolean found = versionEntry.write == null
                         || versionEntry.write.kind() != Operation.Kind.DELETE
                                 && (reader.value() == null || reader.value().endsWith(versionEntry.write.argument()));
-                if (!found || !canHaveObserved(reader, value == null ? reader.value() : value)) {
+                if (!found || !isResponseConsistentWithValue(reader, value == null ? reader.value() : value)) {
                     return first == null
-                            ? violation(VALUE_MISMATCH_REASON, reader)
-                            : violation(VALUE_MISMATCH_REASON, first, reader);
+                            ? violationVerdict(VALUE_MISMATCH_REASON, reader)
+                            : violationVerdict(VALUE_MISMATCH_REASON, first, reader);
                 }
                 if (value == null && reader.value() != null) {
                     value = reader.value();
@@ -222,24 +222,24 @@ final class VersionOrderChecker {
             if (isKeyAbsent && !absent.containsKey(versionEntry.earliestNs)) {
                 absent.put(versionEntry.earliestNs, firstCompleted);
             }
-            firstCompleted = earlierCompleted(firstCompleted, versionEntry.write);
+            firstCompleted = pickFirstCompleted(firstCompleted, versionEntry.write);
             for (Operation reader : versionEntry.readers) {
-                firstCompleted = earlierCompleted(firstCompleted, reader);
+                firstCompleted = pickFirstCompleted(firstCompleted, reader);
             }
         }
         for (Operation op : missingKeyReads) {
             Map.Entry<Long, Operation> last = absent.floorEntry(op.endNs());
             if (last == null) {
-                return violation("the key was missing before anybody deleted it", op);
+                return violationVerdict("the key was missing before anybody deleted it", op);
             }
             if (last.getValue() != null && last.getValue().endNs() < op.startNs()) {
-                return violation("the key does not exist, but nobody deleted it", last.getValue(), op);
+                return violationVerdict("the key does not exist, but nobody deleted it", last.getValue(), op);
             }
         }
         return Verdict.OK;
     }
 
-    private static Operation earlierCompleted(Operation one, Operation other) {
+    private static Operation pickFirstCompleted(Operation one, Operation other) {
         return one == null || other != null && other.endNs() < one.endNs() ? other : one;
     }
 
@@ -247,7 +247,7 @@ final class VersionOrderChecker {
      * Returns whether the response of an operation that observed a version (a get, or a CAS or delete that changed
      * nothing) is consistent with {@code value}.
      */
-    private static boolean canHaveObserved(Operation reader, String value) {
+    private static boolean isResponseConsistentWithValue(Operation reader, String value) {
         return switch (reader.kind()) {
             case GET -> value != null && value.equals(reader.value());
             case CAS ->
@@ -270,7 +270,7 @@ final class VersionOrderChecker {
         };
     }
 
-    private static String valueAfter(Operation write, VersionEntry previous) {
+    private static String valueAfterWrite(Operation write, VersionEntry previous) {
         return switch (write.kind()) {
             case DELETE -> null;
             case APPEND -> previous.value == null ? write.argument() : previous.value + write.argument();
@@ -291,7 +291,7 @@ final class VersionOrderChecker {
         for (Operation write : indeterminate) {
             if (observedValue != null
                     && canTakeEffect(write, previous, version)
-                    && observedValue.equals(valueAfter(write, previous))) {
+                    && observedValue.equals(valueAfterWrite(write, previous))) {
                 if (match != null) {
                     return null;
                 }
@@ -318,7 +318,7 @@ final class VersionOrderChecker {
                     cause = versionEntry.write;
                 }
                 if (versionEntry.write.isDone() && versionEntry.write.endNs() < lowerBoundNs) {
-                    return violation(
+                    return violationVerdict(
                             "the later version was written before the earlier one was requested",
                             cause,
                             versionEntry.write);
@@ -328,7 +328,7 @@ final class VersionOrderChecker {
             Operation last = null;
             for (Operation reader : versionEntry.readers) {
                 if (reader.endNs() < lowerBoundNs) {
-                    return violation("the version was read before it could exist", cause, reader);
+                    return violationVerdict("the version was read before it could exist", cause, reader);
                 }
                 last = last == null || reader.startNs() > last.startNs() ? reader : last;
             }
@@ -340,7 +340,7 @@ final class VersionOrderChecker {
         return Verdict.OK;
     }
 
-    private Verdict violation(String reason, Operation... operations) {
+    private Verdict violationVerdict(String reason, Operation... operations) {
         List<Operation> counterexample = List.of(operations);
         return Verdict.violated(key, reason + ": " + counterexample.get(counterexample.size() - 1), counterexample);
     }

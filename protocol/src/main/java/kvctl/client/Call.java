@@ -14,7 +14,7 @@ import kvctl.protocol.Txn;
 
 /**
  * The state of one client request across all of its retries. Apart from the future, it is modified only on behalf of
- * the {@link Dispatcher}, on the transport's event loop.
+ * the {@link CallDispatcher}, on the transport's event loop.
  */
 final class Call implements Runnable {
     /** The group id of a call that is not tied to a Raft group, so any node may respond. */
@@ -92,7 +92,7 @@ final class Call implements Runnable {
     final long timeoutMs;
     final SharedDeadline sharedDeadline;
 
-    private final Dispatcher dispatcher;
+    private final CallDispatcher dispatcher;
 
     State state = State.QUEUED;
     long startedMs;
@@ -106,7 +106,7 @@ final class Call implements Runnable {
 
     int shardId = -1;
     int groupId = NO_GROUP;
-    Session session;
+    DeduplicationSession session;
     Request.Tag tag;
     Request request;
 
@@ -159,7 +159,7 @@ final class Call implements Runnable {
 
     Response.Code lastRejectionCode;
 
-    Call(Dispatcher dispatcher, Builder builder) {
+    Call(CallDispatcher dispatcher, Builder builder) {
         this.dispatcher = dispatcher;
         this.operationName = builder.operationName;
         this.key = builder.key;
@@ -175,7 +175,7 @@ final class Call implements Runnable {
         this.timeoutMs = builder.timeoutMs;
         this.sharedDeadline = builder.sharedDeadline;
         if (builder.requestId != null) {
-            this.tag = builder.requestId.toTag();
+            this.tag = builder.requestId.toProtocolTag();
             this.hasCallerRequestId = true;
             this.inDoubtAttempts = 1;
         }
@@ -214,7 +214,7 @@ final class Call implements Runnable {
         watermark = currentWatermark;
         request = requestFactory.apply(tag);
         if (reads != null) {
-            request = new Request.ReadAs(request, reads.toFreshness(watermark.version()));
+            request = new Request.ReadAs(request, reads.toProtocolReadOptions(watermark.version()));
         } else if (ack != null && request.op() != Op.CAS && request instanceof Request.Write plain) {
             request = new Request.AckBy(plain, ack);
         }

@@ -24,7 +24,7 @@ final class CallRouter {
      * @return null on success, or an error message if the call names a node, shard or group that does not exist
      */
     String resolveShardAndGroup(Call call) {
-        ShardMap map = connections.map();
+        ShardMap map = connections.shardMap();
         int shards = map.shardGroups().length;
         call.targetsExternalProgram = map.isOfPrograms();
         if (call.pinnedNodeId != 0 && connections.linkById(call.pinnedNodeId) == null) {
@@ -70,8 +70,8 @@ final class CallRouter {
      * Switches a call between the source and target groups of its shard's migration. Returns false if the shard is not
      * migrating.
      */
-    boolean switchMigrationGroup(Call call) {
-        if (call.shardId < 0 || groupIdOrNoOwner(connections.map().movingTo()[call.shardId]) == Call.NO_OWNER) {
+    boolean toggleMigrationSourceAndTarget(Call call) {
+        if (call.shardId < 0 || groupIdOrNoOwner(connections.shardMap().movingTo()[call.shardId]) == Call.NO_OWNER) {
             return false;
         }
         call.useMigrationTarget = !call.useMigrationTarget;

@@ -19,14 +19,14 @@ import kvctl.protocol.ShardMap;
  */
 final class ConnectionManager {
     /** Callbacks through which the dispatcher is notified of shard map changes, connection changes and responses. */
-    interface EventListener {
+    interface ConnectionListener {
         /**
          * Called when the client adopts its first shard map, a higher revision, or the same revision with different
          * node addresses.
          *
          * @param previous the previous map, or null if this is the first one
          */
-        void onMapChanged(ShardMap previous);
+        void onShardMapChanged(ShardMap previous);
 
         /** Called when the connection to a node has opened, so the calls that were waiting for it can be sent. */
         void onConnected(NodeLink node);
@@ -42,7 +42,7 @@ final class ConnectionManager {
 
     private final Transport transport;
     private final ClientConfig config;
-    private final EventListener listener;
+    private final ConnectionListener listener;
     private final Map<String, NodeLink> linksByAddress = new LinkedHashMap<>();
     private final Map<Integer, NodeLink> linksById = new TreeMap<>();
     private final Map<Integer, ShardMap.Group> groups = new TreeMap<>();
@@ -71,7 +71,7 @@ final class ConnectionManager {
     /** Whether a second node has been reached through a forwarded loopback port. */
     private boolean hasMultipleForwards;
 
-    ConnectionManager(Transport transport, ClientConfig config, EventListener listener) {
+    ConnectionManager(Transport transport, ClientConfig config, ConnectionListener listener) {
         this.transport = transport;
         this.config = config;
         this.listener = listener;
@@ -82,7 +82,7 @@ final class ConnectionManager {
     }
 
     /** Returns the latest shard map, or null if none has been received yet. */
-    ShardMap map() {
+    ShardMap shardMap() {
         return map;
     }
 
@@ -108,14 +108,14 @@ final class ConnectionManager {
         return groups.get(groupId);
     }
 
-    Seen watermark(int shardId) {
+    Seen sessionWatermark(int shardId) {
         return shardId < 0 || watermarks == null || watermarks[shardId] == null ? Seen.INITIAL : watermarks[shardId];
     }
 
-    void advanceWatermark(Result result) {
+    void advanceSessionWatermark(Result result) {
         if (result.shardId() >= 0) {
             watermarks = watermarks == null ? new Seen[map.shardGroups().length] : watermarks;
-            watermarks[result.shardId()] = watermark(result.shardId()).advance(result);
+            watermarks[result.shardId()] = sessionWatermark(result.shardId()).advancePastResult(result);
         }
     }
 
@@ -150,8 +150,8 @@ final class ConnectionManager {
      * Updates the cached shard map from a response, and returns a response with the newer of the two maps, because the
      * responding node may lag behind this client.
      */
-    Response.MapReply updateMap(Response.MapReply reply) {
-        updateMap(reply.map());
+    Response.MapReply updateShardMap(Response.MapReply reply) {
+        updateShardMap(reply.map());
         return map.revision() > reply.map().revision() ? new Response.MapReply(map) : reply;
     }
 
@@ -159,7 +159,7 @@ final class ConnectionManager {
      * Adopts a shard map if it is newer than the cached one. In either case, its leader hints are used for groups whose
      * leader is unknown.
      */
-    void updateMap(ShardMap received) {
+    void updateShardMap(ShardMap received) {
         ShardMap previous = map;
         // Restarted nodes may listen on different ports, which does not increase the map's revision.
         boolean newer = map == null
@@ -183,7 +183,7 @@ final class ConnectionManager {
             }
         }
         if (newer) {
-            listener.onMapChanged(previous);
+            listener.onShardMapChanged(previous);
         }
     }
 
@@ -289,10 +289,10 @@ final class ConnectionManager {
     void connect(NodeLink node, long nowMs) {
         node.state = NodeLink.State.CONNECTING;
         node.connectStartedMs = nowMs;
-        dial(node, node.forwardedAddress == null ? node.address : node.forwardedAddress);
+        openConnection(node, node.forwardedAddress == null ? node.address : node.forwardedAddress);
     }
 
-    private void dial(NodeLink node, String address) {
+    private void openConnection(NodeLink node, String address) {
         node.dialedAddress = address;
         long generation = ++node.generation;
         node.link = transport.connect(address, () -> createHello(address), new Transport.Listener() {
@@ -342,7 +342,7 @@ final class ConnectionManager {
     }
 
     /** Closes the connection to a node that has stopped responding. */
-    void closeUnresponsive(NodeLink node, String reason) {
+    void closeUnresponsiveConnection(NodeLink node, String reason) {
         if (node.state != NodeLink.State.IDLE) {
             node.link.close();
             onDisconnected(node, Transport.Closed.SILENT, reason);
@@ -374,7 +374,7 @@ final class ConnectionManager {
         node.suspectUntilMs = Long.MIN_VALUE;
         if (hello.map() != null) {
             detectPortForwarding(node.dialedAddress, hello.nodeId(), hello.map());
-            updateMap(hello.map());
+            updateShardMap(hello.map());
         }
         listener.onConnected(node);
     }
@@ -394,7 +394,7 @@ final class ConnectionManager {
                 node.state == NodeLink.State.CONNECTING && node.dialedAddress.equals(node.forwardedAddress);
         boolean isNotForwarded = kind == Transport.Closed.REFUSED && !hasMultipleForwards;
         if (triedForwardedPort && (isNotForwarded || kind.isPermanent())) {
-            dial(node, node.address);
+            openConnection(node, node.address);
         } else {
             onDisconnected(node, kind, reason);
         }

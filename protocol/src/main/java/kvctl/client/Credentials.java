@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Objects;
-import kvctl.protocol.PortOwner;
+import kvctl.protocol.ListeningSocket;
 import kvctl.protocol.Tls;
 
 /**
@@ -49,7 +49,7 @@ public final class Credentials {
      * cannot prove its identity, and another local user may have bound the port of a node that is down.
      */
     public String tokenFor(String host, int port) {
-        return token.isEmpty() || folder != null || PortOwner.isTrustedEndpoint(host, port) ? token : "";
+        return token.isEmpty() || folder != null || ListeningSocket.isTrustedEndpoint(host, port) ? token : "";
     }
 
     /**

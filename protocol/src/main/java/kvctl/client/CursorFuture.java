@@ -48,14 +48,14 @@ final class CursorFuture<T> extends CompletableFuture<T> {
      * Completes this future with the result that the watch or scan produced, unless the caller has already completed or
      * cancelled it.
      */
-    void offer(T result) {
+    void completeWithCursorResult(T result) {
         offered = result;
         complete(result);
     }
 
     /** Returns whether the caller has received this read's result, so that the watch or scan may advance past it. */
-    boolean isReceived() {
-        return isCallerInterested()
+    boolean isResultReceived() {
+        return isResultStillWanted()
                 && isDone()
                 && !isCompletedExceptionally()
                 && offered != null
@@ -65,8 +65,8 @@ final class CursorFuture<T> extends CompletableFuture<T> {
     /**
      * Returns whether the caller has received this read's result, and a later cancellation can no longer change that.
      */
-    boolean isConsumed() {
-        return claimed && isReceived();
+    boolean isResultConsumed() {
+        return claimed && isResultReceived();
     }
 
     /**
@@ -76,21 +76,21 @@ final class CursorFuture<T> extends CompletableFuture<T> {
      * @throws IllegalStateException if the caller is still waiting for it
      */
     boolean finishRead() {
-        if (isCallerInterested() && !isDone()) {
+        if (isResultStillWanted() && !isDone()) {
             throw new IllegalStateException("The previous read is still pending: wait for its future, or cancel it.");
         }
         super.cancel(false);
-        return isReceived();
+        return isResultReceived();
     }
 
-    private boolean isCallerInterested() {
+    private boolean isResultStillWanted() {
         return claimed || !abandoned;
     }
 
     @Override
     public T get() throws InterruptedException, ExecutionException {
         try {
-            return claim(super.get());
+            return markResultClaimed(super.get());
         } catch (InterruptedException e) {
             abandoned = true;
             throw e;
@@ -100,7 +100,7 @@ final class CursorFuture<T> extends CompletableFuture<T> {
     @Override
     public T get(long timeout, TimeUnit unit) throws InterruptedException, ExecutionException, TimeoutException {
         try {
-            return claim(super.get(timeout, unit));
+            return markResultClaimed(super.get(timeout, unit));
         } catch (InterruptedException | TimeoutException e) {
             abandoned = true;
             throw e;
@@ -109,7 +109,7 @@ final class CursorFuture<T> extends CompletableFuture<T> {
 
     @Override
     public T join() {
-        return claim(super.join());
+        return markResultClaimed(super.join());
     }
 
     @Override
@@ -117,7 +117,7 @@ final class CursorFuture<T> extends CompletableFuture<T> {
         return isDone() ? join() : valueIfAbsent;
     }
 
-    private T claim(T result) {
+    private T markResultClaimed(T result) {
         claimed = true;
         onClaim.run();
         return result;
@@ -133,22 +133,22 @@ final class CursorFuture<T> extends CompletableFuture<T> {
     @Override
     public <U> CompletableFuture<U> newIncompleteFuture() {
         if (!settingTimeout) {
-            claim(null);
+            markResultClaimed(null);
         }
         return super.newIncompleteFuture();
     }
 
     @Override
     public CompletableFuture<T> orTimeout(long timeout, TimeUnit unit) {
-        return withoutClaiming(() -> super.orTimeout(timeout, unit));
+        return setTimeoutWithoutClaimingResult(() -> super.orTimeout(timeout, unit));
     }
 
     @Override
     public CompletableFuture<T> completeOnTimeout(T value, long timeout, TimeUnit unit) {
-        return withoutClaiming(() -> super.completeOnTimeout(value, timeout, unit));
+        return setTimeoutWithoutClaimingResult(() -> super.completeOnTimeout(value, timeout, unit));
     }
 
-    private CompletableFuture<T> withoutClaiming(Runnable setTimeout) {
+    private CompletableFuture<T> setTimeoutWithoutClaimingResult(Runnable setTimeout) {
         settingTimeout = true;
         try {
             setTimeout.run();

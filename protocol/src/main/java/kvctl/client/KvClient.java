@@ -36,7 +36,7 @@ import kvctl.protocol.Txn;
 public final class KvClient implements AutoCloseable {
     private final Transport transport;
     private final ClientConfig config;
-    private final Dispatcher dispatcher;
+    private final CallDispatcher dispatcher;
     private final AtomicInteger pendingCalls;
     private final Reads reads;
     private final Ack ack;
@@ -56,7 +56,7 @@ public final class KvClient implements AutoCloseable {
         this.reads = null;
         this.ack = null;
         this.sharedDeadline = SharedDeadline.NONE;
-        this.dispatcher = new Dispatcher(transport, config, pendingCalls::decrementAndGet);
+        this.dispatcher = new CallDispatcher(transport, config, pendingCalls::decrementAndGet);
         transport.start(dispatcher::onTimer, this::onTransportFailure);
     }
 
@@ -135,7 +135,7 @@ public final class KvClient implements AutoCloseable {
      * operation's output in place of the key's value.
      */
     public CompletableFuture<Result> readAsync(Op op, byte[] key) {
-        return startRead(op, copy(key));
+        return startRead(op, defensiveCopy(key));
     }
 
     private CompletableFuture<Result> startRead(Op op, byte[] key) {
@@ -153,7 +153,7 @@ public final class KvClient implements AutoCloseable {
      * @param id the request id of the write to retry, or null for a new write
      */
     public CompletableFuture<Result> writeAsync(Op op, byte[] key, long expectedVersion, byte[] value, RequestId id) {
-        return startWrite(op, copy(key), expectedVersion, copy(value), id);
+        return startWrite(op, defensiveCopy(key), expectedVersion, defensiveCopy(value), id);
     }
 
     private CompletableFuture<Result> startWrite(Op op, byte[] key, long expectedVersion, byte[] value, RequestId id) {
@@ -218,7 +218,7 @@ public final class KvClient implements AutoCloseable {
      * @param id the request id of the transaction to retry, or null for a new transaction
      */
     public CompletableFuture<Result> txnAsync(Txn txn, RequestId id) {
-        return startTxn(copy(txn), id);
+        return startTxn(defensiveCopy(txn), id);
     }
 
     private CompletableFuture<Result> startTxn(Txn txn, RequestId id) {
@@ -226,7 +226,7 @@ public final class KvClient implements AutoCloseable {
         builder.key = txn.firstKey();
         builder.isWrite = true;
         builder.requestId = id;
-        return startIfValid(txn.problem(), builder);
+        return startCallIfValid(txn.problem(), builder);
     }
 
     public Result txn(Txn txn) {
@@ -388,7 +388,7 @@ public final class KvClient implements AutoCloseable {
      * @param limit the maximum total number of rows
      */
     public Scan scan(byte[] prefix, byte[] from, long limit) {
-        return new Scan(this, copy(prefix), copy(from), limit);
+        return new Scan(this, defensiveCopy(prefix), defensiveCopy(from), limit);
     }
 
     public Result get(byte[] key) {
@@ -436,13 +436,13 @@ public final class KvClient implements AutoCloseable {
             throw failure(e.getCause());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw ErrorMessages.interruptedError();
+            throw ClientErrors.interruptedError();
         }
     }
 
     /** Unwraps the {@link KvException} from a failure that a future or callback reported. */
     public static KvException failure(Throwable thrown) {
-        return ErrorMessages.unwrap(thrown);
+        return ClientErrors.unwrapKvException(thrown);
     }
 
     /** Returns the number of requests that have not completed yet, including those queued in the client. */
@@ -471,7 +471,7 @@ public final class KvClient implements AutoCloseable {
      * @return a future whose result holds a {@link Response.Page} or {@link Response.Counted}
      */
     public CompletableFuture<Result> pageAsync(int shardId, byte[] prefix, byte[] from, int limit) {
-        Request.Scan request = new Request.Scan(shardId, copy(prefix), copy(from), limit);
+        Request.Scan request = new Request.Scan(shardId, defensiveCopy(prefix), defensiveCopy(from), limit);
         Call.Builder builder = new Call.Builder("scan", tag -> request);
         builder.shardId = shardId;
         // A node that found only expired keys responds with the key at which to continue.
@@ -491,7 +491,7 @@ public final class KvClient implements AutoCloseable {
      * @return a future whose result holds a {@link Response.ViewPage}
      */
     public CompletableFuture<Result> viewAsync(int shardId, int nodeId, long viewId, byte[] from) {
-        Request request = new Request.ReadView(shardId, viewId, copy(from));
+        Request request = new Request.ReadView(shardId, viewId, defensiveCopy(from));
         Call.Builder builder = applyReadOptions(new Call.Builder("read", tag -> request));
         builder.shardId = shardId;
         builder.nodeId = nodeId;
@@ -504,7 +504,7 @@ public final class KvClient implements AutoCloseable {
      * @param id the id of the request to retry, or null for a new request
      */
     public CompletableFuture<Result> restoreAsync(int shardId, long version, List<Response.Row> rows, RequestId id) {
-        List<Response.Row> copies = rows.stream().map(this::copy).toList();
+        List<Response.Row> copies = rows.stream().map(this::defensiveCopy).toList();
         Call.Builder builder = new Call.Builder("restore", tag -> new Request.Restore(tag, shardId, version, copies));
         builder.shardId = shardId;
         builder.isWrite = true;
@@ -529,10 +529,10 @@ public final class KvClient implements AutoCloseable {
     CompletableFuture<Result> startKeyOperation(Op op, Call.Builder builder, byte[] key, byte[] value) {
         builder.key = key;
         builder.isWrite = op.writes();
-        return startIfValid(op.hasValue() ? Limits.validateWrite(key, value) : Limits.validateKey(key), builder);
+        return startCallIfValid(op.hasValue() ? Limits.validateWrite(key, value) : Limits.validateKey(key), builder);
     }
 
-    private CompletableFuture<Result> startIfValid(String validationError, Call.Builder builder) {
+    private CompletableFuture<Result> startCallIfValid(String validationError, Call.Builder builder) {
         return validationError == null
                 ? startCall(builder)
                 : CompletableFuture.failedFuture(KvException.notApplied(KvException.Code.BAD_REQUEST, validationError));
@@ -545,10 +545,10 @@ public final class KvClient implements AutoCloseable {
         if (pendingCalls.incrementAndGet() > config.maxWaiting()) {
             pendingCalls.decrementAndGet();
             String message = config.maxWaiting() + " requests are already waiting in this client.";
-            call.future.completeExceptionally(ErrorMessages.errorFor(call, KvException.Code.BUSY, message));
+            call.future.completeExceptionally(ClientErrors.createCallError(call, KvException.Code.BUSY, message));
         } else if (!transport.execute(call)) {
             pendingCalls.decrementAndGet();
-            call.future.completeExceptionally(ErrorMessages.clientClosedError(call));
+            call.future.completeExceptionally(ClientErrors.clientClosedError(call));
         }
         return call.future;
     }
@@ -557,25 +557,27 @@ public final class KvClient implements AutoCloseable {
      * Copies an argument, because a request is encoded later and again for each retry. Blocking methods need the copy too: their
      * request stays in flight if the waiting thread is interrupted.
      */
-    byte[] copy(byte[] bytes) {
+    byte[] defensiveCopy(byte[] bytes) {
         return zeroCopy || bytes == null ? bytes : bytes.clone();
     }
 
-    private Response.Row copy(Response.Row row) {
-        return new Response.Row(copy(row.key()), copy(row.value()), row.version(), row.ttlMs());
+    private Response.Row defensiveCopy(Response.Row row) {
+        return new Response.Row(defensiveCopy(row.key()), defensiveCopy(row.value()), row.version(), row.ttlMs());
     }
 
-    private Txn copy(Txn txn) {
+    private Txn defensiveCopy(Txn txn) {
         if (zeroCopy) {
             return txn;
         }
         List<Txn.Condition> conditions = new ArrayList<>();
         for (Txn.Condition each : txn.conditions()) {
-            conditions.add(new Txn.Condition(each.test(), copy(each.key()), each.number(), copy(each.value())));
+            conditions.add(new Txn.Condition(
+                    each.test(), defensiveCopy(each.key()), each.number(), defensiveCopy(each.value())));
         }
         List<Txn.Write> writes = new ArrayList<>();
         for (Txn.Write each : txn.writes()) {
-            writes.add(new Txn.Write(each.action(), copy(each.key()), copy(each.value()), each.number()));
+            writes.add(new Txn.Write(
+                    each.action(), defensiveCopy(each.key()), defensiveCopy(each.value()), each.number()));
         }
         return new Txn(conditions, writes);
     }
@@ -585,7 +587,7 @@ public final class KvClient implements AutoCloseable {
     }
 
     private void onTransportFailure(Throwable cause) {
-        dispatcher.close((call, failure) -> ErrorMessages.internalError(
+        dispatcher.close((call, failure) -> ClientErrors.internalError(
                 cause, failure.outcome(), failure.requestId().orElse(null)));
     }
 

@@ -18,9 +18,9 @@ public final class Programs {
      * {@link Request.CasValue}.
      */
     public static CompletableFuture<Result> cas(KvClient client, byte[] key, byte[] expected, byte[] value) {
-        byte[] keyCopy = client.copy(key);
-        byte[] expectedCopy = client.copy(expected);
-        byte[] valueCopy = client.copy(value);
+        byte[] keyCopy = client.defensiveCopy(key);
+        byte[] expectedCopy = client.defensiveCopy(expected);
+        byte[] valueCopy = client.defensiveCopy(value);
         Call.Builder builder =
                 new Call.Builder("cas", tag -> new Request.CasValue(tag, keyCopy, expectedCopy, valueCopy));
         return client.startKeyOperation(Op.CAS, builder, keyCopy, valueCopy);

@@ -1,7 +1,7 @@
 package kvctl.client;
 
 import java.util.Locale;
-import kvctl.protocol.DurationText;
+import kvctl.protocol.DurationFormat;
 import kvctl.protocol.Freshness;
 
 /**
@@ -47,13 +47,13 @@ public record Reads(Freshness.Level level, long maxAgeMs, int from) {
 
     /**
      * Parses {@code linearizable}, {@code lease}, {@code stale}, or {@code stale} with a maximum age, as in
-     * {@code stale:500ms}. The age uses the {@link DurationText} format, is in seconds if it has no unit, and may be at
+     * {@code stale:500ms}. The age uses the {@link DurationFormat} format, is in seconds if it has no unit, and may be at
      * most one day. Returns null if the text is invalid.
      */
     public static Reads of(String text) {
         String lower = text.toLowerCase(Locale.ROOT);
         if (lower.startsWith(STALE_PREFIX)) {
-            long maxAgeMs = DurationText.parseMsDefaultSeconds(lower.substring(STALE_PREFIX.length()));
+            long maxAgeMs = DurationFormat.parseMsDefaultingToSeconds(lower.substring(STALE_PREFIX.length()));
             // Reject a maximum age of 0, which would mean unbounded staleness.
             return maxAgeMs < 1 || maxAgeMs > MAX_STALENESS_MS ? null : stale(maxAgeMs);
         }
@@ -78,7 +78,7 @@ public record Reads(Freshness.Level level, long maxAgeMs, int from) {
         return from != BEST || level == Freshness.Level.STALE;
     }
 
-    Freshness toFreshness(long minVersion) {
+    Freshness toProtocolReadOptions(long minVersion) {
         return new Freshness(level, allowsFollowerReads(), maxAgeMs, level == Freshness.Level.STALE ? minVersion : 0);
     }
 }

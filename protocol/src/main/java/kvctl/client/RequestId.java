@@ -8,7 +8,7 @@ import kvctl.protocol.Request;
  * for the key of the original write.
  */
 public record RequestId(long sessionMs, long sessionRandom, long seq) {
-    static RequestId of(Request.Tag tag) {
+    static RequestId fromProtocolTag(Request.Tag tag) {
         return new RequestId(tag.sessionMs(), tag.sessionRandom(), tag.seq());
     }
 
@@ -21,7 +21,7 @@ public record RequestId(long sessionMs, long sessionRandom, long seq) {
      * @param epochMs the current time in milliseconds since the Unix epoch
      */
     public static RequestId named(long nameHash, long contentHash, long epochMs) {
-        return of(Request.Tag.named(nameHash, contentHash, epochMs));
+        return fromProtocolTag(Request.Tag.named(nameHash, contentHash, epochMs));
     }
 
     /**
@@ -54,7 +54,7 @@ public record RequestId(long sessionMs, long sessionRandom, long seq) {
      * Converts this id to its wire form, a {@link Request.Tag}. The tag acknowledges no earlier writes, because the
      * retrying client cannot know which of their responses arrived.
      */
-    Request.Tag toTag() {
+    Request.Tag toProtocolTag() {
         return new Request.Tag(sessionMs, sessionRandom, seq, 1);
     }
 

@@ -27,7 +27,7 @@ public record Result(
     /** The value of {@link #groupId} for a response that does not come from a particular Raft group. */
     public static final int NO_GROUP = -1;
 
-    static Result of(Response response, Call call, NodeLink node) {
+    static Result fromResponse(Response response, Call call, NodeLink node) {
         // Check the common response types first, because each class that is loaded slows a short-lived CLI command.
         boolean isCommonResponse = call.isWrite || response instanceof Response.Value;
         Response.Relaxed relaxed = !isCommonResponse && response instanceof Response.Relaxed weaker ? weaker : null;

@@ -86,7 +86,7 @@ public final class Scan {
         }
 
         /** Returns a shard cursor with an empty buffer, positioned after the rows that this cursor has buffered. */
-        ShardCursor remainder() {
+        ShardCursor copyWithEmptyBuffer() {
             ShardCursor rest = new ShardCursor(shardId, from);
             rest.hasMore = hasMore;
             return rest;
@@ -96,7 +96,7 @@ public final class Scan {
     /** Returns the next batch of rows. The batch is empty only if the scan is exhausted or has reached its limit. */
     public CompletableFuture<List<Response.Row>> next() {
         return startRead(
-                false, () -> (merged.isEmpty() ? mergeMore() : completedFuture()).thenApply(ignored -> merged));
+                false, () -> (merged.isEmpty() ? mergeNextRows() : completedFuture()).thenApply(ignored -> merged));
     }
 
     /**
@@ -116,7 +116,7 @@ public final class Scan {
         fetching = result;
         result.whenComplete((value, failure) -> {
             if (failure == null) {
-                next.offer(value);
+                next.completeWithCursorResult(value);
             } else {
                 next.completeExceptionally(failure);
             }
@@ -128,7 +128,7 @@ public final class Scan {
      * Fetches the next rows from the shards and appends them to {@link #merged} in key order. The future yields false
      * if no rows are left.
      */
-    private CompletableFuture<Boolean> mergeMore() {
+    private CompletableFuture<Boolean> mergeNextRows() {
         return remainingLimit <= 0
                 ? CompletableFuture.completedFuture(false)
                 : ensureInitialized()
@@ -141,10 +141,10 @@ public final class Scan {
      * snapshot: each node counts in chunks, which have the same consistency as pages.
      */
     public CompletableFuture<Long> count() {
-        return startRead(true, () -> total == null ? countRemaining() : CompletableFuture.completedFuture(total));
+        return startRead(true, () -> total == null ? countRemainingRows() : CompletableFuture.completedFuture(total));
     }
 
-    private CompletableFuture<Long> countRemaining() {
+    private CompletableFuture<Long> countRemainingRows() {
         if (remainingLimit <= 0) {
             return CompletableFuture.completedFuture((long) merged.size());
         }
@@ -153,7 +153,7 @@ public final class Scan {
             CompletableFuture<?>[] all = new CompletableFuture<?>[cursors.size()];
             for (int i = 0; i < all.length; i++) {
                 counted.addAndGet(cursors.get(i).rows.size());
-                all[i] = countShard(cursors.get(i).remainder(), counted);
+                all[i] = countShardRows(cursors.get(i).copyWithEmptyBuffer(), counted);
             }
             return CompletableFuture.allOf(all).thenApply(ready -> {
                 total = merged.size() + Math.min(counted.get(), remainingLimit);
@@ -163,17 +163,17 @@ public final class Scan {
     }
 
     /** Counts a shard's rows chunk by chunk, until the shard is exhausted or the scan's limit is reached. */
-    private CompletableFuture<Void> countShard(ShardCursor cursor, AtomicLong counted) {
+    private CompletableFuture<Void> countShardRows(ShardCursor cursor, AtomicLong counted) {
         if (!cursor.hasMore || counted.get() >= remainingLimit) {
             return completedFuture();
         }
-        return (cursor.countInClient ? countPageInClient(cursor) : countChunkOnNode(cursor)).thenCompose(rows -> {
+        return (cursor.countInClient ? countRowsInClient(cursor) : countRowsOnServer(cursor)).thenCompose(rows -> {
             counted.addAndGet(rows);
-            return countShard(cursor, counted);
+            return countShardRows(cursor, counted);
         });
     }
 
-    private CompletableFuture<Long> countChunkOnNode(ShardCursor cursor) {
+    private CompletableFuture<Long> countRowsOnServer(ShardCursor cursor) {
         return client.pageAsync(cursor.shardId, prefix, cursor.from, Request.Scan.COUNT)
                 .handle((result, thrown) -> {
                     if (thrown == null) {
@@ -192,7 +192,7 @@ public final class Scan {
                 });
     }
 
-    private CompletableFuture<Long> countPageInClient(ShardCursor cursor) {
+    private CompletableFuture<Long> countRowsInClient(ShardCursor cursor) {
         return client.pageAsync(cursor.shardId, prefix, cursor.from, pageRows).thenApply(page -> {
             appendPage(cursor, page);
             long rows = cursor.rows.size();
@@ -203,11 +203,12 @@ public final class Scan {
 
     /** Fetches all remaining rows into memory and returns them as one list. */
     public CompletableFuture<List<Response.Row>> rest() {
-        return startRead(false, this::mergeAll);
+        return startRead(false, this::mergeRemainingRows);
     }
 
-    private CompletableFuture<List<Response.Row>> mergeAll() {
-        return mergeMore().thenCompose(found -> found ? mergeAll() : CompletableFuture.completedFuture(merged));
+    private CompletableFuture<List<Response.Row>> mergeRemainingRows() {
+        return mergeNextRows()
+                .thenCompose(found -> found ? mergeRemainingRows() : CompletableFuture.completedFuture(merged));
     }
 
     private CompletableFuture<Void> ensureInitialized() {
@@ -235,14 +236,14 @@ public final class Scan {
                 .filter(cursor -> cursor.rows.isEmpty() && cursor.hasMore && !cursor.hasEvicted)
                 .toList();
         return CompletableFuture.allOf(needed.stream().map(this::fetchPage).toArray(CompletableFuture<?>[]::new))
-                .thenCompose(ignored -> fetchEvicted());
+                .thenCompose(ignored -> refetchEvictedRows());
     }
 
-    private CompletableFuture<Void> fetchEvicted() {
+    private CompletableFuture<Void> refetchEvictedRows() {
         ShardCursor evicted = cursorWithLowestEvictedKey();
-        return evicted == null || cursors.stream().anyMatch(cursor -> hasRowBefore(cursor, evicted))
+        return evicted == null || cursors.stream().anyMatch(cursor -> hasRowBeforeEvictedKey(cursor, evicted))
                 ? completedFuture()
-                : fetchPage(evicted).thenCompose(ignored -> fetchEvicted());
+                : fetchPage(evicted).thenCompose(ignored -> refetchEvictedRows());
     }
 
     private CompletableFuture<Void> fetchPage(ShardCursor cursor) {
@@ -287,7 +288,7 @@ public final class Scan {
                 .orElse(null);
     }
 
-    private static boolean hasRowBefore(ShardCursor cursor, ShardCursor evicted) {
+    private static boolean hasRowBeforeEvictedKey(ShardCursor cursor, ShardCursor evicted) {
         return !cursor.rows.isEmpty()
                 && Arrays.compareUnsigned(cursor.rows.peek().key(), evicted.from) < 0;
     }
@@ -338,7 +339,9 @@ public final class Scan {
         }
         List<Response.Row> taken = new ArrayList<>();
         ShardCursor evicted = cursorWithLowestEvictedKey();
-        while (remainingLimit > 0 && !heads.isEmpty() && (evicted == null || hasRowBefore(heads.peek(), evicted))) {
+        while (remainingLimit > 0
+                && !heads.isEmpty()
+                && (evicted == null || hasRowBeforeEvictedKey(heads.peek(), evicted))) {
             ShardCursor cursor = heads.poll();
             bufferedBytes -= rowSizeBytes(cursor.rows.peek());
             taken.add(cursor.rows.poll());

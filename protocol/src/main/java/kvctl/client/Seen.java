@@ -12,23 +12,24 @@ import kvctl.protocol.Response;
 public record Seen(long version, Response.Accepted accepted) {
     static final Seen INITIAL = new Seen(0, null);
 
-    Seen advance(Result result) {
+    Seen advancePastResult(Result result) {
         return result.response() instanceof Response.Accepted write
                 ? new Seen(
-                        version, precedesAcceptedWrite(write.groupId(), write.term(), write.index()) ? accepted : write)
+                        version,
+                        precedesLeaderAckedWrite(write.groupId(), write.term(), write.index()) ? accepted : write)
                 : new Seen(Math.max(version, result.shardVersion()), accepted);
     }
 
-    boolean isNewerThan(Result stale) {
+    boolean isNewerThanReadResult(Result stale) {
         return stale.shardVersion() < version
-                || precedesAcceptedWrite(stale.groupId(), stale.relaxed().term(), stale.index());
+                || precedesLeaderAckedWrite(stale.groupId(), stale.relaxed().term(), stale.index());
     }
 
     /**
      * Returns whether a log position precedes the client's latest leader-acknowledged write. A position in a later term
      * never does: either it follows that write, or the write was lost.
      */
-    private boolean precedesAcceptedWrite(int groupId, long term, long index) {
+    private boolean precedesLeaderAckedWrite(int groupId, long term, long index) {
         return accepted != null && accepted.groupId() == groupId && accepted.term() >= term && accepted.index() > index;
     }
 }

@@ -64,9 +64,9 @@ final class SocketLink implements Transport.Link {
             key = channel.register(transport.selector(), SelectionKey.OP_CONNECT, this);
             int port = Integer.parseInt(address.substring(colon + 1));
             String host = address.substring(0, colon);
-            if (transport.tls() != null) {
+            if (transport.tlsContext() != null) {
                 long startNs = System.nanoTime();
-                tlsChannel = new TlsChannel(channel, transport.tls().dialling(host, port));
+                tlsChannel = new TlsChannel(channel, transport.tlsContext().dialling(host, port));
                 transport.recordHandshakeTime(startNs);
             }
             if (channel.connect(new InetSocketAddress(host, port))) {
@@ -162,7 +162,7 @@ final class SocketLink implements Transport.Link {
                 buffer.clear();
                 buffer.put(out.array(), written, Math.min(buffer.capacity(), out.size() - written));
                 buffer.flip();
-                written += tlsChannel == null ? channel.write(buffer) : transferWithTls(buffer, true);
+                written += tlsChannel == null ? channel.write(buffer) : readOrWriteWithTls(buffer, true);
                 if (buffer.hasRemaining()) {
                     compactOutputBuffer();
                     updateInterestOps(tlsChannel == null || tlsChannel.isWriteBlocked());
@@ -184,7 +184,7 @@ final class SocketLink implements Transport.Link {
      * Writes or reads through the TLS layer. Until the node has responded to the hello frame, the time spent here is
      * recorded as handshake time.
      */
-    private int transferWithTls(ByteBuffer buffer, boolean isWrite) throws IOException {
+    private int readOrWriteWithTls(ByteBuffer buffer, boolean isWrite) throws IOException {
         long startNs = helloAccepted ? 0 : System.nanoTime();
         int count = isWrite ? tlsChannel.write(buffer) : tlsChannel.read(buffer);
         if (!helloAccepted) {
@@ -217,7 +217,7 @@ final class SocketLink implements Transport.Link {
     private void read() throws IOException {
         ByteBuffer buffer = transport.sharedBuffer();
         buffer.clear();
-        int count = tlsChannel == null ? channel.read(buffer) : transferWithTls(buffer, false);
+        int count = tlsChannel == null ? channel.read(buffer) : readOrWriteWithTls(buffer, false);
         if (tlsChannel != null && written < out.size()) {
             markDirty(); // Output may have been waiting for the TLS handshake, which may now be complete.
         }

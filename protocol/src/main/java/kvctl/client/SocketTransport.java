@@ -147,7 +147,7 @@ final class SocketTransport implements Transport {
         return selector;
     }
 
-    Tls tls() {
+    Tls tlsContext() {
         return tls;
     }
 

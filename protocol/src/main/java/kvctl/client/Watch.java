@@ -72,7 +72,7 @@ public final class Watch implements AutoCloseable {
      * The events with which the pending read ({@link #reader}) was completed. They are kept until the caller is known
      * to have received them.
      */
-    private Batch batch;
+    private EventBatch batch;
 
     /** The shards whose latest request failed and is being retried. */
     private final BitSet unavailable = new BitSet();
@@ -80,7 +80,7 @@ public final class Watch implements AutoCloseable {
     private KvException lastFailure;
 
     /** The events that share one version, together with the version that their shard had before them. */
-    private record Batch(int shardIndex, List<KeyEvent> events, long previousVersion) {}
+    private record EventBatch(int shardIndex, List<KeyEvent> events, long previousVersion) {}
 
     /** The buffered events of one poll response. Once they are consumed, the shard's position is {@code version}. */
     private record BufferedResponse(
@@ -182,7 +182,7 @@ public final class Watch implements AutoCloseable {
         }
         CursorFuture<List<KeyEvent>> next = new CursorFuture<>(this::releaseConsumedBatch);
         reader = next;
-        deliverToReader();
+        deliverToPendingRead();
         return next;
     }
 
@@ -207,7 +207,7 @@ public final class Watch implements AutoCloseable {
             return null;
         }
         long[] received = versions.clone();
-        if (batch != null && !reader.isReceived()) {
+        if (batch != null && !reader.isResultReceived()) {
             received[batch.shardIndex()] = batch.previousVersion();
         }
         return Arrays.stream(received).mapToObj(Long::toString).collect(Collectors.joining("."));
@@ -246,7 +246,7 @@ public final class Watch implements AutoCloseable {
     private synchronized void onPollResponse(int shardIndex, Response.Events response) {
         awaitingFirstResponse.clear(shardIndex);
         unavailable.clear(shardIndex);
-        boolean wasResumed = clearResumedShard(shardIndex);
+        boolean wasResumed = clearRepolledShard(shardIndex);
         long bytes = estimateSizeBytes(response);
         if (response.events().isEmpty()) {
             versions[shardIndex] = response.shardVersion();
@@ -258,18 +258,18 @@ public final class Watch implements AutoCloseable {
             responses.add(new BufferedResponse(shardIndex, new ArrayDeque<>(events), response.shardVersion(), bytes));
             bufferedBytes += bytes;
         }
-        resumePostponedShard();
+        repollPostponedShard();
         if (awaitingFirstResponse.isEmpty()) {
             established.complete(null);
         }
-        deliverToReader();
+        deliverToPendingRead();
     }
 
     /**
      * If the buffer has space, polls again one of the shards whose response was dropped because the buffer was full.
      * Only one is polled at a time, because all but one of several large responses would be dropped again.
      */
-    private void resumePostponedShard() {
+    private void repollPostponedShard() {
         if (resumedShard == NO_SHARD && bufferedBytes <= MAX_BUFFERED_BYTES && !postponed.isEmpty()) {
             resumedShard = postponed.remove();
             pollShard(resumedShard);
@@ -277,7 +277,7 @@ public final class Watch implements AutoCloseable {
     }
 
     /** Clears {@link #resumedShard} if it is the given shard, and returns whether it was. */
-    private boolean clearResumedShard(int shardIndex) {
+    private boolean clearRepolledShard(int shardIndex) {
         boolean wasResumed = resumedShard == shardIndex;
         resumedShard = wasResumed ? NO_SHARD : resumedShard;
         return wasResumed;
@@ -299,15 +299,15 @@ public final class Watch implements AutoCloseable {
             unavailable.set(shardIndex);
             lastFailure = failure;
             // Other shards that are waiting to be polled again must not wait for this shard to recover.
-            clearResumedShard(shardIndex);
-            resumePostponedShard();
+            clearRepolledShard(shardIndex);
+            repollPostponedShard();
             pollShard(shardIndex);
         } else {
             terminate(failure);
         }
     }
 
-    private void deliverToReader() {
+    private void deliverToPendingRead() {
         if (reader == null || reader.isDone()) {
             return;
         }
@@ -320,7 +320,7 @@ public final class Watch implements AutoCloseable {
             return;
         }
         if (batch != null) {
-            reader.offer(batch.events());
+            reader.completeWithCursorResult(batch.events());
             releaseConsumedBatch();
         } else if (terminalError != null) {
             reader.completeExceptionally(terminalError);
@@ -332,7 +332,7 @@ public final class Watch implements AutoCloseable {
      * in memory while a slow caller processes them.
      */
     private synchronized void releaseConsumedBatch() {
-        if (reader != null && reader.isConsumed()) {
+        if (reader != null && reader.isResultConsumed()) {
             reader = null;
             batch = null;
         }
@@ -344,11 +344,11 @@ public final class Watch implements AutoCloseable {
         while (!response.events().isEmpty() && response.events().element().version() == version) {
             taken.add(response.events().remove());
         }
-        batch = new Batch(response.shardIndex(), taken, versions[response.shardIndex()]);
+        batch = new EventBatch(response.shardIndex(), taken, versions[response.shardIndex()]);
         versions[response.shardIndex()] = response.events().isEmpty() ? response.version() : version;
         if (response.events().isEmpty()) {
             bufferedBytes -= responses.remove().estimateSizeBytes();
-            resumePostponedShard();
+            repollPostponedShard();
             pollShard(response.shardIndex());
         }
     }
@@ -356,7 +356,7 @@ public final class Watch implements AutoCloseable {
     private synchronized void terminate(KvException cause) {
         terminalError = terminalError == null ? cause : terminalError;
         established.completeExceptionally(terminalError);
-        deliverToReader();
+        deliverToPendingRead();
     }
 
     /** Closes the watch. A pending read fails with CLOSED. */

@@ -21,8 +21,8 @@ public final class Ways {
      */
     public static CompletableFuture<Result> send(KvClient client, long traceId, String verb, byte[] key, byte[] value) {
         Op op = Op.valueOf(verb.toUpperCase(Locale.ROOT));
-        byte[] keyCopy = client.copy(key);
-        byte[] valueCopy = client.copy(value);
+        byte[] keyCopy = client.defensiveCopy(key);
+        byte[] valueCopy = client.defensiveCopy(value);
         Call.Builder builder = new Call.Builder(
                 verb,
                 tag -> new Request.Explain(

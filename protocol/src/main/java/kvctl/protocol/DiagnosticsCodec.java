@@ -10,7 +10,7 @@ final class DiagnosticsCodec {
     static void write(BytesWriter out, NodeSight diagnostics) {
         out.varint(diagnostics.nodeId());
         out.varint(diagnostics.nowMs());
-        out.writeList(diagnostics.replicas(), DiagnosticsCodec::writeReplica);
+        out.writeList(diagnostics.replicas(), DiagnosticsCodec::writeReplicaDiagnostics);
         out.writeList(diagnostics.events(), DiagnosticsCodec::writeEvent);
     }
 
@@ -18,11 +18,11 @@ final class DiagnosticsCodec {
         return new NodeSight(
                 in.varintAsInt(),
                 in.varint(),
-                in.readList(15, DiagnosticsCodec::readReplica),
+                in.readList(15, DiagnosticsCodec::readReplicaDiagnostics),
                 in.readList(8, DiagnosticsCodec::readEvent));
     }
 
-    private static void writeReplica(BytesWriter out, NodeSight.Replica replica) {
+    private static void writeReplicaDiagnostics(BytesWriter out, NodeSight.Replica replica) {
         out.varint(replica.groupId());
         out.string(replica.role());
         out.varint(replica.term());
@@ -50,7 +50,7 @@ final class DiagnosticsCodec {
         }
     }
 
-    private static NodeSight.Replica readReplica(BytesReader in) throws ProtocolException {
+    private static NodeSight.Replica readReplicaDiagnostics(BytesReader in) throws ProtocolException {
         return new NodeSight.Replica(
                 in.varintAsInt(),
                 in.string(),

@@ -48,32 +48,32 @@ public sealed interface Fault {
     /** A one-way network partition: no data crosses the link. TCP's own acknowledgements cannot be blocked. */
     record Cut(int from, int to) implements OfLink {
         public Cut {
-            FaultText.checkLink(from, to);
+            FaultRuleFormat.checkLinkEndpoints(from, to);
         }
     }
 
     /** Delays each message by {@code delayMs}, plus or minus up to {@code jitterMs}. Message order is preserved. */
     record Delay(int from, int to, int delayMs, int jitterMs) implements OfLink {
         public Delay {
-            FaultText.checkLink(from, to);
-            FaultText.checkRange("A delay in ms", delayMs, 1, MS_MAX);
-            FaultText.checkRange("The jitter for a delay of " + delayMs + " ms", jitterMs, 0, delayMs);
+            FaultRuleFormat.checkLinkEndpoints(from, to);
+            FaultRuleFormat.checkRange("A delay in ms", delayMs, 1, MS_MAX);
+            FaultRuleFormat.checkRange("The jitter for a delay of " + delayMs + " ms", jitterMs, 0, delayMs);
         }
     }
 
     /** Drops each message with the probability {@code chance}, in hundredths of a percent. */
     record Drop(int from, int to, int chance) implements OfLink {
         public Drop {
-            FaultText.checkLink(from, to);
-            FaultText.checkProbability(chance);
+            FaultRuleFormat.checkLinkEndpoints(from, to);
+            FaultRuleFormat.checkProbability(chance);
         }
     }
 
     /** Delivers each message twice with the probability {@code chance}, in hundredths of a percent. */
     record Duplicate(int from, int to, int chance) implements OfLink {
         public Duplicate {
-            FaultText.checkLink(from, to);
-            FaultText.checkProbability(chance);
+            FaultRuleFormat.checkLinkEndpoints(from, to);
+            FaultRuleFormat.checkProbability(chance);
         }
     }
 
@@ -83,16 +83,16 @@ public sealed interface Fault {
      */
     record Reorder(int from, int to, int chance, int withinMs) implements OfLink {
         public Reorder {
-            FaultText.checkLink(from, to);
-            FaultText.checkProbability(chance);
-            FaultText.checkRange("A delay in ms", withinMs, 1, MS_MAX);
+            FaultRuleFormat.checkLinkEndpoints(from, to);
+            FaultRuleFormat.checkProbability(chance);
+            FaultRuleFormat.checkRange("A delay in ms", withinMs, 1, MS_MAX);
         }
     }
 
     /** Buffers all messages on the link, up to the buffer's capacity, and delivers them when the fault is healed. */
     record Clog(int from, int to) implements OfLink {
         public Clog {
-            FaultText.checkLink(from, to);
+            FaultRuleFormat.checkLinkEndpoints(from, to);
         }
     }
 
@@ -102,30 +102,30 @@ public sealed interface Fault {
      */
     record Throttle(int from, int to, int bytesPerS) implements OfLink {
         public Throttle {
-            FaultText.checkLink(from, to);
-            FaultText.checkRange("A rate in bytes per second", bytesPerS, 1, BYTES_PER_S_MAX);
+            FaultRuleFormat.checkLinkEndpoints(from, to);
+            FaultRuleFormat.checkRange("A rate in bytes per second", bytesPerS, 1, BYTES_PER_S_MAX);
         }
     }
 
     /** Simulates a slow disk by adding {@code syncMs} milliseconds to each sync. */
     record SlowDisk(int node, int syncMs) implements OfNode {
         public SlowDisk {
-            FaultText.checkNode(node);
-            FaultText.checkRange("A sync delay in ms", syncMs, 1, SYNC_MS_MAX);
+            FaultRuleFormat.checkNodeId(node);
+            FaultRuleFormat.checkRange("A sync delay in ms", syncMs, 1, SYNC_MS_MAX);
         }
     }
 
     /** Simulates a full disk: writes fail because no space is left. */
     record FullDisk(int node) implements OfNode {
         public FullDisk {
-            FaultText.checkNode(node);
+            FaultRuleFormat.checkNodeId(node);
         }
     }
 
     /** Simulates a disk failure: the next sync fails, which stops the node (HAZARDS D8). */
     record FailingDisk(int node) implements OfNode {
         public FailingDisk {
-            FaultText.checkNode(node);
+            FaultRuleFormat.checkNodeId(node);
         }
     }
 
@@ -135,8 +135,8 @@ public sealed interface Fault {
      */
     record ClockJump(int node, int offsetMs) implements OfNode {
         public ClockJump {
-            FaultText.checkNode(node);
-            FaultText.checkRange("A clock jump in ms", offsetMs, -MS_MAX, MS_MAX);
+            FaultRuleFormat.checkNodeId(node);
+            FaultRuleFormat.checkRange("A clock jump in ms", offsetMs, -MS_MAX, MS_MAX);
         }
     }
 
@@ -146,8 +146,8 @@ public sealed interface Fault {
      */
     record ClockRate(int node, int permille) implements OfNode {
         public ClockRate {
-            FaultText.checkNode(node);
-            FaultText.checkRange("A clock rate in thousandths", permille, RATE_MIN, RATE_MAX);
+            FaultRuleFormat.checkNodeId(node);
+            FaultRuleFormat.checkRange("A clock rate in thousandths", permille, RATE_MIN, RATE_MAX);
         }
     }
 
@@ -177,11 +177,11 @@ public sealed interface Fault {
      * @throws IllegalArgumentException with a one-line message for the user if the text is not a valid rule
      */
     static Fault parse(String text, ToIntFunction<String> ids) {
-        return FaultText.parse(text, ids);
+        return FaultRuleFormat.parse(text, ids);
     }
 
     /** Formats this rule as text that {@link #parse} converts back into an equal rule. */
     default String text(IntFunction<String> names) {
-        return FaultText.format(this, names);
+        return FaultRuleFormat.format(this, names);
     }
 }

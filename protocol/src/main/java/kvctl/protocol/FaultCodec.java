@@ -55,10 +55,10 @@ final class FaultCodec {
     }
 
     static Response.FaultsReply readFaultsReply(BytesReader in) throws ProtocolException {
-        return new Response.FaultsReply(in.readList(13, Limits.MAX_ACTIVE_FAULTS, FaultCodec::readStatus));
+        return new Response.FaultsReply(in.readList(13, Limits.MAX_ACTIVE_FAULTS, FaultCodec::readFaultStatus));
     }
 
-    private static FaultStatus readStatus(BytesReader in) throws ProtocolException {
+    private static FaultStatus readFaultStatus(BytesReader in) throws ProtocolException {
         return new FaultStatus(
                 in.string(),
                 in.string(),

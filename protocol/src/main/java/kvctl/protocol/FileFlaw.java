@@ -26,7 +26,7 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
      */
     public static List<FileFlaw> ofData(Path directory) {
         List<FileFlaw> flaws = new ArrayList<>();
-        findInaccessiblePath(directory).ifPresent(path -> flaws.add(create(false, path)));
+        findInaccessiblePath(directory).ifPresent(path -> flaws.add(createForPath(false, path)));
         flaws.addAll(ofSecret(directory));
         return flaws;
     }
@@ -42,14 +42,14 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
             for (Path ancestor = real.getParent(); isOpen && ancestor != null; ancestor = ancestor.getParent()) {
                 isOpen = Files.getPosixFilePermissions(ancestor).contains(PosixFilePermission.OTHERS_EXECUTE);
             }
-            return isOpen ? List.of(create(true, real)) : List.of();
+            return isOpen ? List.of(createForPath(true, real)) : List.of();
         } catch (IOException | UnsupportedOperationException e) {
             return List.of(); // The file does not exist, or the file system has no POSIX permissions.
         }
     }
 
     private static Optional<Path> findInaccessiblePath(Path root) {
-        if (!isAccessible(root)) {
+        if (!isReadableAndWritable(root)) {
             return Optional.of(root);
         }
         try (Stream<Path> children = Files.list(root)) {
@@ -67,12 +67,12 @@ public record FileFlaw(boolean isOpen, String path, String owner, String user) {
      * Returns whether this process can read and write the path. Read-only Xodus data files ({@code .xd}) and missing
      * files also pass, because Xodus removes write permission from finished files and may delete files at any time.
      */
-    private static boolean isAccessible(Path path) {
+    private static boolean isReadableAndWritable(Path path) {
         boolean isWritable = Files.isWritable(path) || path.toString().endsWith(".xd");
         return Files.isReadable(path) && isWritable || Files.notExists(path);
     }
 
-    private static FileFlaw create(boolean isOpen, Path path) {
+    private static FileFlaw createForPath(boolean isOpen, Path path) {
         String owner;
         try {
             owner = Files.getOwner(path).getName();

@@ -114,7 +114,7 @@ public final class Limits {
     public static String validateValueSize(long bytes) {
         return bytes <= MAX_VALUE_BYTES
                 ? null
-                : "Value is " + SizeText.formatRoundedUp(bytes) + "; limit is " + SizeText.format(MAX_VALUE_BYTES)
-                        + ".";
+                : "Value is " + ByteSizeFormat.formatRoundedUp(bytes) + "; limit is "
+                        + ByteSizeFormat.format(MAX_VALUE_BYTES) + ".";
     }
 }

@@ -6,7 +6,7 @@ import java.util.Map;
 
 /**
  * The quorum health of a replica group: whether it can commit writes and how many more failures it tolerates, based on
- * what its nodes report at one point in time. {@code kvctl.cli.command.node.RemovalSafetyCheck} applies a stricter test
+ * what its nodes report at one point in time. {@code kvctl.cli.command.node.NodeRemovalSafetyCheck} applies a stricter test
  * before a specific node is removed permanently: the other nodes must have all of its data.
  *
  * @param leaderId the id of the leader, or 0 if the group has none

@@ -94,7 +94,7 @@ final class RequestCodec {
         } else if (request instanceof Request.OfMachine) {
             out.u8(request instanceof Request.GetVitals ? GET_HOST_HEALTH : RECORD_BACKUP);
         } else if (request instanceof Request.OfPrograms programRequest) {
-            writeProgramRequest(out, programRequest);
+            writeExternalProgramRequest(out, programRequest);
         } else {
             writeAdminRequest(out, request);
         }
@@ -178,7 +178,7 @@ final class RequestCodec {
         }
     }
 
-    private static void writeProgramRequest(BytesWriter out, Request.OfPrograms request) {
+    private static void writeExternalProgramRequest(BytesWriter out, Request.OfPrograms request) {
         if (request instanceof Request.CasValue cas) {
             out.u8(CAS_VALUE);
             writeRequestId(out, cas.tag());
@@ -218,7 +218,7 @@ final class RequestCodec {
     private static Request read(int kind, BytesReader in) throws ProtocolException {
         Op op = Op.fromWireCode(kind);
         if (op == null) {
-            return readOtherRequest(kind, in);
+            return readRequestOfOtherKind(kind, in);
         } else if (op.writes()) {
             return readMutation(op, in);
         }
@@ -234,7 +234,7 @@ final class RequestCodec {
         return Request.Write.of(op, tag, key, expectedVersion, op.hasValue() ? in.bytes() : null);
     }
 
-    private static Request readOtherRequest(int kind, BytesReader in) throws ProtocolException {
+    private static Request readRequestOfOtherKind(int kind, BytesReader in) throws ProtocolException {
         return switch (kind) {
             case READ_SNAPSHOT -> new Request.ReadView(in.varint(Limits.MAX_SHARDS - 1), in.u64(), in.bytes());
             case TRANSACT -> new Request.Transact(readRequestId(in), Txn.read(in));
@@ -261,7 +261,7 @@ final class RequestCodec {
             case GET_HOST_HEALTH -> new Request.GetVitals();
             case RECORD_BACKUP -> new Request.NoteBackup();
             case GET_TRACE -> new Request.GetWay(in.u64());
-            case EXPLAIN -> readExplain(in);
+            case EXPLAIN -> readTracedRequest(in);
             case INJECT_FAULT -> FaultCodec.readInjectRequest(in);
             case HEAL_FAULTS -> new Request.HealFaults(in.string());
             case LIST_FAULTS -> new Request.ListFaults();
@@ -269,13 +269,13 @@ final class RequestCodec {
             case GET_PROBES -> new Request.GetProbes();
             case CAS_VALUE -> new Request.CasValue(readRequestId(in), in.bytes(), in.bytes(), in.bytes());
             case SEND_TO_PROGRAM -> new Request.Send(in.bytes());
-            case READ_WITH_FRESHNESS -> readRequestWithFreshness(in);
-            case WRITE_WITH_ACK -> readMutationWithAck(in);
+            case READ_WITH_FRESHNESS -> readReadRequestWithConsistency(in);
+            case WRITE_WITH_ACK -> readMutationWithAckLevel(in);
             default -> throw new ProtocolException("unknown kind of request: " + kind);
         };
     }
 
-    private static Request.ReadAs readRequestWithFreshness(BytesReader in) throws ProtocolException {
+    private static Request.ReadAs readReadRequestWithConsistency(BytesReader in) throws ProtocolException {
         Freshness.Level level = LEVELS[in.varint(LEVELS.length - 1)];
         Freshness freshness = new Freshness(level, in.bool(), in.varint(), in.varint());
         int kind = in.u8();
@@ -286,7 +286,7 @@ final class RequestCodec {
         return new Request.ReadAs(read(kind, in), freshness);
     }
 
-    private static Request.AckBy readMutationWithAck(BytesReader in) throws ProtocolException {
+    private static Request.AckBy readMutationWithAckLevel(BytesReader in) throws ProtocolException {
         Ack ack = ACKS[in.varint(ACKS.length - 1)];
         int kind = in.u8();
         Op op = Op.fromWireCode(kind);
@@ -296,7 +296,7 @@ final class RequestCodec {
         return new Request.AckBy(readMutation(op, in), ack);
     }
 
-    private static Request.Explain readExplain(BytesReader in) throws ProtocolException {
+    private static Request.Explain readTracedRequest(BytesReader in) throws ProtocolException {
         long traceId = in.u64();
         int kind = in.u8();
         Op op = Op.fromWireCode(kind);

@@ -54,7 +54,7 @@ final class ResponseCodec {
             writeValue(out, value);
         } else if (response instanceof Response.NotFound notFound) {
             out.u8(NOT_FOUND);
-            writeNumberAndLogPosition(out, notFound.shardVersion(), notFound.groupId(), notFound.index());
+            writeVarintAndLogPosition(out, notFound.shardVersion(), notFound.groupId(), notFound.index());
         } else if (response instanceof Response.Written written) {
             out.u8(WRITTEN);
             out.varint(written.version());
@@ -64,12 +64,12 @@ final class ResponseCodec {
         } else if (response instanceof Response.Unchanged unchanged) {
             out.u8(UNCHANGED);
             out.varint(unchanged.version());
-            writeNumberAndLogPosition(out, unchanged.shardVersion(), unchanged.groupId(), unchanged.index());
+            writeVarintAndLogPosition(out, unchanged.shardVersion(), unchanged.groupId(), unchanged.index());
         } else if (response instanceof Response.Relaxed relaxed) {
             writeRelaxedReadResponse(out, relaxed);
         } else if (response instanceof Response.Accepted accepted) {
             out.u8(ACCEPTED);
-            writeNumberAndLogPosition(out, accepted.term(), accepted.groupId(), accepted.index());
+            writeVarintAndLogPosition(out, accepted.term(), accepted.groupId(), accepted.index());
         } else if (response instanceof Response.Page page) {
             out.u8(Response.Row.anyEnds(page.rows()) ? PAGE_WITH_TTLS : PAGE);
             writePage(out, page);
@@ -91,7 +91,7 @@ final class ResponseCodec {
     private static void writeValue(BytesWriter out, Response.Value value) {
         out.u8(value.ttlMs() == 0 ? VALUE : VALUE_WITH_TTL);
         out.bytes(value.value());
-        writeNumberAndLogPosition(out, value.version(), value.groupId(), value.index());
+        writeVarintAndLogPosition(out, value.version(), value.groupId(), value.index());
         if (value.ttlMs() != 0) {
             out.varint(value.ttlMs());
         }
@@ -101,16 +101,16 @@ final class ResponseCodec {
         if (response instanceof Response.Committed committed) {
             out.u8(COMMITTED);
             out.varint(committed.version());
-            writeNumberAndLogPosition(out, committed.sum(), committed.groupId(), committed.index());
+            writeVarintAndLogPosition(out, committed.sum(), committed.groupId(), committed.index());
         } else if (response instanceof Response.Unmet unmet) {
             out.u8(CONDITION_FAILED);
             out.varint(unmet.condition());
             out.varint(unmet.version());
-            writeNumberAndLogPosition(out, unmet.shardVersion(), unmet.groupId(), unmet.index());
+            writeVarintAndLogPosition(out, unmet.shardVersion(), unmet.groupId(), unmet.index());
         } else if (response instanceof Response.Events events) {
             out.u8(EVENTS);
             out.writeList(events.events(), (writer, event) -> event.write(writer));
-            writeNumberAndLogPosition(out, events.shardVersion(), events.groupId(), events.index());
+            writeVarintAndLogPosition(out, events.shardVersion(), events.groupId(), events.index());
         } else {
             writeAdminResponse(out, response);
         }
@@ -122,7 +122,7 @@ final class ResponseCodec {
             ShardMapCodec.write(out, reply.map());
         } else if (response instanceof Response.StatusReply reply) {
             out.u8(STATUS);
-            writeStatus(out, reply.status());
+            writeNodeStatus(out, reply.status());
         } else if (response instanceof Response.VersionReply reply) {
             out.u8(VERSION);
             out.string(reply.version());
@@ -199,7 +199,7 @@ final class ResponseCodec {
             case SNAPSHOT_PAGE, SNAPSHOT_PAGE_WITH_TTLS ->
                 new Response.ViewPage(in.u64(), readPage(in, kind == SNAPSHOT_PAGE_WITH_TTLS));
             case SHARD_MAP -> new Response.MapReply(ShardMapCodec.read(in));
-            case STATUS -> new Response.StatusReply(readStatus(in));
+            case STATUS -> new Response.StatusReply(readNodeStatus(in));
             case VERSION -> new Response.VersionReply(in.string());
             case DIAGNOSTICS -> new Response.SightReply(DiagnosticsCodec.read(in));
             case ENTRY_SUMMARIES -> new Response.EntryTextsReply(in.readList(4, DiagnosticsCodec::readEntrySummary));
@@ -234,7 +234,7 @@ final class ResponseCodec {
         return new Response.Relaxed(level, read(kind, in), term, sinceContactMs, shardVersion);
     }
 
-    private static void writeNumberAndLogPosition(BytesWriter out, long number, int groupId, long index) {
+    private static void writeVarintAndLogPosition(BytesWriter out, long number, int groupId, long index) {
         out.varint(number);
         out.varint(groupId);
         out.varint(index);
@@ -243,7 +243,7 @@ final class ResponseCodec {
     private static void writePage(BytesWriter out, Response.Page page) {
         writeRows(out, page.rows(), Response.Row.anyEnds(page.rows()));
         out.bool(page.more());
-        writeNumberAndLogPosition(out, page.shardVersion(), page.groupId(), page.index());
+        writeVarintAndLogPosition(out, page.shardVersion(), page.groupId(), page.index());
     }
 
     private static Response.Page readPage(BytesReader in, boolean withTtls) throws ProtocolException {
@@ -274,7 +274,7 @@ final class ResponseCodec {
         out.u8(COUNTED);
         out.varint(counted.rows());
         out.bytes(counted.next());
-        writeNumberAndLogPosition(out, counted.shardVersion(), counted.groupId(), counted.index());
+        writeVarintAndLogPosition(out, counted.shardVersion(), counted.groupId(), counted.index());
     }
 
     static List<Response.Row> readRows(BytesReader in, boolean withTtls) throws ProtocolException {
@@ -337,7 +337,7 @@ final class ResponseCodec {
                 in.string());
     }
 
-    private static void writeStatus(BytesWriter out, NodeStatus status) {
+    private static void writeNodeStatus(BytesWriter out, NodeStatus status) {
         out.varint(status.nodeId());
         out.string(status.name());
         out.varint(status.pid());
@@ -382,7 +382,7 @@ final class ResponseCodec {
         return new NodeStatus.Store(in.bool(), in.varint(), in.varint(100), in.varint(), in.varint(), in.varint());
     }
 
-    private static NodeStatus readStatus(BytesReader in) throws ProtocolException {
+    private static NodeStatus readNodeStatus(BytesReader in) throws ProtocolException {
         return new NodeStatus(
                 in.varintAsInt(),
                 in.string(),
@@ -392,11 +392,11 @@ final class ResponseCodec {
                 in.varint(),
                 in.varint(),
                 readStorageUsage(in),
-                in.readList(12, ResponseCodec::readReplica),
+                in.readList(12, ResponseCodec::readReplicaStatus),
                 in.readList(1, BytesReader::string));
     }
 
-    private static NodeStatus.Replica readReplica(BytesReader in) throws ProtocolException {
+    private static NodeStatus.Replica readReplicaStatus(BytesReader in) throws ProtocolException {
         return new NodeStatus.Replica(
                 in.varintAsInt(),
                 in.string(),

@@ -95,14 +95,14 @@ public final class Tls {
     /** Reads the expiry times of {@code NAME.pem} and its CA from the current files. The private key is not needed. */
     public static Ends ends(Path directory, String name) throws IOException {
         try {
-            return ends(
+            return computeCertificateExpiry(
                     readCertificates(directory.resolve(name + ".pem")), readCertificates(directory.resolve("ca.pem")));
         } catch (GeneralSecurityException e) {
             throw new IOException("certificates in " + directory + " can't be used: " + e.getMessage(), e);
         }
     }
 
-    private static Ends ends(List<X509Certificate> chain, List<X509Certificate> authorities) {
+    private static Ends computeCertificateExpiry(List<X509Certificate> chain, List<X509Certificate> authorities) {
         long chainExpiryMs = Long.MAX_VALUE;
         for (X509Certificate each : chain) {
             chainExpiryMs = Math.min(chainExpiryMs, expiryMs(each));
@@ -193,7 +193,7 @@ public final class Tls {
                         file,
                         chain.get(0).getPublicKey().getAlgorithm());
                 keyStore.setKeyEntry(name, key, NO_PASSWORD, chain.toArray(Certificate[]::new));
-                ends = ends(chain, authorities);
+                ends = computeCertificateExpiry(chain, authorities);
             }
             TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
             trust.init(trustStore);

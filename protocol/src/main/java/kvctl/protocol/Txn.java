@@ -265,8 +265,8 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
         }
         return bytes() <= Limits.MAX_ENTRY_BYTES
                 ? null
-                : "Transaction is " + SizeText.formatRoundedUp(bytes()) + "; limit is "
-                        + SizeText.format(Limits.MAX_ENTRY_BYTES) + ".";
+                : "Transaction is " + ByteSizeFormat.formatRoundedUp(bytes()) + "; limit is "
+                        + ByteSizeFormat.format(Limits.MAX_ENTRY_BYTES) + ".";
     }
 
     /**
@@ -344,15 +344,15 @@ public record Txn(List<Condition> conditions, List<Write> writes) {
      */
     public static Txn read(BytesReader in) throws ProtocolException {
         return new Txn(
-                in.readList(4, Limits.MAX_TXN_STEPS, Txn::readCondition),
-                in.readList(4, Limits.MAX_TXN_STEPS, Txn::readWrite));
+                in.readList(4, Limits.MAX_TXN_STEPS, Txn::decodeCondition),
+                in.readList(4, Limits.MAX_TXN_STEPS, Txn::decodeWriteOperation));
     }
 
-    private static Condition readCondition(BytesReader in) throws ProtocolException {
+    private static Condition decodeCondition(BytesReader in) throws ProtocolException {
         return new Condition(TESTS[in.varint(TESTS.length - 1)], in.bytes(), in.varint(), in.bytes());
     }
 
-    private static Write readWrite(BytesReader in) throws ProtocolException {
+    private static Write decodeWriteOperation(BytesReader in) throws ProtocolException {
         return new Write(ACTIONS[in.varint(ACTIONS.length - 1)], in.bytes(), in.bytes(), in.varint());
     }
 }

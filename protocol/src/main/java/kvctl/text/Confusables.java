@@ -102,7 +102,7 @@ public final class Confusables {
      * Returns a clause for an error message that describes an unexpected character and advises the user to delete or
      * replace it.
      */
-    public static String formatAdvice(int character) {
+    public static String formatCorrectionHint(int character) {
         String replacement = asciiReplacement(character);
         String replacementName =
                 " ".equals(replacement) ? "a space" : "\n".equals(replacement) ? "a line break" : replacement;

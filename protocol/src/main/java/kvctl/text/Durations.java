@@ -1,6 +1,6 @@
 package kvctl.text;
 
-import kvctl.protocol.DurationText;
+import kvctl.protocol.DurationFormat;
 
 /**
  * Parses durations in command-line arguments, such as {@code 500ms}, {@code 2s}, {@code 1.5s}, {@code 3m} or
@@ -18,7 +18,7 @@ public final class Durations {
      * @throws UserException with the usage exit code if the text is not a valid duration in that range
      */
     public static long parseMs(String text) {
-        long ms = DurationText.parseMsDefaultSeconds(text.trim());
+        long ms = DurationFormat.parseMsDefaultingToSeconds(text.trim());
         if (ms < 0 || ms > DAY_MS) {
             throw UserException.usage("'" + text + "' is not a duration.", "write for example 500ms, 2s or 1m");
         }

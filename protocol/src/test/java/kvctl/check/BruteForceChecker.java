@@ -48,7 +48,7 @@ final class BruteForceChecker {
                 continue;
             }
             allDone &= operations.get(i).outcome() != Operation.Outcome.DONE;
-            if (mayBeNext(i, state.linearized) && isLinearizableWithNext(i, state)) {
+            if (canBeLinearizedNext(i, state.linearized) && isLinearizableWithNextOperation(i, state)) {
                 return true;
             }
         }
@@ -58,7 +58,7 @@ final class BruteForceChecker {
         return allDone;
     }
 
-    private boolean mayBeNext(int next, int linearized) {
+    private boolean canBeLinearizedNext(int next, int linearized) {
         for (int i = 0; i < operations.size(); i++) {
             Operation other = operations.get(i);
             boolean isRemaining = (linearized & 1 << i) == 0 && other.outcome() == Operation.Outcome.DONE;
@@ -69,7 +69,7 @@ final class BruteForceChecker {
         return true;
     }
 
-    private boolean isLinearizableWithNext(int next, State state) {
+    private boolean isLinearizableWithNextOperation(int next, State state) {
         Operation op = operations.get(next);
         int linearized = state.linearized | 1 << next;
         long currentVersion = state.value == null ? 0 : state.version;

@@ -28,14 +28,14 @@ class CheckerAlgorithmsTest {
             Verdict.Kind expected = BruteForceChecker.isLinearizable(history) ? Verdict.Kind.OK : Verdict.Kind.VIOLATED;
             String description = "seed " + seed + " " + history;
             assertThat(new LinearizationSearch("k", history, BUDGET)
-                            .run(Register.INITIAL)
+                            .run(RegisterModel.INITIAL)
                             .kind())
                     .as("search, %s", description)
                     .isEqualTo(expected);
             assertThat(Linearizability.checkBySearch("k", history, BUDGET).kind())
                     .as("search with observed writes, %s", description)
                     .isEqualTo(expected);
-            Verdict byStaleValue = StaleValueChecker.check("k", ObservedWrites.inferEndTimes(history));
+            Verdict byStaleValue = StaleValueChecker.check("k", ObservedWriteFinder.inferEndTimes(history));
             if (byStaleValue != null) {
                 assertThat(expected).as("stale value check, %s", description).isEqualTo(Verdict.Kind.VIOLATED);
                 foundWithoutSearch++;
@@ -70,7 +70,7 @@ class CheckerAlgorithmsTest {
         List<Operation> history =
                 generator.generateLinearizable("k", 2 + seed % 6, 50 + seed % 400, seed % 2 == 0 ? 0 : 30);
         for (int i = 0; i < seed % 3; i++) {
-            history = generator.mutate(history);
+            history = generator.mutateHistory(history);
         }
         return new ArrayList<>(new History(history).partitionByKey().getOrDefault("k", List.of()));
     }
@@ -118,12 +118,12 @@ class CheckerAlgorithmsTest {
         Operation read = Call.get(2, "k", 30).read(40, "abc", Operation.NOT_TOLD);
         Operation put = Call.put(3, "k", "a", 0).written(10, Operation.NOT_TOLD);
         Operation end = Call.append(3, "k", "c", 12).written(20, Operation.NOT_TOLD);
-        assertThat(ObservedWrites.inferEndTimes(List.of(put, indeterminate, end, read))
+        assertThat(ObservedWriteFinder.inferEndTimes(List.of(put, indeterminate, end, read))
                         .get(1)
                         .endNs())
                 .isEqualTo(40);
         Operation other = Call.append(4, "k", "bc", 12).unknown();
-        assertThat(ObservedWrites.inferEndTimes(List.of(put, indeterminate, end, read, other))
+        assertThat(ObservedWriteFinder.inferEndTimes(List.of(put, indeterminate, end, read, other))
                         .get(1)
                         .endNs())
                 .as("another append may have produced the same value")
@@ -165,7 +165,7 @@ class CheckerAlgorithmsTest {
 
     @Test
     void linearizedSetContainsExactlyTheAddedIds() {
-        LinearizedSet linearized = new LinearizedSet(1);
+        LinearizedOperationSet linearized = new LinearizedOperationSet(1);
         List<Integer> order = new ArrayList<>();
         for (int id = 64; id < 300; id += 2) {
             order.add(id + 1);
@@ -174,15 +174,15 @@ class CheckerAlgorithmsTest {
         order.add(3);
         for (int i = 0; i < order.size(); i++) {
             assertThat(linearized.contains(order.get(i))).isFalse();
-            linearized = linearized.with(order.get(i));
+            linearized = linearized.withOperation(order.get(i));
             assertThat(linearized.contains(order.get(i))).isTrue();
             assertThat(linearized.contains(order.get(0))).isTrue();
         }
         assertThat(linearized.contains(4)).isFalse();
         assertThat(linearized.contains(300)).isFalse();
-        LinearizedSet reversed = new LinearizedSet(1);
+        LinearizedOperationSet reversed = new LinearizedOperationSet(1);
         for (int i = order.size() - 1; i >= 0; i--) {
-            reversed = reversed.with(order.get(i));
+            reversed = reversed.withOperation(order.get(i));
         }
         assertThat(reversed).isEqualTo(linearized).hasSameHashCodeAs(linearized);
     }

@@ -21,28 +21,29 @@ class CounterexampleShrinkerTest {
         for (int seed = 0; seed < 5_000; seed++) {
             List<Operation> history =
                     new HistoryGenerator(seed, seed % 3, form).generateLinearizable("k", 14, 500, seed % 2 * 20);
-            List<Operation> relevant = ObservedWrites.inferEndTimes(
+            List<Operation> relevant = ObservedWriteFinder.inferEndTimes(
                     new History(history).partitionByKey().getOrDefault("k", List.of()));
             long toNs = 1_000_000L + random.nextInt(1500);
-            List<Operation> prefix = CounterexampleShrinker.prefixUntil(relevant, toNs);
-            assertThat(searchVerdictKind(prefix, Register.INITIAL))
+            List<Operation> prefix = CounterexampleShrinker.historyUpTo(relevant, toNs);
+            assertThat(searchVerdictKind(prefix, RegisterModel.INITIAL))
                     .as("seed %d until %d: %s", seed, toNs, prefix)
                     .isNotEqualTo(Verdict.Kind.VIOLATED);
             long fromNs = 1_000_000L + random.nextInt(1000) - 100;
-            List<Operation> suffix = CounterexampleShrinker.suffixFrom(prefix, fromNs);
-            assertThat(searchVerdictKind(suffix, Register.UNCONSTRAINED))
+            List<Operation> suffix = CounterexampleShrinker.historyFrom(prefix, fromNs);
+            assertThat(searchVerdictKind(suffix, RegisterModel.UNCONSTRAINED))
                     .as("seed %d from %d: %s", seed, fromNs, suffix)
                     .isNotEqualTo(Verdict.Kind.VIOLATED);
             List<Operation> reduced = new ArrayList<>(suffix);
             reduced.removeIf(op -> op.isDone() && !op.effective() && random.nextBoolean());
-            List<Operation> simplified = new CounterexampleShrinker("k", relevant, BUDGET).simplify(reduced);
-            assertThat(searchVerdictKind(simplified, Register.UNCONSTRAINED))
+            List<Operation> simplified =
+                    new CounterexampleShrinker("k", relevant, BUDGET).dropUnobservedWrites(reduced);
+            assertThat(searchVerdictKind(simplified, RegisterModel.UNCONSTRAINED))
                     .as("seed %d, fewer: %s", seed, simplified)
                     .isNotEqualTo(Verdict.Kind.VIOLATED);
         }
     }
 
-    private static Verdict.Kind searchVerdictKind(List<Operation> operations, Register initialState) {
+    private static Verdict.Kind searchVerdictKind(List<Operation> operations, RegisterModel initialState) {
         return new LinearizationSearch("k", operations, BUDGET)
                 .run(initialState)
                 .kind();
@@ -55,8 +56,8 @@ class CounterexampleShrinkerTest {
         int smallWindows = 0;
         for (int seed = 0; seed < 2_000; seed++) {
             HistoryGenerator generator = new HistoryGenerator(seed, seed % 3, form);
-            List<Operation> history =
-                    generator.mutate(generator.mutate(generator.generateLinearizable("k", 10, 300, seed % 2 * 20)));
+            List<Operation> history = generator.mutateHistory(
+                    generator.mutateHistory(generator.generateLinearizable("k", 10, 300, seed % 2 * 20)));
             Verdict verdict = Linearizability.check(new History(history));
             if (verdict.kind() == Verdict.Kind.VIOLATED) {
                 violated++;

@@ -31,20 +31,20 @@ class EventOrderTest {
      * Returns the JSON invocation and completion events of one operation. Each time ends in the placeholder {@code MS},
      * which tests replace with a suffix that sets the unit.
      */
-    private static String operationEvents(int process, String f, String value, int from, int to) {
+    private static String formatOperationEvents(int process, String f, String value, int from, int to) {
         String event = "{\"process\": %d, \"f\": \"%s\", \"type\": \"%s\", \"value\": %s, \"time\": %dMS}\n";
         return event.formatted(process, f, "invoke", f.equals("read") ? "null" : value, from)
                 + event.formatted(process, f, "ok", value, to);
     }
 
     private static final String WRITER_EVENTS =
-            operationEvents(1, "write", "5", 10, 20) + operationEvents(1, "write", "6", 50, 60);
+            formatOperationEvents(1, "write", "5", 10, 20) + formatOperationEvents(1, "write", "6", 50, 60);
 
     @ParameterizedTest
     @ValueSource(strings = {"000000", "", "000", ".25", "e-3"})
     void concatenatedClientFilesAreSortedByTimeInAnyUnit(String unitSuffix) throws IOException {
-        String correct = operationEvents(2, "read", "5", 30, 40) + operationEvents(2, "read", "6", 70, 80);
-        String stale = operationEvents(2, "read", "5", 30, 40) + operationEvents(2, "read", "5", 70, 80);
+        String correct = formatOperationEvents(2, "read", "5", 30, 40) + formatOperationEvents(2, "read", "6", 70, 80);
+        String stale = formatOperationEvents(2, "read", "5", 30, 40) + formatOperationEvents(2, "read", "5", 70, 80);
         for (String[] files : List.of(new String[] {correct, WRITER_EVENTS}, new String[] {WRITER_EVENTS, correct})) {
             HistoryFormat.Reading reading = read(String.join("", files).replace("MS", unitSuffix));
             assertThat(reading.remark()).isEqualTo("The time goes back in line 5" + SORTED_WARNING_SUFFIX);
@@ -69,14 +69,15 @@ class EventOrderTest {
     /** Ordered by timestamp, the read would be concurrent with the write, which would hide the violation. */
     @Test
     void lineOrderIsKeptWhenEventIsLoggedMicrosecondsLate() throws IOException {
-        String late = operationEvents(1, "write", "5", 10, 20_000) + operationEvents(2, "read", "null", 19_995, 30_000);
+        String late = formatOperationEvents(1, "write", "5", 10, 20_000)
+                + formatOperationEvents(2, "read", "null", 19_995, 30_000);
         HistoryFormat.Reading reading = read(late.replace("MS", ""));
         assertThat(verdictKind(reading)).isEqualTo(Verdict.Kind.VIOLATED);
         assertThat(reading.remark())
                 .isEqualTo("Line 3 has a slightly earlier time than the line before; the order of the lines was kept.");
-        String readEvents = operationEvents(2, "read", "5", 5, 19_990);
-        String[] lines = (operationEvents(1, "write", "5", 10, 20_000)
-                        + operationEvents(1, "write", "6", 20_001, 30_000))
+        String readEvents = formatOperationEvents(2, "read", "5", 5, 19_990);
+        String[] lines = (formatOperationEvents(1, "write", "5", 10, 20_000)
+                        + formatOperationEvents(1, "write", "6", 20_001, 30_000))
                 .split("(?<=\n)");
         String overtaken = readEvents.replaceFirst("(?s)\n.*", "\n") + lines[0] + lines[1] + lines[2];
         reading = read((overtaken + readEvents.replaceFirst("(?s).*?\n", "") + lines[3]).replace("MS", ""));
@@ -90,12 +91,12 @@ class EventOrderTest {
     @ParameterizedTest
     @ValueSource(strings = {"000000", ".0"})
     void fileOrderDoesNotAffectVerdict(String unitSuffix) throws IOException {
-        String writer = operationEvents(1, "write", "5", 1_000, 4_000).replace("MS", unitSuffix);
-        String reader = operationEvents(2, "read", "null", 2_000, 3_000).replace("MS", unitSuffix);
+        String writer = formatOperationEvents(1, "write", "5", 1_000, 4_000).replace("MS", unitSuffix);
+        String reader = formatOperationEvents(2, "read", "null", 2_000, 3_000).replace("MS", unitSuffix);
         assertThat(verdictKind(read(writer, reader))).isEqualTo(Verdict.Kind.OK);
         assertThat(verdictKind(read(reader, writer))).isEqualTo(Verdict.Kind.OK);
         assertThat(verdictKind(read(writer + reader))).as("concatenated").isEqualTo(Verdict.Kind.OK);
-        String before = operationEvents(1, "write", "5", 1_000, 2_000).replace("MS", unitSuffix);
+        String before = formatOperationEvents(1, "write", "5", 1_000, 2_000).replace("MS", unitSuffix);
         assertThat(verdictKind(read(before, reader))).as("at the same time").isEqualTo(Verdict.Kind.OK);
         assertThat(verdictKind(read(reader, before))).isEqualTo(Verdict.Kind.OK);
     }
@@ -113,8 +114,9 @@ class EventOrderTest {
 
     @Test
     void timestampsAreIgnoredWhenClockWasSetBack() throws IOException {
-        String text =
-                WRITER_EVENTS + operationEvents(1, "write", "7", 15, 16) + operationEvents(2, "read", "7", 30, 40);
+        String text = WRITER_EVENTS
+                + formatOperationEvents(1, "write", "7", 15, 16)
+                + formatOperationEvents(2, "read", "7", 30, 40);
         HistoryFormat.Reading reading = read(text.replace("MS", ""));
         assertThat(verdictKind(reading)).isEqualTo(Verdict.Kind.OK);
         assertThat(reading.remark())
@@ -124,8 +126,8 @@ class EventOrderTest {
 
     @Test
     void multipleFilesAreMergedIntoOneHistory() throws IOException {
-        String correct = operationEvents(1, "read", "5", 30, 40) + operationEvents(1, "read", "6", 70, 80);
-        String stale = operationEvents(1, "read", "5", 30, 40) + operationEvents(1, "read", "5", 70, 80);
+        String correct = formatOperationEvents(1, "read", "5", 30, 40) + formatOperationEvents(1, "read", "6", 70, 80);
+        String stale = formatOperationEvents(1, "read", "5", 30, 40) + formatOperationEvents(1, "read", "5", 70, 80);
         for (String unitSuffix : List.of("", "000000")) {
             HistoryFormat.Reading reading =
                     read(correct.replace("MS", unitSuffix), WRITER_EVENTS.replace("MS", unitSuffix));

@@ -116,7 +116,7 @@ class HistoryFormatTest {
         for (int seed = 0; seed < 200; seed++) {
             HistoryGenerator generator = new HistoryGenerator(seed, seed % 3, form);
             List<Operation> history = generator.generateLinearizable("k", 20, 300, 20);
-            history = seed % 2 == 0 ? history : generator.mutate(generator.mutate(history));
+            history = seed % 2 == 0 ? history : generator.mutateHistory(generator.mutateHistory(history));
             List<Operation> expected = new ArrayList<>();
             history.forEach(op -> expected.add(op.at(Operation.NO_GROUP, Operation.NO_INDEX)));
             List<Operation> read = new ArrayList<>(

@@ -108,7 +108,7 @@ final class HistoryGenerator {
      * Returns a copy of the history with one response changed or the times of two operations swapped. The result may
      * still be linearizable.
      */
-    List<Operation> mutate(List<Operation> history) {
+    List<Operation> mutateHistory(List<Operation> history) {
         List<Operation> copy = new ArrayList<>(history);
         int i = random.nextInt(copy.size());
         Operation op = copy.get(i);
@@ -116,19 +116,19 @@ final class HistoryGenerator {
             int j = random.nextInt(copy.size());
             Operation other = copy.get(j);
             if (op.isDone() == other.isDone()) {
-                copy.set(i, withTimesOf(op, other));
-                copy.set(j, withTimesOf(other, op));
+                copy.set(i, copyWithTimestampsOf(op, other));
+                copy.set(j, copyWithTimestampsOf(other, op));
             }
         } else if (op.isDone()) {
             boolean hasVersion = op.version() != Operation.NOT_TOLD;
             String value = op.value() == null ? null : nextValue(random.nextInt(copy.size()));
             long version = hasVersion ? Math.max(0, op.version() + random.nextInt(3) - 1) : op.version();
-            copy.set(i, copyWith(op.call(), op.endNs(), op, value, version));
+            copy.set(i, copyOperation(op.call(), op.endNs(), op, value, version));
         }
         return copy;
     }
 
-    private static Operation withTimesOf(Operation op, Operation times) {
+    private static Operation copyWithTimestampsOf(Operation op, Operation times) {
         Call call = op.call();
         Call moved = new Call(
                 call.process(),
@@ -138,10 +138,10 @@ final class HistoryGenerator {
                 call.expectedVersion(),
                 call.expectedValue(),
                 times.startNs());
-        return copyWith(moved, times.endNs(), op, op.value(), op.version());
+        return copyOperation(moved, times.endNs(), op, op.value(), op.version());
     }
 
-    private static Operation copyWith(Call call, long endNs, Operation op, String value, long version) {
+    private static Operation copyOperation(Call call, long endNs, Operation op, String value, long version) {
         return new Operation(call, endNs, op.outcome(), value, version, op.effective(), op.groupId(), op.index());
     }
 

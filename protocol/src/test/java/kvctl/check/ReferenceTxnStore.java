@@ -85,7 +85,7 @@ final class ReferenceTxnStore {
      * Returns a copy of the history with one operation shifted in time or given a different response. The result may
      * still be linearizable.
      */
-    static List<TxnOperation> mutate(int seed, List<TxnOperation> history) {
+    static List<TxnOperation> mutateHistory(int seed, List<TxnOperation> history) {
         Random random = new Random(seed * 104_729L);
         List<TxnOperation> mutated = new ArrayList<>(history);
         int index = random.nextInt(history.size());

@@ -26,32 +26,38 @@ class ArgumentCopyTest {
     @TestFactory
     Stream<DynamicTest> requestIsUnaffectedByReusedArguments() {
         return Stream.of(
-                        testCase("get", client -> client.getAsync(reusableArray())),
-                        testCase("put", client -> client.putAsync(reusableArray(), reusableArray())),
-                        testCase("append", client -> client.appendAsync(reusableArray(), reusableArray())),
-                        testCase("delete", client -> client.deleteAsync(reusableArray())),
-                        testCase("cas", client -> client.casAsync(reusableArray(), 1, reusableArray())),
+                        testCase("get", client -> client.getAsync(newArrayToOverwrite())),
+                        testCase("put", client -> client.putAsync(newArrayToOverwrite(), newArrayToOverwrite())),
+                        testCase("append", client -> client.appendAsync(newArrayToOverwrite(), newArrayToOverwrite())),
+                        testCase("delete", client -> client.deleteAsync(newArrayToOverwrite())),
+                        testCase("cas", client -> client.casAsync(newArrayToOverwrite(), 1, newArrayToOverwrite())),
                         testCase("txn", client -> client.txnAsync(createTxn(), null)),
-                        testCase("watch", client -> client.watch(KeyEvent.Scope.KEY, reusableArray(), null)),
+                        testCase("watch", client -> client.watch(KeyEvent.Scope.KEY, newArrayToOverwrite(), null)),
                         testCase(
                                 "scan",
-                                client -> client.scan(reusableArray(), reusableArray(), 1)
+                                client -> client.scan(newArrayToOverwrite(), newArrayToOverwrite(), 1)
                                         .next()),
-                        testCase("page", client -> client.pageAsync(0, reusableArray(), reusableArray(), 1)),
-                        testCase("view", client -> client.viewAsync(0, 0, 0, reusableArray())),
-                        testCase("restore", client -> client.restoreAsync(0, 1, reusableList(createRow()), null)),
+                        testCase(
+                                "page", client -> client.pageAsync(0, newArrayToOverwrite(), newArrayToOverwrite(), 1)),
+                        testCase("view", client -> client.viewAsync(0, 0, 0, newArrayToOverwrite())),
+                        testCase("restore", client -> client.restoreAsync(0, 1, newListToOverwrite(createRow()), null)),
                         testCase(
                                 "cas by value",
-                                client -> Programs.cas(client, reusableArray(), reusableArray(), reusableArray())),
-                        testCase("trace", client -> Ways.send(client, 1, "put", reusableArray(), reusableArray())),
+                                client -> Programs.cas(
+                                        client, newArrayToOverwrite(), newArrayToOverwrite(), newArrayToOverwrite())),
+                        testCase(
+                                "trace",
+                                client -> Ways.send(client, 1, "put", newArrayToOverwrite(), newArrayToOverwrite())),
                         configChangeTestCase(
                                 "join",
-                                () -> new Change.Join(reusableList(new Change.NewGroup("g2", reusableList(1), 1)))),
-                        configChangeTestCase("leave", () -> new Change.Leave(reusableList("g1"))),
+                                () -> new Change.Join(
+                                        newListToOverwrite(new Change.NewGroup("g2", newListToOverwrite(1), 1)))),
+                        configChangeTestCase("leave", () -> new Change.Leave(newListToOverwrite("g1"))),
                         configChangeTestCase(
                                 "place",
-                                () -> new Change.Place(reusableList(new Change.Placed("g1", reusableList(1))))),
-                        configChangeTestCase("spread", () -> new Change.Spread(reusableList(1))))
+                                () -> new Change.Place(
+                                        newListToOverwrite(new Change.Placed("g1", newListToOverwrite(1))))),
+                        configChangeTestCase("spread", () -> new Change.Spread(newListToOverwrite(1))))
                 .map(call -> DynamicTest.dynamicTest(
                         call.getKey(),
                         () -> assertThat(captureFirstRequest(call.getValue(), true))
@@ -90,21 +96,21 @@ class ArgumentCopyTest {
     }
 
     private Txn createTxn() {
-        return Txn.when(Txn.Condition.value(reusableArray(), reusableArray()))
-                .then(Txn.Write.put(reusableArray(), reusableArray()));
+        return Txn.when(Txn.Condition.value(newArrayToOverwrite(), newArrayToOverwrite()))
+                .then(Txn.Write.put(newArrayToOverwrite(), newArrayToOverwrite()));
     }
 
     private Response.Row createRow() {
-        return new Response.Row(reusableArray(), reusableArray(), 1);
+        return new Response.Row(newArrayToOverwrite(), newArrayToOverwrite(), 1);
     }
 
-    private byte[] reusableArray() {
+    private byte[] newArrayToOverwrite() {
         byte[] array = "original".getBytes(UTF_8);
         overwrites.add(() -> Arrays.fill(array, (byte) 'x'));
         return array;
     }
 
-    private <T> List<T> reusableList(T element) {
+    private <T> List<T> newListToOverwrite(T element) {
         List<T> list = new ArrayList<>(List.of(element));
         overwrites.add(list::clear);
         return list;

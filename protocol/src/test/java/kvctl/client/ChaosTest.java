@@ -76,7 +76,7 @@ class ChaosTest {
     }
 
     private static void injectRandomFault(FakeCluster cluster, VirtualTransport net, SplittableRandom random) {
-        VirtualTransport.Node node = net.node(1 + random.nextInt(3));
+        VirtualTransport.NodeNetworkState node = net.node(1 + random.nextInt(3));
         switch (random.nextInt(30)) {
             case 0, 1 -> cluster.leaderId = random.nextInt(4);
             case 2 -> net.kill(node);

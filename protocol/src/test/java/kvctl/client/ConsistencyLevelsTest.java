@@ -106,11 +106,11 @@ class ConsistencyLevelsTest {
      */
     @Test
     void C10_deletedKeyDoesNotReappearAfterMigration() {
-        Seen missing = Seen.INITIAL.advance(toResult(new Response.NotFound(60, 2, 5)));
+        Seen missing = Seen.INITIAL.advancePastResult(toResult(new Response.NotFound(60, 2, 5)));
         Response old = new Response.Value(utf8("1"), 40, 1, 900);
-        assertThat(missing.isNewerThan(toResult(new Response.Relaxed(Freshness.Level.STALE, old, 1, 0, 59))))
+        assertThat(missing.isNewerThanReadResult(toResult(new Response.Relaxed(Freshness.Level.STALE, old, 1, 0, 59))))
                 .isTrue();
-        assertThat(missing.isNewerThan(toResult(new Response.Relaxed(Freshness.Level.STALE, old, 1, 0, 60))))
+        assertThat(missing.isNewerThanReadResult(toResult(new Response.Relaxed(Freshness.Level.STALE, old, 1, 0, 60))))
                 .isFalse();
     }
 

@@ -152,30 +152,30 @@ class FakeCluster {
         publishShardMap();
     }
 
-    synchronized int owner(int shardId) {
+    synchronized int ownerGroupOf(int shardId) {
         return owners[shardId];
     }
 
     private void publishShardMap() {
-        maps.add(map());
+        maps.add(currentShardMap());
     }
 
-    private int leader(int groupId) {
+    private int leaderOf(int groupId) {
         return groupId == 1 ? leaderId : leaders.getOrDefault(groupId, 0);
     }
 
     /** Returns the possibly outdated shard map that the given node has. */
-    synchronized ShardMap map(int nodeId) {
+    synchronized ShardMap shardMapSeenBy(int nodeId) {
         int lag = mapLag.getOrDefault(nodeId, 0);
-        return lag == 0 ? map() : maps.get(Math.max(0, maps.size() - 1 - lag));
+        return lag == 0 ? currentShardMap() : maps.get(Math.max(0, maps.size() - 1 - lag));
     }
 
-    synchronized ShardMap map() {
+    synchronized ShardMap currentShardMap() {
         List<ShardMap.Node> nodes = new ArrayList<>();
         ports.forEach((nodeId, port) -> nodes.add(new ShardMap.Node(nodeId, "n" + nodeId, host.apply(nodeId), port)));
         List<ShardMap.Group> groups = new ArrayList<>();
         members.forEach((groupId, ids) -> groups.add(
-                new ShardMap.Group(groupId, groupId == 0 ? "controller" : "g" + groupId, ids, leader(groupId))));
+                new ShardMap.Group(groupId, groupId == 0 ? "controller" : "g" + groupId, ids, leaderOf(groupId))));
         return new ShardMap(
                 maps.size() + 1, 1, "toy", owners.clone(), movingTo.clone(), groups, nodes, ShardMap.Steering.FREE);
     }
@@ -186,7 +186,7 @@ class FakeCluster {
             return intercepted == NO_RESPONSE ? null : intercepted;
         }
         if (request instanceof Request.GetMap) {
-            return new Response.MapReply(map(nodeId));
+            return new Response.MapReply(shardMapSeenBy(nodeId));
         }
         if (request instanceof Request.GetStatus) {
             return new Response.StatusReply(
@@ -205,8 +205,8 @@ class FakeCluster {
         if (request instanceof Request.ReadAs readAs && readAs.freshness().here()) {
             return readOnReplica(nodeId, readAs.read(), readAs.freshness());
         }
-        if (nodeId != leader(groupId)) {
-            return new Response.Refused(Response.Code.NOT_LEADER, "not the leader", leader(groupId));
+        if (nodeId != leaderOf(groupId)) {
+            return new Response.Refused(Response.Code.NOT_LEADER, "not the leader", leaderOf(groupId));
         }
         Response response = shardId >= 0 ? apply(request) : controller.apply(request);
         return dropResponses ? null : response;
@@ -215,7 +215,7 @@ class FakeCluster {
     /** Serves a read on the replica that received it, without redirecting the client to the leader. */
     private Response readOnReplica(int nodeId, Request read, Freshness freshness) {
         if (freshness.level() != Freshness.Level.STALE) {
-            return leader(respondingGroupId) == 0
+            return leaderOf(respondingGroupId) == 0
                     ? new Response.Refused(Response.Code.NOT_LEADER, "no leader is known", 0)
                     : apply(read);
         }

@@ -83,7 +83,7 @@ final class FakeSocketNode implements AutoCloseable {
     private void handleFrame(BytesWriter responses, Frame frame) {
         if (frame instanceof Hello hello) {
             HelloReply reply = hello.clusterId().isEmpty() || hello.clusterId().equals("toy")
-                    ? new HelloReply.Accepted(1, "toy", nodeId, "n" + nodeId, 1, cluster.map(nodeId))
+                    ? new HelloReply.Accepted(1, "toy", nodeId, "n" + nodeId, 1, cluster.shardMapSeenBy(nodeId))
                     : new HelloReply.Refused(
                             HelloReply.Code.WRONG_CLUSTER, "this is cluster toy, not " + hello.clusterId());
             Frames.write(responses, reply);

@@ -151,7 +151,7 @@ class KvClientTest {
         };
         net.awaitResult(client.putAsync(utf8("k"), utf8("1")));
         cluster.dropResponses = true;
-        Request.Tag lost = tagOf(net.awaitFailure(client.putAsync(utf8("k"), utf8("2"))));
+        Request.Tag lost = requestTagOf(net.awaitFailure(client.putAsync(utf8("k"), utf8("2"))));
         cluster.dropResponses = false;
         tags.clear();
         net.awaitResult(client.putAsync(utf8("k"), utf8("3")));
@@ -396,8 +396,8 @@ class KvClientTest {
                 request instanceof Request.Write ? new Response.Refused(code, "Not now.", 0) : null;
     }
 
-    private Request.Tag tagOf(KvException e) {
-        return e.requestId().orElseThrow().toTag();
+    private Request.Tag requestTagOf(KvException e) {
+        return e.requestId().orElseThrow().toProtocolTag();
     }
 
     private static byte[] utf8(String text) {

@@ -98,7 +98,7 @@ class ShardMigrationRoutingTest {
             return;
         }
         cluster.mapLag.put(1 + net.random.nextInt(6), net.random.nextInt(3));
-        cluster.startMigration(shard, 3 - cluster.owner(shard));
+        cluster.startMigration(shard, 3 - cluster.ownerGroupOf(shard));
         net.schedule(10, () -> cluster.freezeShard(shard));
         net.schedule(30, () -> cluster.installShard(shard));
         net.schedule(40, () -> cluster.finishMigration(shard));
@@ -299,7 +299,7 @@ class ShardMigrationRoutingTest {
         List<Request> received = new ArrayList<>();
         cluster.controller = request -> {
             received.add(request);
-            return reconfiguredResponse();
+            return newConfigChangeResponse();
         };
         cluster.dropResponses = true;
         CompletableFuture<Response.Reconfigured> change = client.reconfigureAsync(new Change.Move(1, "g2"), 0, false);
@@ -350,7 +350,7 @@ class ShardMigrationRoutingTest {
                 .hasMessage("This cluster has no controller, so its shards can't move.");
     }
 
-    private static Response reconfiguredResponse() {
+    private static Response newConfigChangeResponse() {
         Configuration before = new Configuration(1, new int[SHARDS], List.of());
         return new Response.Reconfigured(before, new Configuration(2, new int[SHARDS], List.of()), "");
     }

@@ -16,7 +16,7 @@ import java.time.LocalDateTime;
 import java.util.List;
 import java.util.Map;
 import javax.net.ssl.SSLEngine;
-import kvctl.protocol.Certificates;
+import kvctl.protocol.CertificateGenerator;
 import kvctl.protocol.Tls;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -44,7 +44,8 @@ class TlsChannelTest {
 
     @BeforeAll
     static void createCertificates() throws IOException {
-        new Certificates(certs, LocalDateTime.now().minusMinutes(5), 5).createMissing(Map.of("n1", List.of(HOST)));
+        new CertificateGenerator(certs, LocalDateTime.now().minusMinutes(5), 5)
+                .createMissingCertificates(Map.of("n1", List.of(HOST)));
     }
 
     /**

@@ -27,31 +27,31 @@ import kvctl.protocol.Response;
  */
 final class VirtualTransport implements Transport {
     /** The network-level state of one fake node. */
-    static final class Node {
+    static final class NodeNetworkState {
         final int nodeId;
         boolean down;
         boolean paused;
         final ArrayDeque<Runnable> backlog = new ArrayDeque<>();
         final List<VirtualLink> links = new ArrayList<>();
 
-        Node(int nodeId) {
+        NodeNetworkState(int nodeId) {
             this.nodeId = nodeId;
         }
     }
 
     private static final long MAX_WAIT_MS = 60_000;
 
-    private record Event(long atMs, long order, Runnable action) {}
+    private record ScheduledTask(long atMs, long order, Runnable action) {}
 
     final FakeCluster cluster;
-    final Map<String, Node> nodes = new TreeMap<>();
+    final Map<String, NodeNetworkState> nodes = new TreeMap<>();
     final SplittableRandom random;
     long nowMs = 1_000;
     long epochMs = 1_700_000_000_000L;
     int maxDelayMs = 3;
     int sentRequests;
-    private final PriorityQueue<Event> events =
-            new PriorityQueue<>(Comparator.comparingLong(Event::atMs).thenComparingLong(Event::order));
+    private final PriorityQueue<ScheduledTask> events =
+            new PriorityQueue<>(Comparator.comparingLong(ScheduledTask::atMs).thenComparingLong(ScheduledTask::order));
     private long order;
     private long wakeAtMs = Long.MAX_VALUE;
     private Runnable timerCallback;
@@ -61,10 +61,10 @@ final class VirtualTransport implements Transport {
     VirtualTransport(FakeCluster cluster, long seed) {
         this.cluster = cluster;
         this.random = new SplittableRandom(seed);
-        cluster.ports.forEach((nodeId, port) -> nodes.put("127.0.0.1:" + port, new Node(nodeId)));
+        cluster.ports.forEach((nodeId, port) -> nodes.put("127.0.0.1:" + port, new NodeNetworkState(nodeId)));
     }
 
-    Node node(int nodeId) {
+    NodeNetworkState node(int nodeId) {
         return nodes.get("127.0.0.1:" + cluster.ports.get(nodeId));
     }
 
@@ -104,23 +104,23 @@ final class VirtualTransport implements Transport {
     }
 
     void schedule(long delayMs, Runnable action) {
-        events.add(new Event(nowMs + delayMs, order++, action));
+        events.add(new ScheduledTask(nowMs + delayMs, order++, action));
     }
 
-    void resume(Node node) {
+    void resume(NodeNetworkState node) {
         node.paused = false;
         while (!node.backlog.isEmpty()) {
             schedule(0, node.backlog.poll());
         }
     }
 
-    void dropConnections(Node node) {
+    void dropConnections(NodeNetworkState node) {
         for (VirtualLink link : List.copyOf(node.links)) {
             link.simulateConnectionLoss();
         }
     }
 
-    void kill(Node node) {
+    void kill(NodeNetworkState node) {
         node.down = true;
         node.backlog.clear();
         dropConnections(node);
@@ -130,20 +130,20 @@ final class VirtualTransport implements Transport {
     void restartOnPort(int nodeId, int port) {
         kill(node(nodeId));
         cluster.ports.put(nodeId, port);
-        nodes.put("127.0.0.1:" + port, new Node(nodeId));
+        nodes.put("127.0.0.1:" + port, new NodeNetworkState(nodeId));
     }
 
     /** Returns a transport for an additional client on the same simulated network. */
     Transport newClientTransport() {
-        return new AdditionalClientTransport(this);
+        return new SharedNetworkTransport(this);
     }
 
-    private static final class AdditionalClientTransport implements Transport {
+    private static final class SharedNetworkTransport implements Transport {
         private final VirtualTransport net;
         private Runnable timerCallback;
         private long timerGeneration;
 
-        AdditionalClientTransport(VirtualTransport net) {
+        SharedNetworkTransport(VirtualTransport net) {
             this.net = net;
         }
 
@@ -249,12 +249,12 @@ final class VirtualTransport implements Transport {
     }
 
     final class VirtualLink implements Link {
-        private final Node node;
+        private final NodeNetworkState node;
         private final Listener listener;
         private boolean closed;
         private long lastMs;
 
-        VirtualLink(Node node, Listener listener) {
+        VirtualLink(NodeNetworkState node, Listener listener) {
             this.node = node;
             this.listener = listener;
             if (node == null || node.down) {
@@ -263,7 +263,7 @@ final class VirtualTransport implements Transport {
             }
             node.links.add(this);
             deliverToNode(() -> deliverToClient(() -> listener.opened(new HelloReply.Accepted(
-                    Hello.VERSION, "toy", node.nodeId, "n" + node.nodeId, 1, cluster.map(node.nodeId)))));
+                    Hello.VERSION, "toy", node.nodeId, "n" + node.nodeId, 1, cluster.shardMapSeenBy(node.nodeId)))));
         }
 
         @Override

@@ -35,7 +35,7 @@ final class FileFlawTest {
     }
 
     @Test
-    void reportsReadOnlyFileUnlessItIsATableFile() throws IOException {
+    void reportsReadOnlyFileUnlessItIsAnXodusDataFile() throws IOException {
         Path env = Files.createDirectory(setPermissions("rwx------", directory).resolve("env"));
         setPermissions("r--------", Files.createFile(env.resolve("0.xd")));
         assertThat(FileFlaw.ofData(directory)).isEmpty();

@@ -97,7 +97,7 @@ class FramesTest {
     }
 
     @Test
-    void A10_rejectsTooManyFaultsRulesOrProbes() throws Exception {
+    void A10_rejectsExcessiveFaultRuleOrProbeCounts() throws Exception {
         List<Fault> rules = java.util.Collections.nCopies(Limits.MAX_FAULT_RULES, new Fault.Cut(1, 2));
         Frame atLimit = new Frame.Ask(1, 1, new Request.InjectFault("f1", "", rules, 0, 0));
         assertThat(Frames.read(encodeFrame(atLimit), 8, encodeFrame(atLimit).length - 8))

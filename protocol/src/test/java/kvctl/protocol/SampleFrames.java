@@ -51,10 +51,10 @@ final class SampleFrames {
         }
         requests.addAll(List.of(
                 new Request.Scan(random.nextInt(Limits.MAX_SHARDS), randomBytes(), randomBytes(), randomInt()),
-                new Request.ReadAs(new Request.Get(randomBytes()), freshness()),
+                new Request.ReadAs(new Request.Get(randomBytes()), randomFreshness()),
                 new Request.ReadAs(
                         new Request.Scan(random.nextInt(Limits.MAX_SHARDS), randomBytes(), randomBytes(), randomInt()),
-                        freshness()),
+                        randomFreshness()),
                 new Request.AckBy(new Request.Append(requestId(), randomBytes(), randomBytes()), Ack.LEADER),
                 new Request.AckBy(new Request.Delete(requestId(), randomBytes()), Ack.QUORUM),
                 new Request.ReadView(random.nextInt(Limits.MAX_SHARDS), random.nextLong(), randomBytes()),
@@ -79,7 +79,7 @@ final class SampleFrames {
                 new Request.GetStatus(),
                 new Request.TransferLeadership(randomInt(), randomInt()),
                 new Request.Reconfigure(
-                        randomLong(), random.nextLong(), randomLong(), random.nextBoolean(), joinChange()),
+                        randomLong(), random.nextLong(), randomLong(), random.nextBoolean(), randomJoinChange()),
                 new Request.Reconfigure(
                         randomLong(), randomLong(), 0, false, new Change.Leave(List.of(randomText(), randomText()))),
                 new Request.Reconfigure(
@@ -120,20 +120,20 @@ final class SampleFrames {
                         new Response.Page(List.of(row()), true, randomLong(), randomInt(), randomLong())),
                 new Response.Counted(randomLong(), randomBytes(), randomLong(), randomInt(), randomLong()),
                 new Response.Relaxed(
-                        consistencyLevel(),
+                        randomConsistencyLevel(),
                         new Response.Counted(randomLong(), randomBytes(), randomLong(), randomInt(), randomLong()),
                         randomLong(),
                         0,
                         1),
                 new Response.Page(List.of(), random.nextBoolean(), randomLong(), randomInt(), randomLong()),
                 new Response.Relaxed(
-                        consistencyLevel(),
+                        randomConsistencyLevel(),
                         new Response.Value(randomBytes(), randomLong(), randomInt(), randomLong()),
                         randomLong(),
                         -1,
                         0),
                 new Response.Relaxed(
-                        consistencyLevel(),
+                        randomConsistencyLevel(),
                         new Response.NotFound(randomLong(), randomInt(), randomLong()),
                         randomLong(),
                         randomInt(),
@@ -141,7 +141,7 @@ final class SampleFrames {
                 new Response.Accepted(randomLong(), randomInt(), randomLong()),
                 new Response.Value(randomBytes(), randomLong(), randomInt(), randomLong(), 1L + randomInt()),
                 new Response.Relaxed(
-                        consistencyLevel(),
+                        randomConsistencyLevel(),
                         new Response.Page(List.of(rowWithTtl(), row()), true, 0, randomInt(), 0),
                         1,
                         1,
@@ -244,15 +244,15 @@ final class SampleFrames {
                 .toList();
     }
 
-    private Freshness freshness() {
-        return new Freshness(consistencyLevel(), random.nextBoolean(), randomLong(), randomLong());
+    private Freshness randomFreshness() {
+        return new Freshness(randomConsistencyLevel(), random.nextBoolean(), randomLong(), randomLong());
     }
 
-    private Freshness.Level consistencyLevel() {
+    private Freshness.Level randomConsistencyLevel() {
         return Freshness.Level.values()[random.nextInt(Freshness.Level.values().length)];
     }
 
-    private Change joinChange() {
+    private Change randomJoinChange() {
         return new Change.Join(
                 List.of(new Change.NewGroup(randomText(), List.of(randomInt(), randomInt()), randomInt())));
     }

@@ -11,7 +11,7 @@ public interface CompletionCallback {
      *
      * @param index the log index of the proposal; for a read, the last applied index, which is at least the read index
      * @param reply the state machine's result; the entry's term if only the leader has
-     *     {@linkplain MultiRaft#proposeWithLeaderAck acknowledged} it; null for a read
+     *     {@linkplain MultiRaft#proposeWithLeaderOnlyAck acknowledged} it; null for a read
      */
     void onSuccess(long index, Object reply);
 

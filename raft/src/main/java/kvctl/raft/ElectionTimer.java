@@ -3,11 +3,11 @@ package kvctl.raft;
 /** Tracks the election timeout: the deadline at which a replica that has not heard from a leader starts an election. */
 final class ElectionTimer {
     private final RaftConfig config;
-    private final ElectionJitter jitter;
+    private final ElectionTimeoutSource jitter;
     private long deadlineMs;
     private int timeoutMs;
 
-    ElectionTimer(RaftConfig config, ElectionJitter jitter) {
+    ElectionTimer(RaftConfig config, ElectionTimeoutSource jitter) {
         this.config = config;
         this.jitter = jitter;
     }

@@ -84,7 +84,7 @@ public record Entry(long index, long term, Kind kind, byte[] command) {
         String content = switch (kind) {
             case NOOP -> "noop";
             case COMMAND -> command.length + "B";
-            case MEMBERS -> Members.of(command).toString();
+            case MEMBERS -> Members.fromBytes(command).toString();
         };
         return index + ":" + term + "(" + content + ")";
     }

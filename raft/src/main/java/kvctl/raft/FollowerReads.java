@@ -11,7 +11,7 @@ import kvctl.raft.Message.ReadIndexReply;
  * Implements linearizable follower reads with the ReadIndex protocol (thesis §6.4). The follower requests a read index
  * from its leader and serves the reads locally once it has applied that index. All reads that arrive before a request
  * is first sent share that request. Reads fail when the leader changes, or after one election timeout (HAZARDS C3,
- * C11). All times include process pauses; see {@link Raft#realMs}.
+ * C11). All times include process pauses; see {@link Raft#nowIncludingPausesMs}.
  */
 final class FollowerReads {
     private static final long NO_READ_INDEX = -1;

@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.TreeSet;
 import kvctl.raft.Message.AppendEntries;
 import kvctl.raft.Message.AppendEntriesReply;
-import kvctl.raft.Ready.ChunkRequest;
 import kvctl.raft.Ready.OutgoingMessage;
+import kvctl.raft.Ready.SnapshotChunkRequest;
 
 /**
  * The volatile state and logic of a Raft leader: log replication, linearizable reads, the leader lease, membership
@@ -52,7 +52,7 @@ final class LeaderState {
      */
     private boolean isVoter;
 
-    private final List<Progress> followers = new ArrayList<>();
+    private final List<FollowerProgress> followers = new ArrayList<>();
     private final List<CompletionCallback> queuedReads = new ArrayList<>();
     private final ArrayDeque<PendingRead> inflightReads = new ArrayDeque<>();
     private final List<ReadIndexRequest> queuedReadIndexRequests = new ArrayList<>();
@@ -115,16 +115,16 @@ final class LeaderState {
         return due;
     }
 
-    List<RaftStatus.Peer> peers() {
+    List<RaftStatus.Peer> followerStatuses() {
         List<RaftStatus.Peer> peers = new ArrayList<>(followers.size());
-        for (Progress p : followers) {
+        for (FollowerProgress p : followers) {
             peers.add(new RaftStatus.Peer(p.nodeId, p.matchIndex, p.nextIndex, p.mode.toString(), p.lastContactMs));
         }
         return List.copyOf(peers);
     }
 
-    Progress progressOf(int nodeId) {
-        for (Progress progress : followers) {
+    FollowerProgress progressOf(int nodeId) {
+        for (FollowerProgress progress : followers) {
             if (progress.nodeId == nodeId) {
                 return progress;
             }
@@ -142,7 +142,7 @@ final class LeaderState {
         followers.removeIf(progress -> !nodeIds.contains(progress.nodeId));
         for (int nodeId : nodeIds) {
             if (nodeId != config.nodeId() && progressOf(nodeId) == null) {
-                followers.add(new Progress(nodeId, log.lastIndex() + 1, nowMs));
+                followers.add(new FollowerProgress(nodeId, log.lastIndex() + 1, nowMs));
             }
         }
         followers.sort(Comparator.comparingInt(progress -> progress.nodeId));
@@ -192,7 +192,7 @@ final class LeaderState {
 
     private void finishMembershipChange(long nowMs) {
         if (log.members().isJoint()) {
-            appendMembers(log.members().leaveJoint(), nowMs);
+            appendMembers(log.members().leaveJointConsensus(), nowMs);
         } else {
             startLeadershipTransfer(chooseSuccessor(nowMs), nowMs);
         }
@@ -208,8 +208,8 @@ final class LeaderState {
                 .orElse(HardState.NO_NODE);
     }
 
-    /** Returns the availability risks of changing the membership to {@code next}. See {@link MultiRaft#assessRisks}. */
-    EnumSet<MembershipRisk> assessRisks(Members next, long commitIndex, long nowMs) {
+    /** Returns the availability risks of changing the membership to {@code next}. See {@link MultiRaft#assessMembershipRisks}. */
+    EnumSet<MembershipRisk> assessMembershipRisks(Members next, long commitIndex, long nowMs) {
         Quorum after = next.quorum();
         EnumSet<MembershipRisk> risks = EnumSet.noneOf(MembershipRisk.class);
         if (after.voters().size() < Math.min(3, quorum.voters().size())) {
@@ -229,15 +229,15 @@ final class LeaderState {
     }
 
     private boolean isActiveMember(int nodeId, long nowMs) {
-        Progress progress = progressOf(nodeId);
+        FollowerProgress progress = progressOf(nodeId);
         return nodeId == config.nodeId() || progress != null && progress.isActiveInQuorum(nowMs, config);
     }
 
     private boolean isCaughtUp(int nodeId, long commitIndex) {
-        Progress progress = progressOf(nodeId);
+        FollowerProgress progress = progressOf(nodeId);
         return progress != null
                 && progress.countsInQuorum()
-                && progress.mode == Progress.Mode.REPLICATE
+                && progress.mode == FollowerProgress.Mode.REPLICATE
                 && progress.nextIndex > commitIndex;
     }
 
@@ -268,7 +268,7 @@ final class LeaderState {
      * §5.4.2).
      */
     long committableIndex() {
-        long index = quorum.highestQuorumValue(nodeId -> nodeId == config.nodeId()
+        long index = quorum.highestValueReachedByQuorum(nodeId -> nodeId == config.nodeId()
                 ? log.savedIndex()
                 : progressOf(nodeId).quorumMatchIndex());
         return index >= noopIndex ? index : 0;
@@ -283,22 +283,27 @@ final class LeaderState {
      * @return true if this call started a new heartbeat round
      */
     boolean replicate(
-            long commitIndex, boolean heartbeat, long nowMs, List<OutgoingMessage> out, List<ChunkRequest> chunks) {
-        boolean broadcast = heartbeat || canStartReads(commitIndex);
+            long commitIndex,
+            boolean heartbeat,
+            long nowMs,
+            List<OutgoingMessage> out,
+            List<SnapshotChunkRequest> chunks) {
+        boolean broadcast = heartbeat || canAssignReadIndexes(commitIndex);
         if (broadcast) {
             round++;
-            startReads(commitIndex);
+            assignReadIndexes(commitIndex);
         }
         int before = out.size();
-        for (Progress progress : followers) {
+        for (FollowerProgress progress : followers) {
             boolean sent = switch (progress.mode) {
                 case PROBE -> maybeSendProbe(progress, commitIndex, out);
                 case REPLICATE -> sendPipelinedEntries(progress, commitIndex, out);
                 case SNAPSHOT -> false;
             };
-            if (progress.mode == Progress.Mode.SNAPSHOT && progress.isChunkDue(nowMs, config)) {
+            if (progress.mode == FollowerProgress.Mode.SNAPSHOT && progress.isChunkDue(nowMs, config)) {
                 progress.onChunkSent(nowMs, round);
-                chunks.add(new ChunkRequest(progress.nodeId, progress.transferId, progress.transferOffset, round));
+                chunks.add(
+                        new SnapshotChunkRequest(progress.nodeId, progress.transferId, progress.transferOffset, round));
             }
             if (broadcast && !sent) {
                 out.add(new OutgoingMessage(progress.nodeId, createHeartbeat(progress, commitIndex)));
@@ -321,7 +326,7 @@ final class LeaderState {
      * probe repeats the last entry that is expected to match, because two diverged logs can have equal terms but
      * different entries (HAZARDS D20).
      */
-    private boolean maybeSendProbe(Progress progress, long commitIndex, List<OutgoingMessage> out) {
+    private boolean maybeSendProbe(FollowerProgress progress, long commitIndex, List<OutgoingMessage> out) {
         if (maybeStartSnapshot(progress) || progress.awaitingReply) {
             return false;
         }
@@ -333,7 +338,7 @@ final class LeaderState {
         return true;
     }
 
-    private boolean sendPipelinedEntries(Progress progress, long commitIndex, List<OutgoingMessage> out) {
+    private boolean sendPipelinedEntries(FollowerProgress progress, long commitIndex, List<OutgoingMessage> out) {
         boolean sent = false;
         while (progress.nextIndex <= log.lastIndex()
                 && !maybeStartSnapshot(progress)
@@ -351,7 +356,7 @@ final class LeaderState {
         return sent;
     }
 
-    private boolean maybeStartSnapshot(Progress progress) {
+    private boolean maybeStartSnapshot(FollowerProgress progress) {
         if (progress.nextIndex >= log.firstIndex()) {
             return false;
         }
@@ -363,8 +368,8 @@ final class LeaderState {
      * Creates an AppendEntries message without entries. If the follower's log position is unknown, the previous log
      * index is 0, which matches every log.
      */
-    private AppendEntries createHeartbeat(Progress progress, long commitIndex) {
-        boolean isKnown = progress.mode == Progress.Mode.REPLICATE && progress.nextIndex >= log.firstIndex();
+    private AppendEntries createHeartbeat(FollowerProgress progress, long commitIndex) {
+        boolean isKnown = progress.mode == FollowerProgress.Mode.REPLICATE && progress.nextIndex >= log.firstIndex();
         return createAppendEntries(isKnown ? progress.nextIndex : 1, commitIndex, 0);
     }
 
@@ -378,7 +383,7 @@ final class LeaderState {
 
     // --- replies from followers ---
 
-    void recordReply(Progress progress, long replyRound, boolean countsInQuorum, long nowMs) {
+    void recordFollowerReply(FollowerProgress progress, long replyRound, boolean countsInQuorum, long nowMs) {
         progress.lastContactMs = nowMs;
         // Only a reply to a newer heartbeat round makes the follower count toward quorums again, because a delayed
         // reply may come from a replica that the follower's node has since lost (HAZARDS D11).
@@ -386,17 +391,17 @@ final class LeaderState {
         progress.ackedRound = Math.max(progress.ackedRound, replyRound);
     }
 
-    private long quorumAckedRound() {
-        return quorum.highestQuorumValue(nodeId -> {
+    private long highestRoundAckedByQuorum() {
+        return quorum.highestValueReachedByQuorum(nodeId -> {
             if (nodeId == config.nodeId()) {
                 return round;
             }
-            Progress progress = progressOf(nodeId);
+            FollowerProgress progress = progressOf(nodeId);
             return progress.countsInQuorum() ? progress.ackedRound : 0;
         });
     }
 
-    void handleAppendEntriesReply(Progress progress, AppendEntriesReply reply) {
+    void handleAppendEntriesReply(FollowerProgress progress, AppendEntriesReply reply) {
         progress.voteRefusalMs = reply.voteRefusalMs();
         if (reply.round() == 0) {
             return; // A reply with heartbeat round 0 is the rejection of a message from an older term, so ignore it.
@@ -406,37 +411,37 @@ final class LeaderState {
         } else if (reply.matchIndex() < progress.matchIndex && reply.round() > progress.matchedRound) {
             progress.onEntriesLost(log.lastIndex());
             progress.becomeProbe(reply.matchIndex() + 1);
-        } else if (progress.mode != Progress.Mode.SNAPSHOT && reply.conflictIndex() < progress.nextIndex) {
-            long last = log.lastIndexOfTermAtMost(reply.conflictIndex(), reply.conflictTerm());
-            boolean inLog = reply.conflictIndex() >= log.start().index() && log.term(last) <= reply.conflictTerm();
+        } else if (progress.mode != FollowerProgress.Mode.SNAPSHOT && reply.conflictIndex() < progress.nextIndex) {
+            long last = log.lastIndexWithTermAtMost(reply.conflictIndex(), reply.conflictTerm());
+            boolean inLog = reply.conflictIndex() >= log.logStart().index() && log.term(last) <= reply.conflictTerm();
             // If the logs can match only before the start of the leader's log, the follower is sent a snapshot.
-            progress.becomeProbe(inLog ? last + 1 : log.start().index());
+            progress.becomeProbe(inLog ? last + 1 : log.logStart().index());
         }
     }
 
-    private void handleAppendSuccess(Progress progress, AppendEntriesReply reply) {
+    private void handleAppendSuccess(FollowerProgress progress, AppendEntriesReply reply) {
         progress.matchedRound = Math.max(progress.matchedRound, reply.round());
         long index = Math.min(reply.matchIndex(), log.lastIndex());
         boolean caughtUp = switch (progress.mode) {
             case PROBE -> index >= progress.nextIndex - 1;
-            case SNAPSHOT -> index >= log.start().index();
+            case SNAPSHOT -> index >= log.logStart().index();
             case REPLICATE -> false;
         };
         progress.updateMatchIndex(index);
         if (caughtUp) {
             progress.becomeReplicate();
-        } else if (progress.mode == Progress.Mode.SNAPSHOT && index >= progress.snapshotIndex) {
+        } else if (progress.mode == FollowerProgress.Mode.SNAPSHOT && index >= progress.snapshotIndex) {
             // The follower has installed this snapshot, but it needs a newer one because the leader has compacted its
             // log further in the meantime.
             progress.becomeSnapshot(++lastSnapshotTransferId);
-        } else if (progress.mode == Progress.Mode.PROBE && reply.round() > progress.requestRound) {
+        } else if (progress.mode == FollowerProgress.Mode.PROBE && reply.round() > progress.requestRound) {
             // The follower answered a later heartbeat round, so the probing AppendEntries was lost.
             progress.awaitingReply = false;
         }
     }
 
-    void handleInstallSnapshotReply(Progress progress, long transferId, long nextOffset, long replyRound) {
-        if (progress.mode != Progress.Mode.SNAPSHOT || progress.transferId != transferId) {
+    void handleInstallSnapshotReply(FollowerProgress progress, long transferId, long nextOffset, long replyRound) {
+        if (progress.mode != FollowerProgress.Mode.SNAPSHOT || progress.transferId != transferId) {
             return;
         }
         if (nextOffset == 0) {
@@ -455,10 +460,10 @@ final class LeaderState {
      * snapshot pins disk space (HAZARDS S6, A1).
      */
     boolean isSendingSnapshotTo(int nodeId, long nowMs) {
-        Progress progress = progressOf(nodeId);
+        FollowerProgress progress = progressOf(nodeId);
         long maxIdleMs = SNAPSHOT_MAX_IDLE_TIMEOUTS * (long) config.electionTimeoutMaxMs();
         return progress != null
-                && progress.mode == Progress.Mode.SNAPSHOT
+                && progress.mode == FollowerProgress.Mode.SNAPSHOT
                 && nowMs - progress.lastContactMs < maxIdleMs;
     }
 
@@ -466,7 +471,7 @@ final class LeaderState {
      * Starts a new snapshot transfer to a follower because the snapshot of the given transfer can no longer be read.
      */
     void restartSnapshotTransfer(int nodeId, long transferId) {
-        Progress progress = progressOf(nodeId);
+        FollowerProgress progress = progressOf(nodeId);
         if (progress != null && progress.transferId == transferId) {
             progress.becomeSnapshot(++lastSnapshotTransferId);
         }
@@ -490,11 +495,11 @@ final class LeaderState {
      * Returns true if reads are waiting for a heartbeat round and the leader has committed an entry in its own term
      * (HAZARDS C1, R3).
      */
-    boolean canStartReads(long commitIndex) {
+    boolean canAssignReadIndexes(long commitIndex) {
         return (!queuedReads.isEmpty() || !queuedReadIndexRequests.isEmpty()) && commitIndex >= noopIndex;
     }
 
-    private void startReads(long commitIndex) {
+    private void assignReadIndexes(long commitIndex) {
         if (commitIndex < noopIndex) {
             return;
         }
@@ -516,7 +521,7 @@ final class LeaderState {
         if (inflightReads.isEmpty() && leaseRound == 0) {
             return;
         }
-        long reached = quorumAckedRound();
+        long reached = highestRoundAckedByQuorum();
         if (leaseRound != 0 && leaseRound <= reached) {
             leaseStartMs = leaseRoundStartMs;
             leaseStartIndex = leaseRoundIndex;
@@ -547,7 +552,7 @@ final class LeaderState {
 
     /** Replies to the ReadIndex requests whose heartbeat round a quorum has acknowledged. */
     void sendReadIndexReplies(List<OutgoingMessage> out) {
-        long reached = inflightReadIndexRequests.isEmpty() ? 0 : quorumAckedRound();
+        long reached = inflightReadIndexRequests.isEmpty() ? 0 : highestRoundAckedByQuorum();
         while (!inflightReadIndexRequests.isEmpty() && inflightReadIndexRequests.peek().round <= reached) {
             ReadIndexRequest request = inflightReadIndexRequests.remove();
             out.add(new OutgoingMessage(
@@ -561,7 +566,7 @@ final class LeaderState {
      * Starts a lease renewal by recording the newest heartbeat round and its start time, unless an earlier renewal is
      * still awaiting acknowledgement.
      */
-    void startLeaseRound(long commitIndex, long nowMs) {
+    void startLeaseRenewal(long commitIndex, long nowMs) {
         if (leaseRound == 0) {
             leaseRound = round;
             leaseRoundStartMs = nowMs;
@@ -576,14 +581,14 @@ final class LeaderState {
      */
     boolean holdsLease(long commitIndex, long nowMs) {
         long voteRefusalMs = config.electionTimeoutMinMs();
-        for (Progress progress : followers) {
+        for (FollowerProgress progress : followers) {
             if (progress.ackedRound > 0) {
                 voteRefusalMs = Math.min(voteRefusalMs, progress.voteRefusalMs);
             }
         }
         return !leaseRevoked
                 && commitIndex >= noopIndex
-                && ReadFreshness.maxElapsedMs(leaseStartMs, nowMs) < voteRefusalMs;
+                && ReadFreshness.maxElapsedOnAnyClockMs(leaseStartMs, nowMs) < voteRefusalMs;
     }
 
     /** Returns the latest time at which this node is known to have been the leader, or {@link ReadFreshness#NEVER}. */
@@ -629,7 +634,7 @@ final class LeaderState {
 
     /** Returns true if the leader has work for another event-loop iteration even without new input. */
     boolean hasPendingWork(long commitIndex) {
-        return canStartReads(commitIndex) || mustFinishMembershipChange(commitIndex);
+        return canAssignReadIndexes(commitIndex) || mustFinishMembershipChange(commitIndex);
     }
 
     /**
@@ -651,7 +656,7 @@ final class LeaderState {
         if (transferTarget == 0 || timeoutNowSent) {
             return;
         }
-        Progress target = progressOf(transferTarget);
+        FollowerProgress target = progressOf(transferTarget);
         if (target.matchIndex == log.lastIndex() && target.countsInQuorum()) {
             timeoutNowSent = true;
             leaseRevoked = true;

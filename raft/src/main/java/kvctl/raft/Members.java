@@ -9,7 +9,7 @@ import java.util.TreeSet;
 
 /**
  * The immutable membership configuration of a Raft group (paper §6). A new configuration is derived from the current
- * one, for example {@code members.withoutMember(3).withPromoted(4)}.
+ * one, for example {@code members.withoutMember(3).withLearnerPromoted(4)}.
  *
  * @param voters the members that count toward elections and commitment; in a joint configuration, the new voters
  * @param outgoing the old voters in a joint configuration, otherwise empty
@@ -30,17 +30,17 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
     public record Member(int nodeId, long replicaId) {}
 
     public Members {
-        voters = sorted(voters);
-        outgoing = sorted(outgoing);
-        learners = sorted(learners);
+        voters = sortByNodeId(voters);
+        outgoing = sortByNodeId(outgoing);
+        learners = sortByNodeId(learners);
     }
 
-    private static List<Member> sorted(List<Member> members) {
+    private static List<Member> sortByNodeId(List<Member> members) {
         return members.stream().sorted(Comparator.comparingInt(Member::nodeId)).toList();
     }
 
     /** Returns the initial configuration of a group, with the given nodes as voters. */
-    public static Members of(List<Integer> nodeIds) {
+    public static Members ofInitialVoters(List<Integer> nodeIds) {
         return new Members(nodeIds.stream().map(id -> new Member(id, 0)).toList(), List.of(), List.of());
     }
 
@@ -52,8 +52,8 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      * @throws IllegalArgumentException if the node is already a member; a lost replica must be removed first
      */
     public Members withLearner(int nodeId, long replicaId) {
-        checkChange(!nodeIds().contains(nodeId), nodeId, "is already a member");
-        return new Members(voters, outgoing, with(learners, new Member(nodeId, replicaId)));
+        checkChangePrecondition(!nodeIds().contains(nodeId), nodeId, "is already a member");
+        return new Members(voters, outgoing, copyAndAdd(learners, new Member(nodeId, replicaId)));
     }
 
     /**
@@ -61,10 +61,10 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      *
      * @throws IllegalArgumentException if the node is not a learner
      */
-    public Members withPromoted(int nodeId) {
+    public Members withLearnerPromoted(int nodeId) {
         Member learner = findByNodeId(learners, nodeId);
-        checkChange(learner != null, nodeId, "is not a learner");
-        return new Members(with(voters, learner), outgoing, without(learners, nodeId));
+        checkChangePrecondition(learner != null, nodeId, "is not a learner");
+        return new Members(copyAndAdd(voters, learner), outgoing, copyWithoutNode(learners, nodeId));
     }
 
     /**
@@ -73,12 +73,12 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      * @throws IllegalArgumentException if the node is not a member, or is the last voter
      */
     public Members withoutMember(int nodeId) {
-        checkChange(
+        checkChangePrecondition(
                 findByNodeId(voters, nodeId) != null || findByNodeId(learners, nodeId) != null,
                 nodeId,
                 "is not a member");
-        checkChange(!without(voters, nodeId).isEmpty(), nodeId, "is the last voter");
-        return new Members(without(voters, nodeId), outgoing, without(learners, nodeId));
+        checkChangePrecondition(!copyWithoutNode(voters, nodeId).isEmpty(), nodeId, "is the last voter");
+        return new Members(copyWithoutNode(voters, nodeId), outgoing, copyWithoutNode(learners, nodeId));
     }
 
     /**
@@ -89,7 +89,8 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      * @return a configuration equal to this one if the target has been reached
      */
     public Members nextStepToward(List<Member> target) {
-        Members survivors = new Members(withoutReplaced(voters, target), outgoing, withoutReplaced(learners, target));
+        Members survivors = new Members(
+                withoutReplacedReplicas(voters, target), outgoing, withoutReplacedReplicas(learners, target));
         if (!survivors.equals(this)) {
             return survivors.voters.isEmpty() ? this : survivors;
         }
@@ -103,13 +104,13 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      * Returns the members, except those that are being replaced because {@code target} lists the same node with a
      * different replica id.
      */
-    private static List<Member> withoutReplaced(List<Member> members, List<Member> target) {
+    private static List<Member> withoutReplacedReplicas(List<Member> members, List<Member> target) {
         return members.stream()
                 .filter(member -> target.contains(member) || findByNodeId(target, member.nodeId()) == null)
                 .toList();
     }
 
-    private static void checkChange(boolean isPossible, int nodeId, String reason) {
+    private static void checkChangePrecondition(boolean isPossible, int nodeId, String reason) {
         if (!isPossible) {
             throw new IllegalArgumentException("node " + nodeId + " " + reason);
         }
@@ -122,13 +123,13 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
                 .orElse(null);
     }
 
-    private static List<Member> with(List<Member> members, Member added) {
+    private static List<Member> copyAndAdd(List<Member> members, Member added) {
         List<Member> all = new ArrayList<>(members);
         all.add(added);
         return all;
     }
 
-    private static List<Member> without(List<Member> members, int nodeId) {
+    private static List<Member> copyWithoutNode(List<Member> members, int nodeId) {
         return members.stream().filter(member -> member.nodeId() != nodeId).toList();
     }
 
@@ -142,13 +143,13 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
         Members step = next.voters.equals(voters) ? next : new Members(next.voters, voters, next.learners);
         for (Member old : step.outgoing) {
             boolean isReplaced = !next.contains(old) && next.nodeIds().contains(old.nodeId());
-            checkChange(!isReplaced, old.nodeId(), "must be removed before it can be added again");
+            checkChangePrecondition(!isReplaced, old.nodeId(), "must be removed before it can be added again");
         }
         return step;
     }
 
     /** Returns the configuration that ends joint consensus, which is this one without the outgoing voters. */
-    Members leaveJoint() {
+    Members leaveJointConsensus() {
         return new Members(voters, List.of(), learners);
     }
 
@@ -179,7 +180,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
     }
 
     /** Returns true if the node hosts a voter, including an outgoing voter of a joint configuration. */
-    public boolean hasVoterOn(int nodeId) {
+    public boolean hasVoterOnNode(int nodeId) {
         return findByNodeId(voters, nodeId) != null || findByNodeId(outgoing, nodeId) != null;
     }
 
@@ -216,7 +217,7 @@ public record Members(List<Member> voters, List<Member> outgoing, List<Member> l
      *
      * @throws IllegalArgumentException if the bytes were not produced by {@link #toBytes}
      */
-    public static Members of(byte[] bytes) {
+    public static Members fromBytes(byte[] bytes) {
         try {
             ByteBuffer in = ByteBuffer.wrap(bytes);
             Members members = new Members(readMemberList(in), readMemberList(in), readMemberList(in));

@@ -34,7 +34,7 @@ public final class MultiRaft {
     private final Store store;
     private final Outbox outbox;
     private final TreeMap<Integer, Replica> replicas = new TreeMap<>();
-    private final List<Store.Save> saves = new ArrayList<>();
+    private final List<Store.StateUpdate> saves = new ArrayList<>();
 
     public MultiRaft(int nodeId, Store store, Outbox outbox) {
         this.nodeId = nodeId;
@@ -57,7 +57,7 @@ public final class MultiRaft {
             RaftConfig config,
             StateMachine machine,
             RandomGenerator random,
-            ElectionJitter jitter,
+            ElectionTimeoutSource jitter,
             long nowMs) {
         Invariant.check(config.nodeId() == nodeId, "replica belongs to this node", config.nodeId(), nodeId);
         Store.RestoredState restored = store.restore(groupId);
@@ -109,12 +109,12 @@ public final class MultiRaft {
      * replica without it becomes leader. A new leader that has not yet applied all entries of earlier terms falls back
      * to the behavior of {@link #propose}.
      */
-    public void proposeWithLeaderAck(int groupId, byte[] command, CompletionCallback callback) {
+    public void proposeWithLeaderOnlyAck(int groupId, byte[] command, CompletionCallback callback) {
         Replica replica = replicas.get(groupId);
         if (replica == null) {
             callback.onFailure(CompletionCallback.Failure.NOT_LEADER);
         } else {
-            replica.proposeWithLeaderAck(command, callback);
+            replica.proposeWithLeaderOnlyAck(command, callback);
         }
     }
 
@@ -159,17 +159,17 @@ public final class MultiRaft {
     }
 
     /** Returns how fresh the group's local state machine is, or null if this node has no replica of the group. */
-    public ReadFreshness readFreshness(int groupId, long nowMs) {
+    public ReadFreshness replicaFreshness(int groupId, long nowMs) {
         Replica replica = replicas.get(groupId);
-        return replica == null ? null : replica.reads.readFreshness(nowMs);
+        return replica == null ? null : replica.reads.replicaFreshness(nowMs);
     }
 
     /**
      * Reports time that has passed, or may have passed, without being counted in {@code nowMs}, such as a process
      * pause. Lease expiry and the staleness of reads take this time into account (HAZARDS C7).
      */
-    public void addSkippedTime(long ms) {
-        replicas.values().forEach(replica -> replica.raft.addSkippedTime(ms));
+    public void addProcessPauseTime(long ms) {
+        replicas.values().forEach(replica -> replica.raft.addProcessPauseTime(ms));
     }
 
     /**
@@ -249,22 +249,22 @@ public final class MultiRaft {
      * Returns the availability risks of passing {@code change} to {@link #changeMembers}, so that the caller can decide
      * whether to proceed. The result is empty unless this node is the group's leader.
      */
-    public Set<MembershipRisk> assessRisks(int groupId, UnaryOperator<Members> change, long nowMs) {
+    public Set<MembershipRisk> assessMembershipRisks(int groupId, UnaryOperator<Members> change, long nowMs) {
         Replica replica = replicas.get(groupId);
-        return replica == null ? Set.of() : replica.assessRisks(change, nowMs);
+        return replica == null ? Set.of() : replica.assessMembershipRisks(change, nowMs);
     }
 
     // --- event-loop iteration ---
 
     /** Fires due timers and sends the messages that do not depend on unsaved state. */
-    public void prepare(long nowMs) {
+    public void prepareIteration(long nowMs) {
         saves.clear();
         for (Replica replica : replicas.values()) {
             replica.raft.tick(nowMs);
             replica.ready = replica.raft.collectReady(nowMs);
-            replica.reads.prepareFollowerReads(replica.ready, nowMs);
+            replica.reads.advanceFollowerReads(replica.ready, nowMs);
             send(replica, replica.ready.beforeSave());
-            for (Ready.ChunkRequest request : replica.ready.chunks()) {
+            for (Ready.SnapshotChunkRequest request : replica.ready.chunks()) {
                 Message chunk = replica.hasOutgoingSnapshot(request.to()) || !isSnapshotLimitReached()
                         ? replica.nextSnapshotMessage(request)
                         : null;
@@ -305,7 +305,7 @@ public final class MultiRaft {
     }
 
     /** Sends the messages that had to wait for the disk write, applies committed entries and completes callbacks. */
-    public void finish(long nowMs) {
+    public void finishIteration(long nowMs) {
         for (Replica replica : replicas.values()) {
             if (replica.ready.save() != null && replica.ready.save().snapshot() != null) {
                 replica.loadMembers();

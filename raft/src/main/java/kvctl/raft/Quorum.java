@@ -14,7 +14,7 @@ import java.util.function.IntToLongFunction;
  * @param outgoing the node ids of the old voters during joint consensus, otherwise empty
  */
 record Quorum(List<Integer> voters, List<Integer> outgoing) {
-    static Quorum of(List<Integer> voters) {
+    static Quorum ofVoters(List<Integer> voters) {
         return new Quorum(List.copyOf(voters), List.of());
     }
 
@@ -33,7 +33,7 @@ record Quorum(List<Integer> voters, List<Integer> outgoing) {
     /**
      * Returns true if a quorum can no longer be reached, because too many voters match the predicate {@code rejects}.
      */
-    boolean isImpossible(IntPredicate rejects) {
+    boolean isUnattainable(IntPredicate rejects) {
         return !isReached(nodeId -> !rejects.test(nodeId));
     }
 
@@ -41,9 +41,9 @@ record Quorum(List<Integer> voters, List<Integer> outgoing) {
      * Returns the highest value that a quorum of voters has reached, such as the highest log index replicated on a
      * majority.
      */
-    long highestQuorumValue(IntToLongFunction value) {
-        long reached = highestMajorityValue(voters, value);
-        return outgoing.isEmpty() ? reached : Math.min(reached, highestMajorityValue(outgoing, value));
+    long highestValueReachedByQuorum(IntToLongFunction value) {
+        long reached = highestValueReachedByMajority(voters, value);
+        return outgoing.isEmpty() ? reached : Math.min(reached, highestValueReachedByMajority(outgoing, value));
     }
 
     private static boolean hasMajority(List<Integer> members, IntPredicate agrees) {
@@ -56,7 +56,7 @@ record Quorum(List<Integer> voters, List<Integer> outgoing) {
         return count > members.size() / 2;
     }
 
-    private static long highestMajorityValue(List<Integer> members, IntToLongFunction value) {
+    private static long highestValueReachedByMajority(List<Integer> members, IntToLongFunction value) {
         long[] values = new long[members.size()];
         for (int i = 0; i < values.length; i++) {
             values[i] = value.applyAsLong(members.get(i));

@@ -13,8 +13,8 @@ import kvctl.raft.Message.RequestVote;
 import kvctl.raft.Message.RequestVoteReply;
 import kvctl.raft.Message.TimeoutNow;
 import kvctl.raft.RaftStatus.Role;
-import kvctl.raft.Ready.ChunkRequest;
 import kvctl.raft.Ready.OutgoingMessage;
+import kvctl.raft.Ready.SnapshotChunkRequest;
 
 /**
  * The Raft algorithm (paper, Figure 2) for one replica of one group, implemented as a state machine without I/O or
@@ -79,7 +79,7 @@ final class Raft {
             RaftConfig config,
             Store.RestoredState restored,
             long lastApplied,
-            ElectionJitter jitter,
+            ElectionTimeoutSource jitter,
             long nowMs) {
         this.groupId = groupId;
         this.config = config;
@@ -91,12 +91,12 @@ final class Raft {
         this.votedFor =
                 restored.recovering() ? HardState.NO_NODE : restored.hardState().votedFor();
         this.savedHardState = restored.hardState();
-        Members initialMembers = restored.replicaId() == 0 ? Members.of(config.voters()) : Members.UNKNOWN;
+        Members initialMembers = restored.replicaId() == 0 ? Members.ofInitialVoters(config.voters()) : Members.UNKNOWN;
         this.log = new RaftLog(restored.logStart(), restored.entries(), initialMembers);
         Members.Member self = new Members.Member(config.nodeId(), restored.replicaId());
         this.eligibility = new VoterEligibility(log, self, restored.recovering());
         Invariant.check(
-                lastApplied >= log.start().index(),
+                lastApplied >= log.logStart().index(),
                 "applied state covers all compacted entries",
                 lastApplied,
                 log.firstIndex());
@@ -197,7 +197,7 @@ final class Raft {
 
     // --- membership (paper §6, thesis §4) ---
 
-    MemberHistory memberHistory() {
+    MembershipHistory memberHistory() {
         return log.memberHistory();
     }
 
@@ -346,7 +346,7 @@ final class Raft {
             rejectStaleLeader(from);
             return;
         }
-        if (!eligibility.checkLeaderLog(append, commitIndex)) {
+        if (!eligibility.acceptsLeaderLog(append, commitIndex)) {
             return;
         }
         onLeaderContact(append.leaderId(), nowMs);
@@ -354,14 +354,14 @@ final class Raft {
         eligibility.recordCatchUpTarget(append);
         long prevLogIndex = append.prevLogIndex();
         long lastNew = prevLogIndex + append.entries().size();
-        if (prevLogIndex >= commitIndex && !log.matches(prevLogIndex, append.prevLogTerm())) {
-            long conflictIndex = log.lastIndexOfTermAtMost(prevLogIndex, append.prevLogTerm());
+        if (prevLogIndex >= commitIndex && !log.hasEntryWithTerm(prevLogIndex, append.prevLogTerm())) {
+            long conflictIndex = log.lastIndexWithTermAtMost(prevLogIndex, append.prevLogTerm());
             sendAppendEntriesReply(
                     from, false, log.lastIndex(), log.term(conflictIndex), conflictIndex, append.round());
             return;
         }
         for (Entry entry : append.entries()) {
-            if (entry.index() > commitIndex && !log.matches(entry.index(), entry.term())) {
+            if (entry.index() > commitIndex && !log.hasEntryWithTerm(entry.index(), entry.term())) {
                 if (entry.index() <= log.lastIndex()) {
                     log.truncateFrom(entry.index());
                 }
@@ -402,7 +402,7 @@ final class Raft {
         }
         leaderId = leader;
         refuseVotesUntilMs = nowMs + config.electionTimeoutMinMs();
-        lastLeaderContactMs = realMs(nowMs);
+        lastLeaderContactMs = nowIncludingPausesMs(nowMs);
         resetElectionTimer(nowMs);
     }
 
@@ -431,7 +431,7 @@ final class Raft {
      * @return true if the caller should add the chunk to the incoming snapshot; false if it has already been answered
      *     or must be ignored
      */
-    boolean admitSnapshotChunk(int from, InstallSnapshot chunk, long nowMs) {
+    boolean shouldAcceptSnapshotChunk(int from, InstallSnapshot chunk, long nowMs) {
         if (chunk.term() > currentTerm) {
             becomeFollower(chunk.term(), nowMs);
         }
@@ -476,9 +476,9 @@ final class Raft {
     // --- leader ---
 
     private void handleAppendEntriesReply(int from, AppendEntriesReply reply, long nowMs) {
-        Progress progress = progressForReply(from, reply.term());
+        FollowerProgress progress = findProgressOfReplySender(from, reply.term());
         if (progress != null) {
-            leaderState.recordReply(progress, reply.round(), reply.countsInQuorum(), nowMs);
+            leaderState.recordFollowerReply(progress, reply.round(), reply.countsInQuorum(), nowMs);
             leaderState.handleAppendEntriesReply(progress, reply);
             advanceCommitIndex();
             leaderState.confirmReads(confirmedReads);
@@ -486,15 +486,15 @@ final class Raft {
     }
 
     private void handleInstallSnapshotReply(int from, InstallSnapshotReply reply, long nowMs) {
-        Progress progress = progressForReply(from, reply.term());
+        FollowerProgress progress = findProgressOfReplySender(from, reply.term());
         if (progress != null) {
-            leaderState.recordReply(progress, reply.round(), reply.countsInQuorum(), nowMs);
+            leaderState.recordFollowerReply(progress, reply.round(), reply.countsInQuorum(), nowMs);
             leaderState.handleInstallSnapshotReply(progress, reply.transferId(), reply.nextOffset(), reply.round());
             leaderState.confirmReads(confirmedReads);
         }
     }
 
-    private Progress progressForReply(int from, long term) {
+    private FollowerProgress findProgressOfReplySender(int from, long term) {
         return role == Role.LEADER && term == currentTerm ? leaderState.progressOf(from) : null;
     }
 
@@ -513,22 +513,23 @@ final class Raft {
      */
     Ready collectReady(long nowMs) {
         List<OutgoingMessage> beforeSave = new ArrayList<>();
-        List<ChunkRequest> chunks = new ArrayList<>();
+        List<SnapshotChunkRequest> chunks = new ArrayList<>();
         HardState hardState = new HardState(currentTerm, votedFor);
         boolean hardStateIsSaved = hardState.equals(savedHardState);
         if (role == Role.LEADER) {
             List<OutgoingMessage> out = hardStateIsSaved ? beforeSave : afterSave;
             if (leaderState.replicate(commitIndex, leaderState.pollHeartbeatDue(nowMs), nowMs, out, chunks)) {
-                leaderState.startLeaseRound(commitIndex, realMs(nowMs));
+                leaderState.startLeaseRenewal(commitIndex, nowIncludingPausesMs(nowMs));
             }
             leaderState.maybeSendTimeoutNow(out);
             leaderState.confirmReads(confirmedReads);
             leaderState.sendReadIndexReplies(out);
         }
         List<Entry> unsaved = log.unsavedEntries();
-        Store.Save save = hardStateIsSaved && unsaved.isEmpty() && newLogStart == null
+        Store.StateUpdate save = hardStateIsSaved && unsaved.isEmpty() && newLogStart == null
                 ? null
-                : new Store.Save(groupId, hardStateIsSaved ? null : hardState, newLogStart, unsaved, pendingSnapshot);
+                : new Store.StateUpdate(
+                        groupId, hardStateIsSaved ? null : hardState, newLogStart, unsaved, pendingSnapshot);
         Ready ready = new Ready(beforeSave, save, afterSave, chunks);
         afterSave = new ArrayList<>();
         return ready;
@@ -565,9 +566,9 @@ final class Raft {
     /** Discards a prefix of applied entries if the log has grown beyond its limits. */
     void maybeCompactLog(long lastApplied) {
         long upTo = newLogStart == null
-                ? log.compactableUpTo(lastApplied, config.limits())
-                : log.start().index();
-        if (upTo > log.start().index()) {
+                ? log.lastCompactableIndex(lastApplied, config.limits())
+                : log.logStart().index();
+        if (upTo > log.logStart().index()) {
             newLogStart = new Store.LogStart(upTo, log.term(upTo));
             log.moveStartTo(newLogStart);
         }
@@ -583,11 +584,11 @@ final class Raft {
     // --- time including process pauses, for leases and staleness; timers use nowMs, which may exclude them (HAZARDS
     // C7, C9) ---
 
-    void addSkippedTime(long ms) {
+    void addProcessPauseTime(long ms) {
         skippedMs += ms;
     }
 
-    long realMs(long nowMs) {
+    long nowIncludingPausesMs(long nowMs) {
         return nowMs + skippedMs;
     }
 
@@ -642,7 +643,7 @@ final class Raft {
                 log.memberHistory().latestIndex(),
                 electionTimer.deadlineMs(),
                 electionTimer.timeoutMs(),
-                role == Role.LEADER ? leaderState.peers() : List.of());
+                role == Role.LEADER ? leaderState.followerStatuses() : List.of());
     }
 
     private void broadcast(Message message) {

@@ -6,12 +6,12 @@ import java.util.List;
 
 /**
  * The in-memory Raft log, holding all entries since the last compaction. It tracks which entries are durable; the
- * others go into the next {@link Store.Save}. Invariant: {@code start.index <= savedIndex <= lastIndex}.
+ * others go into the next {@link Store.StateUpdate}. Invariant: {@code start.index <= savedIndex <= lastIndex}.
  */
 final class RaftLog {
     private Store.LogStart start;
     private final ArrayList<Entry> entries;
-    private final MemberHistory memberHistory;
+    private final MembershipHistory memberHistory;
     private long savedIndex;
     private long bytes;
 
@@ -29,7 +29,7 @@ final class RaftLog {
     RaftLog(Store.LogStart start, List<Entry> restored, Members initialMembers) {
         this.start = start;
         this.entries = new ArrayList<>(restored);
-        this.memberHistory = new MemberHistory(initialMembers);
+        this.memberHistory = new MembershipHistory(initialMembers);
         long expected = start.index();
         for (Entry entry : restored) {
             Invariant.check(entry.index() == ++expected, "restored log has no gaps", entry.index(), expected);
@@ -40,7 +40,7 @@ final class RaftLog {
         this.maxAppliedBeforeRestart = lastIndex();
     }
 
-    Store.LogStart start() {
+    Store.LogStart logStart() {
         return start;
     }
 
@@ -62,7 +62,7 @@ final class RaftLog {
         return savedIndex;
     }
 
-    MemberHistory memberHistory() {
+    MembershipHistory memberHistory() {
         return memberHistory;
     }
 
@@ -98,7 +98,7 @@ final class RaftLog {
         return index < start.index() || index > lastIndex() ? -1 : get(index).term();
     }
 
-    boolean matches(long index, long term) {
+    boolean hasEntryWithTerm(long index, long term) {
         return term >= 0 && term(index) == term;
     }
 
@@ -121,7 +121,7 @@ final class RaftLog {
      */
     private boolean hasSameTermButDifferentContent(Entry entry) {
         return entry.index() > start.index()
-                && matches(entry.index(), entry.term())
+                && hasEntryWithTerm(entry.index(), entry.term())
                 && !entry.hasSameContent(get(entry.index()));
     }
 
@@ -130,7 +130,7 @@ final class RaftLog {
      * higher than that of the log start is a detectable conflict, because terms never decrease.
      */
     private boolean conflictsWithCommitted(long index, long term, long commitIndex) {
-        return index <= commitIndex && (index < start.index() ? term > start.term() : !matches(index, term));
+        return index <= commitIndex && (index < start.index() ? term > start.term() : !hasEntryWithTerm(index, term));
     }
 
     Entry get(long index) {
@@ -194,7 +194,7 @@ final class RaftLog {
      * entries after it are retained; otherwise all entries are discarded (HAZARDS S3).
      */
     void moveStartTo(Store.LogStart newStart) {
-        boolean hasStartEntry = matches(newStart.index(), newStart.term());
+        boolean hasStartEntry = hasEntryWithTerm(newStart.index(), newStart.term());
         List<Entry> dropped = hasStartEntry ? entries.subList(0, (int) (newStart.index() - start.index())) : entries;
         for (Entry entry : dropped) {
             bytes -= entry.sizeBytes();
@@ -212,7 +212,7 @@ final class RaftLog {
      * Returns the highest index not above {@code index} whose term is at most {@code term}, or the index of the log
      * start if there is none.
      */
-    long lastIndexOfTermAtMost(long index, long term) {
+    long lastIndexWithTermAtMost(long index, long term) {
         long last = Math.min(index, lastIndex());
         while (last > start.index() && get(last).term() > term) {
             last--;
@@ -254,7 +254,7 @@ final class RaftLog {
      * Returns the last index that compaction may discard now, or the index of the log start while the log is within its
      * limits. The most recent applied entries are retained for slightly lagging followers.
      */
-    long compactableUpTo(long lastApplied, RaftConfig.Limits limits) {
+    long lastCompactableIndex(long lastApplied, RaftConfig.Limits limits) {
         if (lastApplied - start.index() <= limits.snapshotEntries() && bytes <= limits.snapshotBytes()) {
             return start.index();
         }

@@ -63,22 +63,22 @@ final class ReadCoordinator {
         LeaderState leaderState = raft.leaderState();
         boolean hasLease = leaderState != null
                 && confirmed.size() < maxPendingReads
-                && leaderState.holdsLease(raft.commitIndex(), raft.realMs(nowMs));
+                && leaderState.holdsLease(raft.commitIndex(), raft.nowIncludingPausesMs(nowMs));
         if (hasLease) {
             confirmed.add(new LeaderState.PendingRead(callback, raft.commitIndex(), 0));
         }
         return hasLease;
     }
 
-    /** Returns how stale this replica's state may be. See {@link MultiRaft#readFreshness}. */
-    ReadFreshness readFreshness(long nowMs) {
+    /** Returns how stale this replica's state may be. See {@link MultiRaft#replicaFreshness}. */
+    ReadFreshness replicaFreshness(long nowMs) {
         long lastApplied = machine.lastApplied();
-        long realMs = raft.realMs(nowMs);
+        long realMs = raft.nowIncludingPausesMs(nowMs);
         long lastContactMs = raft.isLeader() ? raft.leaderState().leaseStartMs() : raft.lastLeaderContactMs();
         return new ReadFreshness(
                 lastContactMs == ReadFreshness.NEVER ? -1 : realMs - lastContactMs,
-                ReadFreshness.maxElapsedMs(lastApplied >= asOfIndex ? asOfMs : ReadFreshness.NEVER, realMs),
-                raft.eligibility.isFullyRestored(lastApplied));
+                ReadFreshness.maxElapsedOnAnyClockMs(lastApplied >= asOfIndex ? asOfMs : ReadFreshness.NEVER, realMs),
+                raft.eligibility.isStateMachineRestored(lastApplied));
     }
 
     // --- event-loop iteration ---
@@ -98,14 +98,14 @@ final class ReadCoordinator {
      * Updates the pending follower reads and adds a ReadIndex request to this iteration's messages if one is due. If
      * the current term is not durable yet, the request is sent after the save.
      */
-    void prepareFollowerReads(Ready ready, long nowMs) {
+    void advanceFollowerReads(Ready ready, long nowMs) {
         if (raft.isLeader()) {
             updateFreshness(
                     raft.leaderState().leaseStartMs(), raft.leaderState().leaseStartIndex());
         }
         followerReads.updateLeader(raft.currentTerm(), raft.leaderId());
-        followerReads.confirmOrExpireReads(raft.commitIndex(), raft.realMs(nowMs), raft.confirmedReads);
-        ReadIndex request = followerReads.pollRequest(raft.realMs(nowMs));
+        followerReads.confirmOrExpireReads(raft.commitIndex(), raft.nowIncludingPausesMs(nowMs), raft.confirmedReads);
+        ReadIndex request = followerReads.pollRequest(raft.nowIncludingPausesMs(nowMs));
         if (request != null) {
             boolean hardStateIsSaved = ready.save() == null || ready.save().hardState() == null;
             (hardStateIsSaved ? ready.beforeSave() : ready.afterSave())
@@ -114,11 +114,11 @@ final class ReadCoordinator {
     }
 
     /**
-     * Returns the time, on the {@code nowMs} clock, at which {@link #prepareFollowerReads} must next retry or expire a
+     * Returns the time, on the {@code nowMs} clock, at which {@link #advanceFollowerReads} must next retry or expire a
      * request.
      */
     long nextDeadlineMs() {
-        return followerReads.nextDeadlineMs() - raft.realMs(0);
+        return followerReads.nextDeadlineMs() - raft.nowIncludingPausesMs(0);
     }
 
     /** Returns true if the oldest confirmed read can be served because its read index has been applied. */

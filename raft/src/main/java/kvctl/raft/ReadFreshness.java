@@ -26,7 +26,7 @@ public record ReadFreshness(long sinceLeaderContactMs, long ageMs, boolean isFul
      * Returns an upper bound on the time that any node's clock may have measured while the local clock advanced from
      * {@code thenMs} to {@code nowMs}.
      */
-    static long maxElapsedMs(long thenMs, long nowMs) {
+    static long maxElapsedOnAnyClockMs(long thenMs, long nowMs) {
         return thenMs == NEVER
                 ? Long.MAX_VALUE
                 : (nowMs - thenMs) * 100 / (100 - MAX_CLOCK_DRIFT_PERCENT) + ROUNDING_MARGIN_MS;

@@ -13,12 +13,15 @@ import java.util.List;
  * @param chunks the snapshot chunks to read and send
  */
 record Ready(
-        List<OutgoingMessage> beforeSave, Store.Save save, List<OutgoingMessage> afterSave, List<ChunkRequest> chunks) {
+        List<OutgoingMessage> beforeSave,
+        Store.StateUpdate save,
+        List<OutgoingMessage> afterSave,
+        List<SnapshotChunkRequest> chunks) {
     record OutgoingMessage(int to, Message message) {}
 
     /**
      * A request to send follower {@code to} the snapshot chunk that starts at {@code offset} in transfer
      * {@code transferId}.
      */
-    record ChunkRequest(int to, long transferId, long offset, long round) {}
+    record SnapshotChunkRequest(int to, long transferId, long offset, long round) {}
 }

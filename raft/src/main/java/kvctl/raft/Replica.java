@@ -61,7 +61,7 @@ final class Replica {
             return;
         }
         if (message instanceof Message.InstallSnapshot chunk) {
-            if (raft.admitSnapshotChunk(from, chunk, nowMs)) {
+            if (raft.shouldAcceptSnapshotChunk(from, chunk, nowMs)) {
                 receiveSnapshotChunk(from, chunk);
             }
         } else {
@@ -80,7 +80,7 @@ final class Replica {
      * Proposes a command that completes once it is durable on the leader. A leader that has not applied its no-op entry
      * yet may be unaware of earlier decisions, so it treats the command as a normal proposal.
      */
-    void proposeWithLeaderAck(byte[] command, CompletionCallback callback) {
+    void proposeWithLeaderOnlyAck(byte[] command, CompletionCallback callback) {
         propose(command, callback, isLeaderReady() ? leaderAckProposals : proposals);
     }
 
@@ -124,10 +124,10 @@ final class Replica {
         }
     }
 
-    /** Returns the availability risks of a membership change. See {@link MultiRaft#assessRisks}. */
-    Set<MembershipRisk> assessRisks(UnaryOperator<Members> change, long nowMs) {
+    /** Returns the availability risks of a membership change. See {@link MultiRaft#assessMembershipRisks}. */
+    Set<MembershipRisk> assessMembershipRisks(UnaryOperator<Members> change, long nowMs) {
         Members next = change.apply(raft.memberHistory().latest());
-        return raft.isLeader() ? raft.leaderState().assessRisks(next, raft.commitIndex(), nowMs) : Set.of();
+        return raft.isLeader() ? raft.leaderState().assessMembershipRisks(next, raft.commitIndex(), nowMs) : Set.of();
     }
 
     /**
@@ -197,7 +197,7 @@ final class Replica {
      * (HAZARDS M8).
      */
     private void storeMembers() {
-        Members members = raft.memberHistory().at(machine.lastApplied());
+        Members members = raft.memberHistory().configurationAt(machine.lastApplied());
         if (!members.equals(storedMembers)) {
             store.saveMembers(groupId, members);
             storedMembers = members;
@@ -211,7 +211,7 @@ final class Replica {
      */
     void completeCallbacks() {
         reads.completeReads();
-        completeLeaderAckProposals();
+        completeLeaderOnlyAckProposals();
         if (!raft.isLeader() && !proposals.isEmpty()) {
             List<PendingProposal> lost = List.copyOf(proposals);
             proposals.clear();
@@ -227,7 +227,7 @@ final class Replica {
      * Completes the proposals that need only the leader's acknowledgement, now that this event-loop iteration has made
      * their entries durable.
      */
-    private void completeLeaderAckProposals() {
+    private void completeLeaderOnlyAckProposals() {
         if (leaderAckProposals.isEmpty()) {
             return;
         }
@@ -248,7 +248,7 @@ final class Replica {
      */
     void maybeCompactLog() {
         long first = raft.log.firstIndex();
-        long upTo = raft.log.compactableUpTo(machine.lastApplied(), config.limits());
+        long upTo = raft.log.lastCompactableIndex(machine.lastApplied(), config.limits());
         if (upTo >= first) {
             List<Entry> dropped = outgoingSnapshots.isEmpty() ? List.of() : raft.log.slice(first, upTo, Long.MAX_VALUE);
             raft.maybeCompactLog(machine.lastApplied());
@@ -396,11 +396,11 @@ final class Replica {
      * Returns the next message of a snapshot transfer: the requested chunk, or retained entries if the follower has
      * already installed the snapshot. Returns null if the transfer must restart.
      */
-    Message nextSnapshotMessage(Ready.ChunkRequest request) {
+    Message nextSnapshotMessage(Ready.SnapshotChunkRequest request) {
         OutgoingSnapshot transfer = outgoingSnapshots.get(request.to());
         if (transfer == null || transfer.transferId != request.transferId()) {
             if (transfer != null) {
-                Message catchUp = createCatchUpAppend(transfer, request);
+                Message catchUp = createCatchUpAppendEntries(transfer, request);
                 if (catchUp != null) {
                     return catchUp;
                 }
@@ -435,11 +435,11 @@ final class Replica {
      * Returns an AppendEntries message with retained entries that bridge the gap between the follower's installed
      * snapshot and the leader's compacted log, or null if they are not available.
      */
-    private Message createCatchUpAppend(OutgoingSnapshot transfer, Ready.ChunkRequest request) {
-        Progress follower = raft.leaderState().progressOf(request.to());
+    private Message createCatchUpAppendEntries(OutgoingSnapshot transfer, Ready.SnapshotChunkRequest request) {
+        FollowerProgress follower = raft.leaderState().progressOf(request.to());
         long last = follower.matchIndex;
         long included = transfer.source.lastIncludedIndex();
-        if (last < included || transfer.lastRetainedIndex < raft.log.start().index()) {
+        if (last < included || transfer.lastRetainedIndex < raft.log.logStart().index()) {
             return null;
         }
         // Send no more than the follower applies in one iteration, or unapplied entries would accumulate in its log

@@ -15,7 +15,7 @@ public interface Store extends AutoCloseable {
      * Persists the changes in one atomic commit that survives power loss once this method returns. All groups share the
      * commit, so there is one sync per event-loop iteration.
      */
-    void save(List<Save> saves);
+    void save(List<StateUpdate> saves);
 
     /**
      * Runs state machine updates in one transaction, which is atomic but not necessarily durable. After a crash, the
@@ -53,7 +53,7 @@ public interface Store extends AutoCloseable {
      * @param snapshot a received snapshot to install in the same commit, or null; {@code logStart} is then its last
      *     included entry
      */
-    record Save(
+    record StateUpdate(
             int groupId,
             HardState hardState,
             LogStart logStart,

@@ -22,6 +22,6 @@ final class VoteTally {
     }
 
     boolean hasLost(Quorum quorum) {
-        return quorum.isImpossible(refused::contains);
+        return quorum.isUnattainable(refused::contains);
     }
 }

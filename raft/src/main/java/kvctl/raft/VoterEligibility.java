@@ -36,7 +36,8 @@ final class VoterEligibility {
     boolean countsInQuorum(long commitIndex) {
         return !recovering
                 && (log.members().contains(self)
-                        || log.memberHistory().anyMatchSince(commitIndex, members -> members.contains(self)));
+                        || log.memberHistory()
+                                .anyConfigurationMatchesSince(commitIndex, members -> members.contains(self)));
     }
 
     /**
@@ -44,7 +45,8 @@ final class VoterEligibility {
      * committed, because it could be the only one that has all entries (HAZARDS M5).
      */
     boolean canCampaign(long commitIndex) {
-        return !recovering && log.memberHistory().anyMatchSince(commitIndex, members -> members.isVoter(self));
+        return !recovering
+                && log.memberHistory().anyConfigurationMatchesSince(commitIndex, members -> members.isVoter(self));
     }
 
     /**
@@ -52,19 +54,19 @@ final class VoterEligibility {
      * diverged. In that case one of the two replicas was restarted from an outdated disk. The majority decides which
      * history survives, so this replica neither follows that leader nor votes for it (HAZARDS D20).
      */
-    boolean checkLeaderLog(Message.AppendEntries append, long commitIndex) {
+    boolean acceptsLeaderLog(Message.AppendEntries append, long commitIndex) {
         if (log.divergesFrom(append, commitIndex)) {
-            divergentLeaders.add(memberOnNode(append.leaderId()));
+            divergentLeaders.add(memberForNodeId(append.leaderId()));
         }
-        return canFollow(append.leaderId());
+        return canFollowLeader(append.leaderId());
     }
 
     /**
      * Returns true if this replica may accept the given node as leader. It may not if that node's log has conflicted
      * with locally committed entries and the node's replica has not been replaced since.
      */
-    boolean canFollow(int nodeId) {
-        return divergentLeaders.isEmpty() || !divergentLeaders.contains(memberOnNode(nodeId));
+    boolean canFollowLeader(int nodeId) {
+        return divergentLeaders.isEmpty() || !divergentLeaders.contains(memberForNodeId(nodeId));
     }
 
     /**
@@ -74,13 +76,13 @@ final class VoterEligibility {
      */
     boolean canInstallSnapshot(Message.InstallSnapshot chunk, long commitIndex) {
         if (chunk.lastIncludedIndex() > commitIndex && chunk.lastIncludedTerm() < log.term(commitIndex)) {
-            divergentLeaders.add(memberOnNode(chunk.leaderId()));
+            divergentLeaders.add(memberForNodeId(chunk.leaderId()));
         }
         return divergentLeaderId() == HardState.NO_NODE;
     }
 
     boolean canVoteFor(int nodeId, long commitIndex) {
-        return countsInQuorum(commitIndex) && canFollow(nodeId);
+        return countsInQuorum(commitIndex) && canFollowLeader(nodeId);
     }
 
     /**
@@ -88,14 +90,14 @@ final class VoterEligibility {
      */
     int divergentLeaderId() {
         for (Members.Member member : divergentLeaders) {
-            if (!canFollow(member.nodeId())) {
+            if (!canFollowLeader(member.nodeId())) {
                 return member.nodeId();
             }
         }
         return HardState.NO_NODE;
     }
 
-    private Members.Member memberOnNode(int nodeId) {
+    private Members.Member memberForNodeId(int nodeId) {
         Members.Member member = log.members().member(nodeId);
         return member == null ? new Members.Member(nodeId, 0) : member;
     }
@@ -135,9 +137,9 @@ final class VoterEligibility {
      * Returns false if the state machine may be missing data that was readable on this replica before it restarted
      * (HAZARDS C4).
      */
-    boolean isFullyRestored(long lastApplied) {
+    boolean isStateMachineRestored(long lastApplied) {
         return !recovering
                 && lastApplied >= log.maxAppliedBeforeRestart()
-                && log.memberHistory().at(lastApplied).contains(self);
+                && log.memberHistory().configurationAt(lastApplied).contains(self);
     }
 }

@@ -25,7 +25,7 @@ public final class ChaosInjector {
     private static final int SHORT_PARTITION_MS = 300;
     private static final int SLOW_DISK_LATENCY_US = 20_000;
     private static final ToLongFunction<RandomGenerator> DOWNTIME_US =
-            Fault.randomDuration(SHORT_DOWNTIME_MS, LONG_DOWNTIME_MS);
+            Fault.randomDurationGenerator(SHORT_DOWNTIME_MS, LONG_DOWNTIME_MS);
 
     /** The simulated system, a Raft group or a whole cluster, into which faults are injected. */
     public interface Target {
@@ -59,7 +59,7 @@ public final class ChaosInjector {
          * Creates an action that requests a leadership transfer, or returns null if there is no leader to send the
          * request to.
          */
-        Fault createLeaderTransfer(RandomGenerator rng);
+        Fault createLeadershipTransferAction(RandomGenerator rng);
     }
 
     /**
@@ -77,7 +77,7 @@ public final class ChaosInjector {
      *
      * @param faultNumbers the numbers, in {@code schedule}, of the faults to inject; all others are skipped
      */
-    public record Replay(FaultSchedule schedule, Set<Integer> faultNumbers) {}
+    public record ReplaySelection(FaultSchedule schedule, Set<Integer> faultNumbers) {}
 
     private static final FaultListener NO_OP_LISTENER = new FaultListener() {
         @Override
@@ -116,7 +116,8 @@ public final class ChaosInjector {
      *
      * @param replay the faults to replay, or null to generate random faults
      */
-    public ChaosInjector(Simulation simulation, Target target, LinkFaults links, FaultRates faults, Replay replay) {
+    public ChaosInjector(
+            Simulation simulation, Target target, LinkFaults links, FaultRates faults, ReplaySelection replay) {
         this.simulation = simulation;
         this.target = target;
         this.links = links;
@@ -161,7 +162,7 @@ public final class ChaosInjector {
         LinkFaults activeLinks = links;
         for (Fault.Kind kind : LinkFaults.MESSAGE_FAULT_KINDS) {
             if (links.isEnabled(kind) && !registerPermanentFault(kind, true, "links: " + links.describe(kind))) {
-                activeLinks = activeLinks.without(kind);
+                activeLinks = activeLinks.withFaultDisabled(kind);
             }
         }
         target.network().setFaults(activeLinks);
@@ -173,7 +174,7 @@ public final class ChaosInjector {
         injectPeriodically(faults.partitionMs(), this::createPartitionFault);
         injectPeriodically(faults.diskErrorMs(), () -> target.createDiskErrorFault(pickVictim(), random));
         injectPeriodically(faults.slowDiskMs(), this::createSlowDiskFault);
-        injectPeriodically(faults.transferMs(), () -> target.createLeaderTransfer(random));
+        injectPeriodically(faults.transferMs(), () -> target.createLeadershipTransferAction(random));
     }
 
     /** Stops injecting faults, heals all links, restores disk latencies, and restarts or resumes every process. */
@@ -230,13 +231,14 @@ public final class ChaosInjector {
      */
     public void injectPeriodically(RandomGenerator rng, int meanMs, Supplier<Fault> generator) {
         if (replayedFaults != null) {
-            replaySeries(schedule.seriesAt(nextSeriesIndex++).iterator());
+            replayFaultSeries(schedule.faultSeriesAt(nextSeriesIndex++).iterator());
             return;
         }
-        List<FaultSchedule.Injection> series = schedule.newSeries();
+        List<FaultSchedule.InjectionAttempt> series = schedule.startFaultSeries();
         simulation.scheduleRepeating(rng, meanMs, () -> stopped, () -> {
             faultCount++;
-            FaultSchedule.Injection injection = new FaultSchedule.Injection(simulation.nowUs(), generator.get());
+            FaultSchedule.InjectionAttempt injection =
+                    new FaultSchedule.InjectionAttempt(simulation.nowUs(), generator.get());
             series.add(injection);
             inject(injection, rng);
         });
@@ -246,23 +248,23 @@ public final class ChaosInjector {
      * Replays a recorded series of faults. An event is scheduled for every recorded time, even if its fault is skipped,
      * so that the order of all simulation events matches the original run.
      */
-    private void replaySeries(Iterator<FaultSchedule.Injection> series) {
+    private void replayFaultSeries(Iterator<FaultSchedule.InjectionAttempt> series) {
         if (!series.hasNext()) {
             return;
         }
-        FaultSchedule.Injection injection = series.next();
+        FaultSchedule.InjectionAttempt injection = series.next();
         simulation.schedule(injection.atUs - simulation.nowUs(), () -> {
             if (!stopped) {
                 if (replayedFaults.contains(injection.number)) {
                     faultCount++;
                     inject(injection, random);
                 }
-                replaySeries(series);
+                replayFaultSeries(series);
             }
         });
     }
 
-    private void inject(FaultSchedule.Injection injection, RandomGenerator rng) {
+    private void inject(FaultSchedule.InjectionAttempt injection, RandomGenerator rng) {
         Fault fault = injection.fault;
         for (int i = 0; fault != null && i < fault.steps().size(); i++) {
             Runnable undo = fault.steps().get(i).action().applyTo(target);
@@ -285,7 +287,7 @@ public final class ChaosInjector {
             if (fault.kind().cutsLinks()) {
                 activePartitions.add(active);
             }
-            long durationUs = injection.durationsUs[i] == FaultSchedule.Injection.NOT_APPLIED
+            long durationUs = injection.durationsUs[i] == FaultSchedule.InjectionAttempt.NOT_APPLIED
                     ? SHORT_DOWNTIME_MS * 1000
                     : injection.durationsUs[i];
             scheduleRepair(durationUs, () -> {
@@ -301,7 +303,7 @@ public final class ChaosInjector {
     }
 
     /** A step of a fault that is currently active, and the virtual time at which it started. */
-    private record ActiveFault(FaultSchedule.Injection injection, int step, long sinceUs) {}
+    private record ActiveFault(FaultSchedule.InjectionAttempt injection, int step, long sinceUs) {}
 
     private void recordFaultEnded(ActiveFault fault) {
         if (replayedFaults == null) {
@@ -329,10 +331,10 @@ public final class ChaosInjector {
         long downUs;
         if (replayedFaults == null) {
             downUs = DOWNTIME_US.applyAsLong(random);
-            schedule.downtimesUs(nodeId).add(downUs);
+            schedule.diskErrorDowntimesUs(nodeId).add(downUs);
         } else {
             Iterator<Long> recorded = replayedDowntimesUs.computeIfAbsent(
-                    nodeId, id -> schedule.downtimesUs(id).iterator());
+                    nodeId, id -> schedule.diskErrorDowntimesUs(id).iterator());
             downUs = recorded.hasNext() ? recorded.next() : SHORT_DOWNTIME_MS * 1000;
         }
         listener.onFaultStarted(Fault.Kind.DISK_ERROR);
@@ -383,12 +385,12 @@ public final class ChaosInjector {
      *
      * @param terminate terminates the process, or returns false if that is not possible
      */
-    public static Fault.Step downtimeStep(int nodeId, Predicate<Target> terminate) {
+    public static Fault.Step createStopAndRestartStep(int nodeId, Predicate<Target> terminate) {
         return new Fault.Step(on -> terminate.test(on) ? () -> startIfDown(on.process(nodeId)) : null, DOWNTIME_US);
     }
 
-    private static Fault.Step killStep(int nodeId) {
-        return downtimeStep(nodeId, on -> {
+    private static Fault.Step createKillStep(int nodeId) {
+        return createStopAndRestartStep(nodeId, on -> {
             boolean up = on.process(nodeId).isUp();
             if (up) {
                 on.crash(nodeId);
@@ -399,19 +401,19 @@ public final class ChaosInjector {
 
     private Fault createKillFault() {
         int nodeId = pickVictim();
-        return new Fault(Fault.Kind.KILL, "kill " + formatNodeNames(List.of(nodeId)), List.of(killStep(nodeId)));
+        return new Fault(Fault.Kind.KILL, "kill " + formatNodeNames(List.of(nodeId)), List.of(createKillStep(nodeId)));
     }
 
     private Fault createPowerCutFault() {
         List<Fault.Step> steps =
-                target.nodeIds().stream().map(ChaosInjector::killStep).toList();
+                target.nodeIds().stream().map(ChaosInjector::createKillStep).toList();
         return new Fault(Fault.Kind.POWER_CUT, "power cut: kill all", steps);
     }
 
     private Fault createPauseFault() {
         int nodeId = pickVictim();
-        ToLongFunction<RandomGenerator> durationUs = Fault.randomDuration(SHORT_PAUSE_MS, faults.longMs());
-        return Fault.of(Fault.Kind.PAUSE, "pause " + formatNodeNames(List.of(nodeId)), durationUs, on -> {
+        ToLongFunction<RandomGenerator> durationUs = Fault.randomDurationGenerator(SHORT_PAUSE_MS, faults.longMs());
+        return Fault.singleStep(Fault.Kind.PAUSE, "pause " + formatNodeNames(List.of(nodeId)), durationUs, on -> {
             SimProcess process = on.process(nodeId);
             if (!process.isRunning()) {
                 return null;
@@ -431,10 +433,11 @@ public final class ChaosInjector {
         long meanUs = random.nextBoolean() ? SLOW_DISK_LATENCY_US : faults.longMs() * 200L;
         String text = "disk of " + formatNodeNames(List.of(nodeId)) + " is slow: a write takes about " + meanUs / 1000
                 + " ms";
-        return Fault.of(Fault.Kind.SLOW_DISK, text, Fault.randomDuration(faults.longMs() * 2 / 3), on -> {
-            on.setDiskLatency(nodeId, meanUs);
-            return () -> on.setDiskLatency(nodeId, 0);
-        });
+        return Fault.singleStep(
+                Fault.Kind.SLOW_DISK, text, Fault.randomDurationGenerator(faults.longMs() * 2 / 3), on -> {
+                    on.setDiskLatency(nodeId, meanUs);
+                    return () -> on.setDiskLatency(nodeId, 0);
+                });
     }
 
     private Fault createPartitionFault() {
@@ -446,7 +449,7 @@ public final class ChaosInjector {
         return switch (random.nextInt(5)) {
             case 0 -> createLinkCutFault(Fault.Kind.PARTITION, sides, net -> net.partition(List.of(left, right)));
             case 1 -> {
-                List<List<Integer>> sets = List.of(left, withBridgeNode(left.get(0), right));
+                List<List<Integer>> sets = List.of(left, appendBridgeNode(left.get(0), right));
                 String bridge = sides + ", " + formatNodeNames(left.subList(0, 1)) + " reaches both sides";
                 yield createLinkCutFault(Fault.Kind.BRIDGE, bridge, net -> net.partition(sets));
             }
@@ -460,7 +463,7 @@ public final class ChaosInjector {
         };
     }
 
-    private static List<Integer> withBridgeNode(int bridge, List<Integer> side) {
+    private static List<Integer> appendBridgeNode(int bridge, List<Integer> side) {
         List<Integer> joined = new ArrayList<>(side);
         joined.add(bridge);
         return joined;
@@ -473,8 +476,11 @@ public final class ChaosInjector {
 
     private Fault createLinkCutFault(Fault.Kind kind, String description, Consumer<SimNetwork<?>> cut) {
         String verb = kind == Fault.Kind.ONE_WAY ? "cut" : kind.cliName();
-        return Fault.of(
-                kind, verb + " " + description, Fault.randomDuration(SHORT_PARTITION_MS, faults.longMs()), on -> {
+        return Fault.singleStep(
+                kind,
+                verb + " " + description,
+                Fault.randomDurationGenerator(SHORT_PARTITION_MS, faults.longMs()),
+                on -> {
                     cut.accept(on.network());
                     return () -> on.network().healAll();
                 });

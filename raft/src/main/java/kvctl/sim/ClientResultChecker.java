@@ -41,17 +41,17 @@ final class ClientResultChecker {
     }
 
     /** Returns the highest log index of any proposal that was acknowledged to a client. */
-    long acknowledgedIndex() {
+    long highestAcknowledgedIndex() {
         return acknowledgedIndex;
     }
 
     /** Returns the number of proposals that completed successfully. */
-    long successfulProposals() {
+    long successfulProposalCount() {
         return successfulProposals;
     }
 
     /** Returns the number of linearizable reads that were granted. */
-    long grantedReads() {
+    long grantedReadCount() {
         return grantedReads;
     }
 
@@ -59,12 +59,12 @@ final class ClientResultChecker {
      * Returns the number of proposals that failed with an unknown outcome, excluding those pending on nodes that
      * crashed.
      */
-    long unknownOutcomes() {
+    long unknownOutcomeCount() {
         return unknownOutcomes;
     }
 
     /** Returns the number of proposals that definitely failed. */
-    long rejectedProposals() {
+    long rejectedProposalCount() {
         return rejectedProposals;
     }
 
@@ -72,7 +72,7 @@ final class ClientResultChecker {
      * Records that an entry was applied for the first time on any replica. Checks that its command was neither applied
      * before nor reported as definitely failed.
      */
-    void onFirstApply(Entry entry) {
+    void onEntryFirstApplied(Entry entry) {
         if (entry.kind() != Entry.Kind.COMMAND || entry.command().length < Long.BYTES) {
             return;
         }

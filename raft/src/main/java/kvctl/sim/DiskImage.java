@@ -13,10 +13,10 @@ import kvctl.raft.Store;
 /** The contents of a simulated disk at one point in time: the hard state, log and applied state of each Raft group. */
 final class DiskImage {
     /**
-     * The changes that one disk commit, either a {@link Store.Save} or an apply, makes to a Raft group. Components that
+     * The changes that one disk commit, either a {@link Store.StateUpdate} or an apply, makes to a Raft group. Components that
      * did not change are null, or empty in the case of the entries.
      */
-    record Change(
+    record GroupChange(
             int groupId,
             HardState hardState,
             Store.LogStart logStart,
@@ -24,10 +24,10 @@ final class DiskImage {
             SimStateMachine.State state,
             Members members) {
         long digest() {
-            long digest = hardState == null ? 0 : Trace.mix(hardState.currentTerm(), hardState.votedFor());
-            digest = logStart == null ? digest : Trace.mix(digest, logStart.index());
+            long digest = hardState == null ? 0 : Trace.mixIntoHash(hardState.currentTerm(), hardState.votedFor());
+            digest = logStart == null ? digest : Trace.mixIntoHash(digest, logStart.index());
             for (Entry entry : entries) {
-                digest = Trace.mix(Trace.mix(digest, entry.index()), entry.term());
+                digest = Trace.mixIntoHash(Trace.mixIntoHash(digest, entry.index()), entry.term());
             }
             return digest;
         }
@@ -43,7 +43,7 @@ final class DiskImage {
                 parts.add((state == null ? "log start " : "snapshot ") + logStart.index() + ":" + logStart.term());
             }
             if (!entries.isEmpty()) {
-                parts.add("entries " + MessageInfo.format(entries));
+                parts.add("entries " + SimMessageUtils.format(entries));
             }
             return String.join(", ", parts);
         }
@@ -86,7 +86,7 @@ final class DiskImage {
         Members latestMembers() {
             for (int i = entries.size() - 1; i >= 0; i--) {
                 if (entries.get(i).kind() == Entry.Kind.MEMBERS) {
-                    return Members.of(entries.get(i).command());
+                    return Members.fromBytes(entries.get(i).command());
                 }
             }
             return members;
@@ -96,7 +96,7 @@ final class DiskImage {
             return entries.get((int) (index - start.index() - 1));
         }
 
-        void apply(Change change) {
+        void apply(GroupChange change) {
             if (change.hardState() != null) {
                 hardState = change.hardState();
             }
@@ -155,8 +155,8 @@ final class DiskImage {
         return groups.keySet();
     }
 
-    void apply(List<Change> changes) {
-        for (Change change : changes) {
+    void apply(List<GroupChange> changes) {
+        for (GroupChange change : changes) {
             group(change.groupId()).apply(change);
         }
     }

@@ -109,7 +109,8 @@ public record Fault(Kind kind, String description, List<Step> steps) {
     public record Step(Action action, ToLongFunction<RandomGenerator> durationUs) {}
 
     /** Creates a fault that consists of a single step. */
-    public static Fault of(Kind kind, String description, ToLongFunction<RandomGenerator> durationUs, Action action) {
+    public static Fault singleStep(
+            Kind kind, String description, ToLongFunction<RandomGenerator> durationUs, Action action) {
         return new Fault(kind, description, List.of(new Step(action, durationUs)));
     }
 
@@ -117,7 +118,7 @@ public record Fault(Kind kind, String description, List<Step> steps) {
      * Returns a generator of exponentially distributed durations, in microseconds, with a mean of {@code meanMs}
      * milliseconds.
      */
-    public static ToLongFunction<RandomGenerator> randomDuration(int meanMs) {
+    public static ToLongFunction<RandomGenerator> randomDurationGenerator(int meanMs) {
         return rng -> Simulation.sampleExponential(rng, meanMs * 1000L);
     }
 
@@ -125,16 +126,16 @@ public record Fault(Kind kind, String description, List<Step> steps) {
      * Returns a generator of exponentially distributed durations, in microseconds, that uses each of the two given
      * means half of the time.
      */
-    static ToLongFunction<RandomGenerator> randomDuration(int firstMeanMs, int secondMeanMs) {
-        return rng ->
-                randomDuration(rng.nextBoolean() ? firstMeanMs : secondMeanMs).applyAsLong(rng);
+    static ToLongFunction<RandomGenerator> randomDurationGenerator(int firstMeanMs, int secondMeanMs) {
+        return rng -> randomDurationGenerator(rng.nextBoolean() ? firstMeanMs : secondMeanMs)
+                .applyAsLong(rng);
     }
 
     /**
      * Creates a fault for which no repair is scheduled, because it needs none or its action schedules the repair
      * itself.
      */
-    public static Fault withoutRepair(Kind kind, String description, Action action) {
-        return of(kind, description, rng -> 0, action);
+    public static Fault createWithoutRepair(Kind kind, String description, Action action) {
+        return singleStep(kind, description, rng -> 0, action);
     }
 }

@@ -30,18 +30,18 @@ public record FaultRates(
     private static final double MAX_LEASE_SAFE_DRIFT = 0.05;
 
     /** Generates random fault rates for a seed. */
-    public static FaultRates generate(SwarmRandom random) {
+    public static FaultRates generateRandom(RandomConfigPicker random) {
         return new FaultRates(
                 5 * random.electionTimeoutMs(),
-                random.zeroOrOneOf(random.scaleToElectionTimeout(500, 1_000, 3_000)),
-                random.zeroOrOneOf(random.scaleToElectionTimeout(4_000, 8_000)),
-                random.random().nextInt(4) == 0 ? random.oneOf(random.scaleToElectionTimeout(1_000, 3_000)) : 0,
-                random.zeroOrOneOf(random.scaleToElectionTimeout(1_000, 3_000)),
-                random.zeroOrOneOf(random.scaleToElectionTimeout(400, 1_000, 3_000)),
-                random.zeroOrOneOf(random.scaleToElectionTimeout(1_000, 4_000)),
-                random.zeroOrOneOf(random.scaleToElectionTimeout(1_000, 4_000)),
-                random.zeroOrUpTo(0.1),
-                random.zeroOrOneOf(random.scaleToElectionTimeout(300, 1_000, 3_000)));
+                random.pickZeroOrOneOf(random.scaleToElectionTimeout(500, 1_000, 3_000)),
+                random.pickZeroOrOneOf(random.scaleToElectionTimeout(4_000, 8_000)),
+                random.random().nextInt(4) == 0 ? random.pickOneOf(random.scaleToElectionTimeout(1_000, 3_000)) : 0,
+                random.pickZeroOrOneOf(random.scaleToElectionTimeout(1_000, 3_000)),
+                random.pickZeroOrOneOf(random.scaleToElectionTimeout(400, 1_000, 3_000)),
+                random.pickZeroOrOneOf(random.scaleToElectionTimeout(1_000, 4_000)),
+                random.pickZeroOrOneOf(random.scaleToElectionTimeout(1_000, 4_000)),
+                random.pickZeroOrUpTo(0.1),
+                random.pickZeroOrOneOf(random.scaleToElectionTimeout(300, 1_000, 3_000)));
     }
 
     /**

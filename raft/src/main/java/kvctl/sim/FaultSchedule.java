@@ -32,7 +32,7 @@ public final class FaultSchedule {
     }
 
     /** An attempt to inject a fault at a given virtual time. It is recorded even if no fault could be applied. */
-    static final class Injection {
+    static final class InjectionAttempt {
         final long atUs;
 
         /** The generated fault, or null if the generator produced none. */
@@ -46,7 +46,7 @@ public final class FaultSchedule {
 
         static final long NOT_APPLIED = -1;
 
-        Injection(long atUs, Fault fault) {
+        InjectionAttempt(long atUs, Fault fault) {
             this.atUs = atUs;
             this.fault = fault;
             this.durationsUs = new long[fault == null ? 0 : fault.steps().size()];
@@ -63,8 +63,8 @@ public final class FaultSchedule {
     }
 
     private final List<InjectedFault> permanentFaults = new ArrayList<>();
-    private final List<List<Injection>> allSeries = new ArrayList<>();
-    private final TreeMap<Integer, Injection> applied = new TreeMap<>();
+    private final List<List<InjectionAttempt>> allSeries = new ArrayList<>();
+    private final TreeMap<Integer, InjectionAttempt> applied = new TreeMap<>();
     private final Map<Integer, List<Long>> downtimesUs = new TreeMap<>();
 
     /** Returns all faults that were injected, ordered by number. */
@@ -74,40 +74,40 @@ public final class FaultSchedule {
         return faults;
     }
 
-    private int nextNumber() {
+    private int nextFaultNumber() {
         return permanentFaults.size() + applied.size() + 1;
     }
 
     /** Records a fault that is active during the whole run. */
     void addPermanentFault(Fault.Kind kind, String description) {
-        permanentFaults.add(new InjectedFault(nextNumber(), kind, description, ALWAYS, 0));
+        permanentFaults.add(new InjectedFault(nextFaultNumber(), kind, description, ALWAYS, 0));
     }
 
     /**
      * Starts recording a new series, the list of injection attempts of one periodic fault generator, and returns that
      * list.
      */
-    List<Injection> newSeries() {
-        List<Injection> series = new ArrayList<>();
+    List<InjectionAttempt> startFaultSeries() {
+        List<InjectionAttempt> series = new ArrayList<>();
         allSeries.add(series);
         return series;
     }
 
-    List<Injection> seriesAt(int number) {
+    List<InjectionAttempt> faultSeriesAt(int number) {
         // The run being replayed failed before it started this series of faults.
         return number < allSeries.size() ? allSeries.get(number) : List.of();
     }
 
     /** Records that a fault was actually applied, and assigns it a number if it has none yet. */
-    void markApplied(Injection injection) {
+    void markApplied(InjectionAttempt injection) {
         if (injection.number == 0) {
-            injection.number = nextNumber();
+            injection.number = nextFaultNumber();
             applied.put(injection.number, injection);
         }
     }
 
     /** Returns the mutable list of a node's downtimes after disk errors, in the order in which the errors occurred. */
-    List<Long> downtimesUs(int nodeId) {
+    List<Long> diskErrorDowntimesUs(int nodeId) {
         return downtimesUs.computeIfAbsent(nodeId, id -> new ArrayList<>());
     }
 }

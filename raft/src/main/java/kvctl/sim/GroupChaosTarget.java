@@ -9,7 +9,7 @@ final class GroupChaosTarget implements ChaosInjector.Target {
     private final SimCluster cluster;
     private final ChaosInjector injector;
 
-    GroupChaosTarget(SimCluster cluster, SwarmOptions swarm) {
+    GroupChaosTarget(SimCluster cluster, RandomizedRunConfig swarm) {
         this.cluster = cluster;
         this.injector = new ChaosInjector(cluster.simulation(), this, swarm.links(), swarm.faults());
     }
@@ -49,14 +49,15 @@ final class GroupChaosTarget implements ChaosInjector.Target {
         return new Fault(
                 Fault.Kind.ROLLBACK,
                 text,
-                List.of(ChaosInjector.downtimeStep(nodeId, on -> ((GroupChaosTarget) on).tryRollBack(nodeId))));
+                List.of(ChaosInjector.createStopAndRestartStep(
+                        nodeId, on -> ((GroupChaosTarget) on).tryRollBackDisk(nodeId))));
     }
 
     /**
      * Crashes a node and rolls back its disk, unless that would leave no majority with intact disks. Committed data
      * survives only while a majority still has it.
      */
-    private boolean tryRollBack(int nodeId) {
+    private boolean tryRollBackDisk(int nodeId) {
         if (!cluster.node(nodeId).isUp() || !cluster.canSurviveDataLossOn(nodeId)) {
             return false;
         }
@@ -67,7 +68,7 @@ final class GroupChaosTarget implements ChaosInjector.Target {
     @Override
     public Fault createDiskErrorFault(int nodeId, RandomGenerator rng) {
         int n = 1 + rng.nextInt(20);
-        return Fault.withoutRepair(
+        return Fault.createWithoutRepair(
                 Fault.Kind.DISK_ERROR, "disk of S" + nodeId + " fails at write " + n + " from now", on -> {
                     ((GroupChaosTarget) on).cluster.node(nodeId).disk().failNthWrite(n);
                     return Fault.NO_REPAIR;
@@ -90,13 +91,13 @@ final class GroupChaosTarget implements ChaosInjector.Target {
     }
 
     @Override
-    public Fault createLeaderTransfer(RandomGenerator rng) {
+    public Fault createLeadershipTransferAction(RandomGenerator rng) {
         int leader = cluster.leader();
         if (leader == 0) {
             return null;
         }
         int to = 1 + rng.nextInt(cluster.nodeIds().size());
-        return Fault.withoutRepair(Fault.Kind.ASKED, "transfer leadership from S" + leader + " to S" + to, on -> {
+        return Fault.createWithoutRepair(Fault.Kind.ASKED, "transfer leadership from S" + leader + " to S" + to, on -> {
             ((GroupChaosTarget) on).cluster.transferLeadership(leader, to);
             return Fault.NO_REPAIR;
         });

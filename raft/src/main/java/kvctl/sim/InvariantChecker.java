@@ -21,13 +21,13 @@ import kvctl.raft.RaftStatus;
  */
 final class InvariantChecker {
     /** The content, predecessor term and storage history of the log entry with a given index and term. */
-    private static final class EntryRecord {
+    private static final class ObservedEntry {
         final Entry entry;
         final long prevTerm;
         /** The set of replicas that have ever stored the entry durably, as a bit mask; see {@link #replicaBit}. */
         long storedOnMask;
 
-        EntryRecord(Entry entry, long prevTerm) {
+        ObservedEntry(Entry entry, long prevTerm) {
             this.entry = entry;
             this.prevTerm = prevTerm;
         }
@@ -54,7 +54,7 @@ final class InvariantChecker {
 
     private final int groupId;
     private final Map<Integer, SimDisk> disks;
-    private final Map<Long, EntryRecord> knownEntries = new HashMap<>();
+    private final Map<Long, ObservedEntry> knownEntries = new HashMap<>();
     private final TreeMap<Long, Integer> leaders = new TreeMap<>();
     /** Maps a term to the highest index that the leader of that term committed. */
     private final TreeMap<Long, Long> commitIndexByTerm = new TreeMap<>();
@@ -78,17 +78,17 @@ final class InvariantChecker {
         this.maxLogBytes = maxLogBytes;
     }
 
-    ClientResultChecker clientResults() {
+    ClientResultChecker clientResultChecker() {
         return clientResults;
     }
 
     /** Returns the highest log index known to be committed. */
-    long highestCommitted() {
+    long highestCommittedIndex() {
         return highestCommitted;
     }
 
     /** Returns the number of terms in which a leader was elected. */
-    int termsWithLeader() {
+    int countTermsWithLeader() {
         return leaders.size();
     }
 
@@ -104,10 +104,10 @@ final class InvariantChecker {
 
     /** Returns the committed entry at {@code index}. */
     Entry committedEntry(long index) {
-        return knownEntries.get(packKey(index, committedTerms[(int) index])).entry;
+        return knownEntries.get(packIndexAndTerm(index, committedTerms[(int) index])).entry;
     }
 
-    private static long packKey(long index, long term) {
+    private static long packIndexAndTerm(long index, long term) {
         return index << 24 | term;
     }
 
@@ -130,13 +130,14 @@ final class InvariantChecker {
     private void checkLogMatching(long prevTerm, List<Entry> entries) {
         long previous = prevTerm;
         for (Entry entry : entries) {
-            EntryRecord first = knownEntries.get(packKey(entry.index(), entry.term()));
+            ObservedEntry first = knownEntries.get(packIndexAndTerm(entry.index(), entry.term()));
             if (first == null) {
-                knownEntries.put(packKey(entry.index(), entry.term()), new EntryRecord(entry, previous));
+                knownEntries.put(packIndexAndTerm(entry.index(), entry.term()), new ObservedEntry(entry, previous));
                 members.onEntrySeen(entry);
             } else if (!first.entry.equals(entry) || first.prevTerm != previous) {
                 require(
-                        first.prevTerm == previous && MessageInfo.digest(first.entry) == MessageInfo.digest(entry),
+                        first.prevTerm == previous
+                                && SimMessageUtils.digest(first.entry) == SimMessageUtils.digest(entry),
                         RaftProperty.LOG_MATCHING,
                         "entry %s follows term %d, but elsewhere entry %s follows term %d",
                         entry,
@@ -154,7 +155,7 @@ final class InvariantChecker {
     }
 
     /** Checks the leader append-only and log matching properties before a node writes a change to its disk. */
-    void beforeSave(int nodeId, DiskImage.Change change) {
+    void beforeSave(int nodeId, DiskImage.GroupChange change) {
         DiskImage.GroupState log = disks.get(nodeId).currentState(groupId);
         List<Entry> entries = change.entries();
         ObservedReplica replica = observedReplicas.computeIfAbsent(nodeId, id -> new ObservedReplica());
@@ -183,8 +184,9 @@ final class InvariantChecker {
 
     void onEntriesDurable(int nodeId, List<Entry> entries) {
         for (Entry entry : entries) {
-            EntryRecord entryRecord = knownEntries.computeIfAbsent(
-                    packKey(entry.index(), entry.term()), id -> new EntryRecord(entry, prevTermOnDisk(nodeId, entry)));
+            ObservedEntry entryRecord = knownEntries.computeIfAbsent(
+                    packIndexAndTerm(entry.index(), entry.term()),
+                    id -> new ObservedEntry(entry, prevTermOnDisk(nodeId, entry)));
             entryRecord.storedOnMask |= replicaBit(nodeId);
         }
     }
@@ -199,7 +201,7 @@ final class InvariantChecker {
         SimDisk disk = disks.get(from);
         DiskImage.GroupState durable = disk.durableState(groupId);
         if (disk.isRecovering(groupId) && isForbiddenWhileRecovering(message)) {
-            throw newViolation(RaftProperty.FORGETFUL_ABSTAINS, "S%d sends %s", from, MessageInfo.format(message));
+            throw newViolation(RaftProperty.FORGETFUL_ABSTAINS, "S%d sends %s", from, SimMessageUtils.format(message));
         }
         if (message instanceof Message.AppendEntries append) {
             checkLeadership(from, append.term());
@@ -218,7 +220,7 @@ final class InvariantChecker {
                     from,
                     durable.hardState.currentTerm(),
                     durable.lastIndex(),
-                    MessageInfo.format(message));
+                    SimMessageUtils.format(message));
         }
         if (message instanceof Message.RequestVote request) {
             checkVoteIsDurable(from, durable.hardState, request.term(), from);
@@ -234,7 +236,7 @@ final class InvariantChecker {
     }
 
     private static long voteKey(int candidate, long term) {
-        return packKey(term, candidate);
+        return packIndexAndTerm(term, candidate);
     }
 
     private static void checkVoteIsDurable(int voter, HardState durable, long term, int candidate) {
@@ -267,7 +269,7 @@ final class InvariantChecker {
     // --- replicas ---
 
     /** Checks the Raft state of a node after each step of its event loop. */
-    void afterStep(int nodeId, int incarnation, RaftStatus status) {
+    void checkAfterStep(int nodeId, int incarnation, RaftStatus status) {
         ObservedReplica replica = observedReplicas.computeIfAbsent(nodeId, id -> new ObservedReplica());
         if (replica.incarnation != incarnation) {
             replica.incarnation = incarnation;
@@ -414,14 +416,14 @@ final class InvariantChecker {
                         index,
                         committedTerms[(int) index]);
             } else {
-                recordFirstCommit(nodeId, index, term, List.of(before.members, status.members()));
-                members.onFirstCommit(committedEntry(index), status, from, committedTerms[(int) from]);
+                recordNewlyCommittedEntry(nodeId, index, term, List.of(before.members, status.members()));
+                members.onEntryFirstCommitted(committedEntry(index), status, from, committedTerms[(int) from]);
                 commitIndexByTerm.merge(status.currentTerm(), index, Math::max);
             }
         }
     }
 
-    private void recordFirstCommit(int nodeId, long index, long term, List<Members> activeMembers) {
+    private void recordNewlyCommittedEntry(int nodeId, long index, long term, List<Members> activeMembers) {
         require(
                 index == highestCommitted + 1,
                 RaftProperty.COMMITTED_IS_DURABLE,
@@ -429,7 +431,7 @@ final class InvariantChecker {
                 nodeId,
                 index,
                 highestCommitted);
-        EntryRecord entry = knownEntries.get(packKey(index, term));
+        ObservedEntry entry = knownEntries.get(packIndexAndTerm(index, term));
         require(
                 entry != null
                         && activeMembers.stream()
@@ -468,7 +470,7 @@ final class InvariantChecker {
         highestApplied = index;
         stateHashes = ensureCapacity(stateHashes, index);
         stateHashes[(int) index] = after.hash();
-        clientResults.onFirstApply(entry);
+        clientResults.onEntryFirstApplied(entry);
     }
 
     /**
@@ -493,7 +495,7 @@ final class InvariantChecker {
     void onReplicaRecovered(int nodeId) {
         DiskImage.GroupState log = disks.get(nodeId).currentState(groupId);
         for (long index = log.start.index() + 1; index <= highestCommitted; index++) {
-            EntryRecord entry = knownEntries.get(packKey(index, committedTerms[(int) index]));
+            ObservedEntry entry = knownEntries.get(packIndexAndTerm(index, committedTerms[(int) index]));
             require(
                     (entry.storedOnMask & replicaBit(nodeId)) == 0 || log.term(index) == committedTerms[(int) index],
                     RaftProperty.FORGETFUL_ABSTAINS,

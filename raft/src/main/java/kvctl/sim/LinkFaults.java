@@ -34,18 +34,18 @@ public record LinkFaults(
     public static final LinkFaults UNRELIABLE = new LinkFaults(100, 9_000, 0.1, 0, 1, 0, 0);
 
     /** Generates random link faults for a seed. */
-    public static LinkFaults generate(SwarmRandom random) {
+    public static LinkFaults generateRandom(RandomConfigPicker random) {
         return new LinkFaults(
-                random.oneOf(random.scaleToElectionTimeout(50, 200, 2_000)),
-                random.oneOf(random.scaleToElectionTimeout(100, 1_000, 10_000, 40_000)),
-                random.zeroOrUpTo(0.3),
-                random.zeroOrUpTo(0.5),
-                random.zeroOrUpTo(1.0),
-                random.zeroOrUpTo(0.1),
-                random.zeroOrUpTo(0.3));
+                random.pickOneOf(random.scaleToElectionTimeout(50, 200, 2_000)),
+                random.pickOneOf(random.scaleToElectionTimeout(100, 1_000, 10_000, 40_000)),
+                random.pickZeroOrUpTo(0.3),
+                random.pickZeroOrUpTo(0.5),
+                random.pickZeroOrUpTo(1.0),
+                random.pickZeroOrUpTo(0.1),
+                random.pickZeroOrUpTo(0.3));
     }
 
-    public LinkFaults withLongReorder(double probability) {
+    public LinkFaults withLongReorderProbability(double probability) {
         return new LinkFaults(delayMinUs, delayMeanUs, loss, duplicate, reorder, probability, replay);
     }
 
@@ -92,7 +92,7 @@ public record LinkFaults(
     }
 
     /** Returns a copy of these settings with the given fault disabled. */
-    LinkFaults without(Fault.Kind kind) {
+    LinkFaults withFaultDisabled(Fault.Kind kind) {
         return new LinkFaults(
                 kind == Fault.Kind.DELAY ? NONE.delayMinUs : delayMinUs,
                 kind == Fault.Kind.DELAY ? NONE.delayMeanUs : delayMeanUs,

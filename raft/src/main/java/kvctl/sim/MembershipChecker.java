@@ -34,7 +34,7 @@ final class MembershipChecker {
     }
 
     /** Returns the number of membership entries that have been committed. */
-    int committedChanges() {
+    int committedChangeCount() {
         return committedChanges;
     }
 
@@ -73,7 +73,7 @@ final class MembershipChecker {
         if (entry.kind() == Entry.Kind.MEMBERS && entry.index() > committedMembersIndex) {
             uncommittedMembers
                     .computeIfAbsent(entry.index(), index -> new ArrayList<>())
-                    .add(Members.of(entry.command()));
+                    .add(Members.fromBytes(entry.command()));
         }
     }
 
@@ -85,11 +85,11 @@ final class MembershipChecker {
      * @param previousCommitIndex the replica's commit index before this commit
      * @param previousCommitTerm the term of the entry at {@code previousCommitIndex}
      */
-    void onFirstCommit(Entry entry, RaftStatus status, long previousCommitIndex, long previousCommitTerm) {
+    void onEntryFirstCommitted(Entry entry, RaftStatus status, long previousCommitIndex, long previousCommitTerm) {
         if (entry.kind() != Entry.Kind.MEMBERS) {
             return;
         }
-        Members next = Members.of(entry.command());
+        Members next = Members.fromBytes(entry.command());
         boolean isValidStep = committedMembers.isJoint()
                 ? next.voters().equals(committedMembers.voters()) && !next.isJoint()
                 : (next.isJoint() ? next.outgoing() : next.voters()).equals(committedMembers.voters());

@@ -38,7 +38,7 @@ final class MembershipFuzzer {
 
     void start(ChaosInjector injector) {
         injector.injectPeriodically(random, CHANGE_INTERVAL_MS, this::createMembershipChange);
-        injector.injectPeriodically(random, LEADER_LOSS_INTERVAL_MS, this::createInterruptedChange);
+        injector.injectPeriodically(random, LEADER_LOSS_INTERVAL_MS, this::createInterruptedChangeFault);
         injector.injectPeriodically(random, WIPE_INTERVAL_MS, this::createWipeFault);
     }
 
@@ -48,7 +48,9 @@ final class MembershipFuzzer {
         int nodeId = randomNodeId();
         String text = "disk of S" + nodeId + " is wiped";
         return new Fault(
-                Fault.Kind.ROLLBACK, text, List.of(ChaosInjector.downtimeStep(nodeId, on -> tryWipeDisk(nodeId))));
+                Fault.Kind.ROLLBACK,
+                text,
+                List.of(ChaosInjector.createStopAndRestartStep(nodeId, on -> tryWipeDisk(nodeId))));
     }
 
     private boolean tryWipeDisk(int nodeId) {
@@ -77,14 +79,14 @@ final class MembershipFuzzer {
         int second = random.nextBoolean() ? randomNodeId() : first;
         int times = 1 + random.nextInt(2);
         String text = "members: add or remove " + (first == second ? "S" + first : "S" + first + ", S" + second);
-        return Fault.withoutRepair(Fault.Kind.ASKED, text, on -> {
+        return Fault.createWithoutRepair(Fault.Kind.ASKED, text, on -> {
             for (SimNode node : cluster.nodes()) {
                 for (int i = 0; i < times && node.isUp(); i++) {
                     requestChangeIfLeader(
                             node,
                             members -> first == second
-                                    ? cycleMembership(members, first)
-                                    : cycleMembership(cycleMembership(members, first), second));
+                                    ? advanceMemberRole(members, first)
+                                    : advanceMemberRole(advanceMemberRole(members, first), second));
                 }
             }
             return Fault.NO_REPAIR;
@@ -95,7 +97,7 @@ final class MembershipFuzzer {
      * Creates a fault that interrupts a membership change. The leader is either isolated right after it starts the
      * change, or killed at about the time the joint configuration commits.
      */
-    private Fault createInterruptedChange() {
+    private Fault createInterruptedChangeFault() {
         int leader = cluster.leader();
         if (leader == 0) {
             return null;
@@ -106,7 +108,7 @@ final class MembershipFuzzer {
                 cluster.isolate(leader);
                 return () -> on.network().healAll();
             };
-            Fault.Step isolateStep = new Fault.Step(cut, Fault.randomDuration(MEAN_ISOLATION_MS));
+            Fault.Step isolateStep = new Fault.Step(cut, Fault.randomDurationGenerator(MEAN_ISOLATION_MS));
             return new Fault(
                     Fault.Kind.ISOLATE,
                     "isolate S" + leader + " during a membership change",
@@ -135,12 +137,12 @@ final class MembershipFuzzer {
      * Advances a node to its next membership state: a non-member becomes a learner, a learner becomes a voter, and a
      * voter is removed.
      */
-    private Members cycleMembership(Members members, int nodeId) {
+    private Members advanceMemberRole(Members members, int nodeId) {
         if (!members.nodeIds().contains(nodeId)) {
             return members.withLearner(nodeId, cluster.node(nodeId).disk().replicaId());
         }
         boolean isLearner = members.learners().stream().anyMatch(member -> member.nodeId() == nodeId);
-        return isLearner ? members.withPromoted(nodeId) : members.withoutMember(nodeId);
+        return isLearner ? members.withLearnerPromoted(nodeId) : members.withoutMember(nodeId);
     }
 
     private void requestChangeIfLeader(SimNode node, UnaryOperator<Members> change) {
@@ -193,7 +195,7 @@ final class MembershipFuzzer {
     // --- final repair ---
 
     /** Makes every node a voter with its current replica id, and fails if that takes longer than {@code limitMs}. */
-    void restoreAllVoters(long limitMs) {
+    void makeAllNodesVoters(long limitMs) {
         cluster.simulation().scheduleRepeating(random, REPAIR_INTERVAL_MS, this::areAllNodesVoters, () -> {
             for (SimNode node : cluster.nodes()) {
                 requestChangeIfLeader(node, members -> nextRepairStep(members, node));
@@ -213,10 +215,10 @@ final class MembershipFuzzer {
             return false;
         }
         RaftStatus status = cluster.node(leader).status(GROUP);
-        return status.membersIndex() <= status.commitIndex() && status.members().equals(allNodesAsVoters());
+        return status.membersIndex() <= status.commitIndex() && status.members().equals(createAllVotersMembership());
     }
 
-    private Members allNodesAsVoters() {
+    private Members createAllVotersMembership() {
         List<Member> voters = new ArrayList<>();
         cluster.nodes()
                 .forEach(
@@ -229,7 +231,7 @@ final class MembershipFuzzer {
      * the new voters have caught up and a majority of them is responsive.
      */
     private Members nextRepairStep(Members members, SimNode leader) {
-        Members next = members.nextStepToward(allNodesAsVoters().voters());
+        Members next = members.nextStepToward(createAllVotersMembership().voters());
         Set<MembershipRisk> risks = leader.membershipRisks(GROUP, next);
         if (next.equals(members)
                 || risks.contains(MembershipRisk.NEW_VOTER_LAGGING)

@@ -23,7 +23,7 @@ public final class SeedRun {
     private static final String RERUN_COMMAND = "mvn -pl raft test -Dtest=SimulatorSeedsTest -Dkvctl.seed=";
 
     private final long seed;
-    private final SwarmOptions swarm;
+    private final RandomizedRunConfig swarm;
     private final Simulation simulation;
     private final SimCluster cluster;
     private final ChaosInjector injector;
@@ -36,7 +36,7 @@ public final class SeedRun {
     private SeedRun(long seed, int nodes, boolean changeMembership) {
         this.seed = seed;
         this.simulation = new Simulation(seed);
-        this.swarm = SwarmOptions.generate(nodes, simulation.newRandom("swarm"));
+        this.swarm = RandomizedRunConfig.generateRandom(nodes, simulation.newRandom("swarm"));
         this.clientRandom = simulation.newRandom("clients");
         this.cluster = new SimCluster(
                 simulation,
@@ -44,8 +44,8 @@ public final class SeedRun {
                         nodes,
                         1,
                         50,
-                        SwarmOptions.MIN_ELECTION_TIMEOUT_MS,
-                        2 * SwarmOptions.MIN_ELECTION_TIMEOUT_MS,
+                        RandomizedRunConfig.MIN_ELECTION_TIMEOUT_MS,
+                        2 * RandomizedRunConfig.MIN_ELECTION_TIMEOUT_MS,
                         swarm.limits(),
                         swarm.snapshotBytes()));
         this.injector = new GroupChaosTarget(cluster, swarm).injector();
@@ -98,14 +98,16 @@ public final class SeedRun {
                 simulation.nowUs() / 1000,
                 simulation.trace().hash(),
                 List.of(
-                        new SeedResult.Counter("entries committed", checker.highestCommitted()),
+                        new SeedResult.Counter("entries committed", checker.highestCommittedIndex()),
                         new SeedResult.Counter(
-                                "writes acknowledged", checker.clientResults().successfulProposals()),
-                        new SeedResult.Counter("reads", checker.clientResults().grantedReads()),
-                        new SeedResult.Counter("elections won", checker.termsWithLeader()),
+                                "writes acknowledged",
+                                checker.clientResultChecker().successfulProposalCount()),
+                        new SeedResult.Counter(
+                                "reads", checker.clientResultChecker().grantedReadCount()),
+                        new SeedResult.Counter("elections won", checker.countTermsWithLeader()),
                         new SeedResult.Counter("faults", injector.faultCount())),
                 RERUN_COMMAND,
-                rows > 0 ? simulation.trace().tail(rows) : "");
+                rows > 0 ? simulation.trace().truncateAndFormat(rows) : "");
     }
 
     private void runChaosPhase() {
@@ -137,7 +139,7 @@ public final class SeedRun {
         simulation.trace().addComment(simulation.nowUs(), () -> "all faults are healed");
         cluster.awaitLeader(LEADER_ELECTION_LIMIT_MS);
         if (membershipFuzzer != null) {
-            membershipFuzzer.restoreAllVoters(CONVERGENCE_LIMIT_MS);
+            membershipFuzzer.makeAllNodesVoters(CONVERGENCE_LIMIT_MS);
         }
         cluster.commitCommand(8, 1, CONVERGENCE_LIMIT_MS);
         cluster.awaitConvergence(CONVERGENCE_LIMIT_MS);

@@ -48,7 +48,7 @@ public final class SimCluster {
             int electionTimeoutMaxMs,
             RaftConfig.Limits limits,
             int snapshotBytes) {
-        public static Options of(int nodes) {
+        public static Options withNodeCount(int nodes) {
             return new Options(nodes, 1, 50, 300, 600, RaftConfig.Limits.DEFAULT, 100);
         }
 
@@ -61,17 +61,17 @@ public final class SimCluster {
     private record RaftPacket(int groupId, Message message) implements SimNetwork.Packet {
         @Override
         public long sizeBytes() {
-            return MessageInfo.sizeBytes(message);
+            return SimMessageUtils.sizeBytes(message);
         }
 
         @Override
         public long digest() {
-            return MessageInfo.digest(message);
+            return SimMessageUtils.digest(message);
         }
 
         @Override
         public String describe() {
-            return MessageInfo.format(message);
+            return SimMessageUtils.format(message);
         }
     }
 
@@ -105,7 +105,7 @@ public final class SimCluster {
 
     /** Creates and starts a cluster of {@code nodeCount} nodes with one group and a healthy network. */
     public static SimCluster createAndStart(long seed, int nodeCount) {
-        return new SimCluster(new Simulation(seed), Options.of(nodeCount)).startAll();
+        return new SimCluster(new Simulation(seed), Options.withNodeCount(nodeCount)).startAll();
     }
 
     /**
@@ -151,7 +151,7 @@ public final class SimCluster {
      * be added. Must be called before the nodes are started.
      */
     SimCluster withInitialMembers(int count) {
-        initialMembers = Members.of(nodeIds().subList(0, count));
+        initialMembers = Members.ofInitialVoters(nodeIds().subList(0, count));
         checkers.values().forEach(each -> each.membershipChecker().setInitialMembers(initialMembers));
         disks.tailMap(count, false).values().forEach(SimDisk::assignNewReplicaId);
         return this;
@@ -189,9 +189,9 @@ public final class SimCluster {
         nodes.get(to).receive(packet.groupId(), from, packet.message());
     }
 
-    private final class DiskListener implements SimDisk.Listener {
+    private final class DiskListener implements SimDisk.DiskEventListener {
         @Override
-        public void beforeSave(int groupId, int nodeId, DiskImage.Change change) {
+        public void beforeSave(int groupId, int nodeId, DiskImage.GroupChange change) {
             checkers.get(groupId).beforeSave(nodeId, change);
             simulation
                     .trace()
@@ -209,12 +209,12 @@ public final class SimCluster {
         }
     }
 
-    private final class NodeListener implements SimNode.Listener {
+    private final class NodeListener implements SimNode.EventLoopListener {
         @Override
-        public void afterStep(SimNode node) {
+        public void afterEventLoopStep(SimNode node) {
             for (Map.Entry<Integer, InvariantChecker> group : checkers.entrySet()) {
                 RaftStatus status = node.status(group.getKey());
-                group.getValue().afterStep(node.nodeId(), node.incarnation(), status);
+                group.getValue().checkAfterStep(node.nodeId(), node.incarnation(), status);
             }
         }
 
@@ -224,7 +224,7 @@ public final class SimCluster {
         }
     }
 
-    private final class StateMachineListener implements SimStateMachine.Listener {
+    private final class StateMachineListener implements SimStateMachine.ApplyListener {
         @Override
         public void onEntryApplied(int groupId, int nodeId, Entry entry, SimStateMachine.State after) {
             checkers.get(groupId).onEntryApplied(nodeId, entry, after);
@@ -239,7 +239,7 @@ public final class SimCluster {
                             simulation.nowUs(),
                             nodeId,
                             digest,
-                            () -> "S" + nodeId + " applies " + MessageInfo.format(entries));
+                            () -> "S" + nodeId + " applies " + SimMessageUtils.format(entries));
         }
 
         @Override
@@ -412,14 +412,14 @@ public final class SimCluster {
         public void onSuccess(long atIndex, Object reply) {
             index = atIndex;
             recordCompletion();
-            checker().clientResults().onProposalSucceeded(command, atIndex, reply, simulation.nowUs());
+            checker().clientResultChecker().onProposalSucceeded(command, atIndex, reply, simulation.nowUs());
         }
 
         @Override
         public void onFailure(Failure reason) {
             failure = reason;
             recordCompletion();
-            checker().clientResults().onProposalFailed(command, reason);
+            checker().clientResultChecker().onProposalFailed(command, reason);
         }
 
         private void recordCompletion() {
@@ -437,7 +437,7 @@ public final class SimCluster {
 
     /** Proposes a new command of {@code size} bytes on the given node, whether or not that node is the leader. */
     public Proposal propose(int nodeId, int size) {
-        Proposal proposal = new Proposal(checker().clientResults().newCommand(size), nodeId);
+        Proposal proposal = new Proposal(checker().clientResultChecker().newCommand(size), nodeId);
         if (nodes.get(nodeId).isUp()) {
             pendingRequests.merge(nodeId, 1, Integer::sum);
             nodes.get(nodeId).execute(multiRaft -> multiRaft.propose(GROUP, proposal.command, proposal));
@@ -469,7 +469,7 @@ public final class SimCluster {
         if (!node.isUp()) {
             return;
         }
-        long acknowledgedAtStart = checker().clientResults().acknowledgedIndex();
+        long acknowledgedAtStart = checker().clientResultChecker().highestAcknowledgedIndex();
         int incarnation = node.incarnation();
         pendingRequests.merge(nodeId, 1, Integer::sum);
         CompletionCallback callback = new CompletionCallback() {
@@ -479,7 +479,7 @@ public final class SimCluster {
             public void onSuccess(long index, Object reply) {
                 recordCompletion();
                 checker()
-                        .clientResults()
+                        .clientResultChecker()
                         .onReadGranted(
                                 acknowledgedAtStart,
                                 index,
@@ -502,9 +502,9 @@ public final class SimCluster {
             if (!node.clockWasSetBack()) {
                 long applied = node.stateMachine(GROUP).lastApplied();
                 checker()
-                        .clientResults()
+                        .clientResultChecker()
                         .checkFreshness(
-                                nodeId, multiRaft.readFreshness(GROUP, node.nowMs()), applied, simulation.nowUs());
+                                nodeId, multiRaft.replicaFreshness(GROUP, node.nowMs()), applied, simulation.nowUs());
             }
             if (mode == ReadMode.FOLLOWER) {
                 multiRaft.readOnAnyReplica(GROUP, callback);

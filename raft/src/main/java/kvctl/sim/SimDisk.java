@@ -37,8 +37,8 @@ public final class SimDisk implements Store {
     /**
      * Receives a callback when a write starts, when log entries become durable, and when a replica finishes recovering.
      */
-    interface Listener {
-        void beforeSave(int groupId, int nodeId, DiskImage.Change change);
+    interface DiskEventListener {
+        void beforeSave(int groupId, int nodeId, DiskImage.GroupChange change);
 
         void onEntriesDurable(int groupId, int nodeId, List<Entry> entries);
 
@@ -65,7 +65,7 @@ public final class SimDisk implements Store {
 
     private final int nodeId;
     private final RandomGenerator random;
-    private final Listener listener;
+    private final DiskEventListener listener;
 
     /**
      * Three views of the disk: before the oldest commit in {@code commits}, as of the last durable commit, and as the
@@ -76,14 +76,14 @@ public final class SimDisk implements Store {
     private final DiskImage durable = new DiskImage();
     private final DiskImage current = new DiskImage();
     /** The commits made after {@link #oldest}. The first {@link #durableCommits} of them are durable. */
-    private final ArrayList<List<DiskImage.Change>> commits = new ArrayList<>();
+    private final ArrayList<List<DiskImage.GroupChange>> commits = new ArrayList<>();
 
     private int durableCommits;
     private boolean saveInFlight;
     private final TreeMap<Integer, HardState> latestHardStates = new TreeMap<>();
     private final TreeSet<Integer> rolledBackGroups = new TreeSet<>();
     private final TreeSet<Integer> recoveredButUnsaved = new TreeSet<>();
-    private List<DiskImage.Change> openTransaction;
+    private List<DiskImage.GroupChange> openTransaction;
 
     private long latencyMinUs = 100;
     private long latencyMeanUs = 300;
@@ -92,7 +92,7 @@ public final class SimDisk implements Store {
     /** The replica id of the replicas on this disk; 0 if they are initial members of their groups. */
     private int replicaId;
 
-    SimDisk(int nodeId, RandomGenerator random, Listener listener) {
+    SimDisk(int nodeId, RandomGenerator random, DiskEventListener listener) {
         this.nodeId = nodeId;
         this.random = random;
         this.listener = listener;
@@ -161,7 +161,7 @@ public final class SimDisk implements Store {
 
     /** Stores a hard state and log entries on the disk before its node starts, for scripted tests. */
     public void preload(int groupId, HardState hardState, List<Entry> entries) {
-        DiskImage.Change change = new DiskImage.Change(groupId, hardState, null, entries, null, null);
+        DiskImage.GroupChange change = new DiskImage.GroupChange(groupId, hardState, null, entries, null, null);
         for (DiskImage image : List.of(oldest, durable, current)) {
             image.apply(List.of(change));
         }
@@ -203,12 +203,12 @@ public final class SimDisk implements Store {
     }
 
     @Override
-    public void save(List<Save> changes) {
+    public void save(List<StateUpdate> changes) {
         Invariant.check(!saveInFlight, "only one save is in flight at a time");
-        List<DiskImage.Change> commit = new ArrayList<>();
-        for (Save save : changes) {
-            DiskImage.Change installed = save.snapshot() == null ? null : installSnapshot(save.snapshot());
-            commit.add(new DiskImage.Change(
+        List<DiskImage.GroupChange> commit = new ArrayList<>();
+        for (StateUpdate save : changes) {
+            DiskImage.GroupChange installed = save.snapshot() == null ? null : installSnapshot(save.snapshot());
+            commit.add(new DiskImage.GroupChange(
                     save.groupId(),
                     save.hardState(),
                     save.logStart(),
@@ -216,7 +216,7 @@ public final class SimDisk implements Store {
                     installed == null ? null : installed.state(),
                     installed == null ? null : installed.members()));
         }
-        for (DiskImage.Change change : commit) {
+        for (DiskImage.GroupChange change : commit) {
             listener.beforeSave(change.groupId(), nodeId, change);
         }
         saveInFlight = true;
@@ -225,8 +225,8 @@ public final class SimDisk implements Store {
         maybeFailWrite();
     }
 
-    private DiskImage.Change installSnapshot(StateMachine.SnapshotSink sink) {
-        List<DiskImage.Change> written = new ArrayList<>();
+    private DiskImage.GroupChange installSnapshot(StateMachine.SnapshotSink sink) {
+        List<DiskImage.GroupChange> written = new ArrayList<>();
         openTransaction = written;
         sink.install();
         openTransaction = null;
@@ -235,7 +235,7 @@ public final class SimDisk implements Store {
 
     @Override
     public void applyAtomically(Runnable effects) {
-        List<DiskImage.Change> commit = new ArrayList<>();
+        List<DiskImage.GroupChange> commit = new ArrayList<>();
         openTransaction = commit;
         effects.run();
         openTransaction = null;
@@ -252,7 +252,7 @@ public final class SimDisk implements Store {
      */
     void writeAppliedState(int groupId, SimStateMachine.State state, Members members) {
         Invariant.check(openTransaction != null, "state changes only inside a transaction");
-        openTransaction.add(new DiskImage.Change(groupId, null, null, List.of(), state, members));
+        openTransaction.add(new DiskImage.GroupChange(groupId, null, null, List.of(), state, members));
     }
 
     @Override
@@ -295,11 +295,11 @@ public final class SimDisk implements Store {
         Invariant.check(saveInFlight, "a save is in flight");
         saveInFlight = false;
         saveCount++;
-        List<DiskImage.Change> last = commits.get(commits.size() - 1);
+        List<DiskImage.GroupChange> last = commits.get(commits.size() - 1);
         while (durableCommits < commits.size()) {
             durable.apply(commits.get(durableCommits++));
         }
-        for (DiskImage.Change change : last) {
+        for (DiskImage.GroupChange change : last) {
             if (change.hardState() != null) {
                 latestHardStates.put(change.groupId(), change.hardState());
             }
@@ -337,7 +337,7 @@ public final class SimDisk implements Store {
         boolean rolledBack = survivors < durableCommits;
         commits.subList(survivors, commits.size()).clear();
         for (int i = durableCommits; i < commits.size(); i++) {
-            for (DiskImage.Change change : commits.get(i)) {
+            for (DiskImage.GroupChange change : commits.get(i)) {
                 listener.onEntriesDurable(change.groupId(), nodeId, change.entries());
             }
         }

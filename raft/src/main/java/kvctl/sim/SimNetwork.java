@@ -173,7 +173,7 @@ public final class SimNetwork<P extends SimNetwork.Packet> {
     }
 
     /** Heals the links between a node and the given other nodes, in both directions. */
-    public void rejoin(int nodeId, List<Integer> others) {
+    public void reconnectNode(int nodeId, List<Integer> others) {
         for (int other : others) {
             heal(nodeId, other);
             heal(other, nodeId);

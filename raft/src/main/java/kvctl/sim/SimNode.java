@@ -14,21 +14,21 @@ import kvctl.raft.RaftStatus;
 /** A simulated node that runs the production {@link MultiRaft} event loop over a simulated network and disk. */
 public final class SimNode extends SimProcess {
     /** Creates the replicas of a node each time its process starts. */
-    interface Initializer {
+    interface ReplicaInitializer {
         void initialize(SimNode node, MultiRaft multiRaft, long nowMs);
     }
 
     /** Receives a callback after each step of a node's event loop, and when a disk error crashes the node. */
-    interface Listener {
-        void afterStep(SimNode node);
+    interface EventLoopListener {
+        void afterEventLoopStep(SimNode node);
 
         void onDiskFailed(SimNode node);
     }
 
     private final SimDisk disk;
     private final Outbox outbox;
-    private final Initializer initializer;
-    private final Listener listener;
+    private final ReplicaInitializer initializer;
+    private final EventLoopListener listener;
     private final TreeMap<Integer, SimStateMachine> stateMachines = new TreeMap<>();
     private MultiRaft multiRaft;
     private Outbox messageObserver = (groupId, to, message) -> {};
@@ -38,8 +38,8 @@ public final class SimNode extends SimProcess {
             Simulation simulation,
             SimDisk disk,
             Outbox outbox,
-            Initializer initializer,
-            Listener listener) {
+            ReplicaInitializer initializer,
+            EventLoopListener listener) {
         super(simulation, nodeId, "S" + nodeId);
         this.disk = disk;
         this.outbox = outbox;
@@ -66,9 +66,9 @@ public final class SimNode extends SimProcess {
         messageObserver = observer;
     }
 
-    /** Returns the risks of changing a group's membership to {@code next}; see {@link MultiRaft#assessRisks}. */
+    /** Returns the risks of changing a group's membership to {@code next}; see {@link MultiRaft#assessMembershipRisks}. */
     Set<MembershipRisk> membershipRisks(int groupId, Members next) {
-        return multiRaft.assessRisks(groupId, members -> next, nowMs());
+        return multiRaft.assessMembershipRisks(groupId, members -> next, nowMs());
     }
 
     /** Returns the state machine that was created for a group when the node last started. */
@@ -119,7 +119,7 @@ public final class SimNode extends SimProcess {
     protected void runIteration() {
         try {
             processInputs(nowMs());
-            multiRaft.prepare(nowMs());
+            multiRaft.prepareIteration(nowMs());
             multiRaft.save();
         } catch (SimDisk.WriteFailedException failure) {
             handleDiskFailure();
@@ -129,26 +129,26 @@ public final class SimNode extends SimProcess {
             finishIteration();
             return;
         }
-        listener.afterStep(this);
+        listener.afterEventLoopStep(this);
         awaitDisk(disk.nextLatencyUs(), disk::completeSave, this::finishIteration);
     }
 
     private void finishIteration() {
         markIdle();
         try {
-            multiRaft.finish(nowMs());
+            multiRaft.finishIteration(nowMs());
         } catch (SimDisk.WriteFailedException failure) {
             handleDiskFailure();
             return;
         }
-        listener.afterStep(this);
+        listener.afterEventLoopStep(this);
         sleepUntil(multiRaft.nextDeadlineMs());
     }
 
     private void handleDiskFailure() {
         // Entries committed and applied in this iteration may have reached the disk, so the invariant checker must see
         // them.
-        listener.afterStep(this);
+        listener.afterEventLoopStep(this);
         crash(SimDisk.CrashOutcome.INTACT);
         listener.onDiskFailed(this);
     }

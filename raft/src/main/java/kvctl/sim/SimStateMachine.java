@@ -32,7 +32,7 @@ public final class SimStateMachine implements StateMachine {
             return new State(
                     entry.index(),
                     entry.term(),
-                    command ? Trace.mix(hash, entry.command()) : hash,
+                    command ? Trace.mixIntoHash(hash, entry.command()) : hash,
                     command ? commands + 1 : commands);
         }
     }
@@ -40,7 +40,7 @@ public final class SimStateMachine implements StateMachine {
     /**
      * Receives a callback for each applied entry, then one for the whole batch, and one for each installed snapshot.
      */
-    interface Listener {
+    interface ApplyListener {
         void onEntryApplied(int groupId, int nodeId, Entry entry, State after);
 
         void onBatchApplied(int groupId, int nodeId, List<Entry> entries);
@@ -55,7 +55,7 @@ public final class SimStateMachine implements StateMachine {
     private final SimDisk disk;
     private final int snapshotBytes;
     private final Members initialMembers;
-    private final Listener listener;
+    private final ApplyListener listener;
     private State state;
 
     /**
@@ -64,7 +64,7 @@ public final class SimStateMachine implements StateMachine {
      * @param initialMembers the initial membership of the group, which snapshots omit
      */
     SimStateMachine(
-            int groupId, int nodeId, SimDisk disk, int snapshotBytes, Members initialMembers, Listener listener) {
+            int groupId, int nodeId, SimDisk disk, int snapshotBytes, Members initialMembers, ApplyListener listener) {
         this.groupId = groupId;
         this.nodeId = nodeId;
         this.disk = disk;
@@ -108,7 +108,7 @@ public final class SimStateMachine implements StateMachine {
     }
 
     static Object replyFor(byte[] command) {
-        return Trace.mix(1, command);
+        return Trace.mixIntoHash(1, command);
     }
 
     @Override
@@ -127,7 +127,7 @@ public final class SimStateMachine implements StateMachine {
         ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + paddingBytes);
         bytes.putLong(state.index()).putLong(state.term()).putLong(state.hash()).putLong(state.commands());
         for (int i = 0; i < paddingBytes; i++) {
-            bytes.put((byte) Trace.mix(state.hash(), i));
+            bytes.put((byte) Trace.mixIntoHash(state.hash(), i));
         }
         return bytes.array();
     }
@@ -228,7 +228,8 @@ public final class SimStateMachine implements StateMachine {
                     next.index(),
                     state.index());
             state = next;
-            disk.writeAppliedState(groupId, state, memberBytes.length == 0 ? initialMembers : Members.of(memberBytes));
+            disk.writeAppliedState(
+                    groupId, state, memberBytes.length == 0 ? initialMembers : Members.fromBytes(memberBytes));
             listener.onSnapshotInstalled(groupId, nodeId, state);
         }
 

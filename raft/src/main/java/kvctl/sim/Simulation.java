@@ -45,9 +45,9 @@ public final class Simulation {
     public RandomGenerator newRandom(String subsystem) {
         long mixed = seed;
         for (int i = 0; i < subsystem.length(); i++) {
-            mixed = Trace.mix(mixed, subsystem.charAt(i));
+            mixed = Trace.mixIntoHash(mixed, subsystem.charAt(i));
         }
-        return new SplitMix(mixed);
+        return new SplitMixRandom(mixed);
     }
 
     /**
@@ -74,7 +74,7 @@ public final class Simulation {
     }
 
     /** Sets a callback that runs after every event, typically to check invariants. */
-    public void afterEachEvent(Runnable check) {
+    public void setAfterEventHook(Runnable check) {
         afterEachEventHook = check;
     }
 

@@ -45,7 +45,7 @@ public final class Trace {
      * the event belongs to no particular node.
      */
     public void addEvent(long timeUs, int nodeId, long digest, Supplier<String> text) {
-        hash = mix(mix(mix(hash, timeUs), nodeId), digest);
+        hash = mixIntoHash(mixIntoHash(mixIntoHash(hash, timeUs), nodeId), digest);
         if (recording) {
             addRow(timeUs, text.get());
         }
@@ -94,7 +94,7 @@ public final class Trace {
     }
 
     /** Discards all but the last {@code count} rows and returns those, preceded by the header line. */
-    public String tail(int count) {
+    public String truncateAndFormat(int count) {
         while (rows.size() > count) {
             rows.remove();
         }
@@ -102,7 +102,7 @@ public final class Trace {
     }
 
     /** Mixes a value into a running hash, using the finalizer of MurmurHash3. */
-    public static long mix(long hash, long value) {
+    public static long mixIntoHash(long hash, long value) {
         long mixed = hash * 0x9E3779B97F4A7C15L + value;
         mixed = (mixed ^ (mixed >>> 33)) * 0xFF51AFD7ED558CCDL;
         mixed = (mixed ^ (mixed >>> 33)) * 0xC4CEB9FE1A85EC53L;
@@ -110,15 +110,15 @@ public final class Trace {
     }
 
     /** Mixes bytes into a running hash. */
-    public static long mix(long hash, byte[] bytes) {
-        long mixed = mix(hash, bytes.length);
+    public static long mixIntoHash(long hash, byte[] bytes) {
+        long mixed = mixIntoHash(hash, bytes.length);
         ByteBuffer buffer = ByteBuffer.wrap(bytes);
         int i = 0;
         for (; i + 8 <= bytes.length; i += 8) {
-            mixed = mix(mixed, buffer.getLong(i));
+            mixed = mixIntoHash(mixed, buffer.getLong(i));
         }
         for (; i < bytes.length; i++) {
-            mixed = mix(mixed, bytes[i]);
+            mixed = mixIntoHash(mixed, bytes[i]);
         }
         return mixed;
     }

@@ -1,9 +1,9 @@
 package kvctl.raft;
 
-import static kvctl.raft.RaftHarness.appendEntries;
-import static kvctl.raft.RaftHarness.entries;
+import static kvctl.raft.RaftHarness.createAppendEntries;
+import static kvctl.raft.RaftHarness.createEntries;
+import static kvctl.raft.RaftHarness.expectSingleMessage;
 import static kvctl.raft.RaftHarness.messagesOfType;
-import static kvctl.raft.RaftHarness.singleMessage;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -37,11 +37,11 @@ class ElectionPaperTest {
     @Test
     void staleRequestsAreRejectedWithTheNewerTerm() {
         RaftHarness harness = new RaftHarness(3).withHardState(5, 0).start();
-        AppendEntriesReply append =
-                singleMessage(AppendEntriesReply.class, harness.receive(2, appendEntries(4, 0, 0, entries(1, 4), 0)));
+        AppendEntriesReply append = expectSingleMessage(
+                AppendEntriesReply.class, harness.receive(2, createAppendEntries(4, 0, 0, createEntries(1, 4), 0)));
         assertThat(append.success()).isFalse();
         assertThat(append.term()).isEqualTo(5);
-        assertThat(singleMessage(RequestVoteReply.class, harness.receive(2, VOTE)))
+        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(2, VOTE)))
                 .isEqualTo(new RequestVoteReply(5, false));
     }
 
@@ -103,17 +103,17 @@ class ElectionPaperTest {
     @Test
     void grantsOneVotePerTermEvenAfterRestart() {
         RaftHarness harness = new RaftHarness(5).start();
-        assertThat(singleMessage(RequestVoteReply.class, harness.receive(2, new RequestVote(1, 2, 0, 0, false)))
+        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(2, new RequestVote(1, 2, 0, 0, false)))
                         .voteGranted())
                 .isTrue();
-        assertThat(singleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(1, 3, 0, 0, false)))
+        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(1, 3, 0, 0, false)))
                         .voteGranted())
                 .isFalse();
         harness.start();
-        assertThat(singleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(1, 3, 0, 0, false)))
+        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(1, 3, 0, 0, false)))
                         .voteGranted())
                 .isFalse();
-        assertThat(singleMessage(RequestVoteReply.class, harness.receive(2, new RequestVote(1, 2, 0, 0, false)))
+        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(2, new RequestVote(1, 2, 0, 0, false)))
                         .voteGranted())
                 .as("the same candidate may ask again")
                 .isTrue();
@@ -137,7 +137,7 @@ class ElectionPaperTest {
     }
 
     private static boolean grantsVote(RaftHarness harness, long term, long lastLogIndex, long lastLogTerm) {
-        return singleMessage(
+        return expectSingleMessage(
                         RequestVoteReply.class,
                         harness.receive(2, new RequestVote(term, 2, lastLogIndex, lastLogTerm, false)))
                 .voteGranted();
@@ -150,7 +150,7 @@ class ElectionPaperTest {
         harness.advanceTime(RaftHarness.ELECTION_MIN_MS);
         harness.receive(2, new PreVoteReply(1, true));
         assertThat(harness.status().role()).isEqualTo(Role.CANDIDATE);
-        harness.receive(3, appendEntries(1, 0, 0, List.of(), 0));
+        harness.receive(3, createAppendEntries(1, 0, 0, List.of(), 0));
         assertThat(harness.status().role()).isEqualTo(Role.FOLLOWER);
         assertThat(harness.status().leaderId()).isEqualTo(2);
     }
@@ -162,7 +162,7 @@ class ElectionPaperTest {
         RaftHarness harness = new RaftHarness(3).start();
         harness.receive(2, new RequestVote(1, 2, 0, 0, false));
         assertThat(harness.events).hasSize(2);
-        assertThat(harness.events.get(0)).isInstanceOf(Store.Save.class);
+        assertThat(harness.events.get(0)).isInstanceOf(Store.StateUpdate.class);
         assertThat(harness.events.get(1)).isEqualTo(new RequestVoteReply(1, true));
         assertThat(harness.savedHardState()).isEqualTo(new HardState(1, 2));
     }
@@ -173,7 +173,7 @@ class ElectionPaperTest {
         harness.advanceTime(RaftHarness.ELECTION_MIN_MS);
         harness.events.clear();
         harness.receive(2, new PreVoteReply(1, true));
-        assertThat(harness.events.get(0)).isInstanceOf(Store.Save.class);
+        assertThat(harness.events.get(0)).isInstanceOf(Store.StateUpdate.class);
         assertThat(harness.events.get(1)).isInstanceOf(RequestVote.class);
     }
 
@@ -189,15 +189,15 @@ class ElectionPaperTest {
     @Test
     void R10_followerWithLiveLeaderRefusesToVote() {
         RaftHarness harness = new RaftHarness(3).start();
-        harness.receive(2, appendEntries(1, 0, 0, List.of(), 0));
+        harness.receive(2, createAppendEntries(1, 0, 0, List.of(), 0));
         assertThat(messagesOfType(RequestVoteReply.class, harness.receive(3, new RequestVote(7, 3, 9, 6, false))))
                 .isEmpty();
         assertThat(harness.status().currentTerm()).isEqualTo(1);
-        assertThat(singleMessage(PreVoteReply.class, harness.receive(3, new PreVote(2, 3, 9, 6)))
+        assertThat(expectSingleMessage(PreVoteReply.class, harness.receive(3, new PreVote(2, 3, 9, 6)))
                         .voteGranted())
                 .isFalse();
         harness.nowMs += RaftHarness.ELECTION_MIN_MS;
-        assertThat(singleMessage(PreVoteReply.class, harness.receive(3, new PreVote(2, 3, 9, 6)))
+        assertThat(expectSingleMessage(PreVoteReply.class, harness.receive(3, new PreVote(2, 3, 9, 6)))
                         .voteGranted())
                 .isTrue();
     }
@@ -206,7 +206,7 @@ class ElectionPaperTest {
     void R10_leaderStepsDownWithoutActiveQuorum() {
         RaftHarness harness = new RaftHarness(5).start().electAsLeader();
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2);
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2 + 1);
         assertThat(harness.status().role())
                 .as("only the leader and one of four followers are active")
@@ -219,8 +219,8 @@ class ElectionPaperTest {
         RaftHarness harness = new RaftHarness(5).start().electAsLeader();
         for (int i = 0; i < 20; i++) {
             harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2);
-            harness.ack(2, 1);
-            harness.ack(3, 1);
+            harness.receiveFollowerAck(2, 1);
+            harness.receiveFollowerAck(3, 1);
         }
         assertThat(harness.status().role()).isEqualTo(Role.LEADER);
     }
@@ -258,7 +258,7 @@ class ElectionPaperTest {
         harness.nowMs += RaftHarness.ELECTION_MIN_MS - 1;
         harness.receive(2, new RequestVote(2, 2, 0, 0, false));
         harness.receive(3, new RequestVote(3, 3, 0, 0, false));
-        harness.receive(2, appendEntries(1, 3, 1, List.of(), 0));
+        harness.receive(2, createAppendEntries(1, 3, 1, List.of(), 0));
         assertThat(messagesOfType(PreVote.class, harness.advanceTime(1)))
                 .as("denied vote requests do not reset the timer")
                 .isNotEmpty();
@@ -272,20 +272,21 @@ class ElectionPaperTest {
     @Test
     void R14_leadershipTransferWaitsUntilTargetHasCaughtUp() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         harness.propose("a");
         harness.multiRaft.transferLeadership(RaftHarness.GROUP, 2, harness.nowMs);
         assertThat(messagesOfType(TimeoutNow.class, harness.runIteration())).isEmpty();
         RecordingCallback paused = harness.propose("b");
         assertThat(paused.failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
-        assertThat(messagesOfType(TimeoutNow.class, harness.ack(2, 2))).containsExactly(new TimeoutNow(1, 1, 2));
-        assertThat(messagesOfType(TimeoutNow.class, harness.ack(2, 2)))
+        assertThat(messagesOfType(TimeoutNow.class, harness.receiveFollowerAck(2, 2)))
+                .containsExactly(new TimeoutNow(1, 1, 2));
+        assertThat(messagesOfType(TimeoutNow.class, harness.receiveFollowerAck(2, 2)))
                 .as("once")
                 .isEmpty();
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2);
-        harness.ack(2, 2);
+        harness.receiveFollowerAck(2, 2);
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2);
-        harness.ack(2, 2);
+        harness.receiveFollowerAck(2, 2);
         assertThat(harness.propose("c").failure)
                 .as("the transfer is aborted after an election timeout")
                 .isNull();
@@ -298,7 +299,7 @@ class ElectionPaperTest {
         assertThat(harness.receive(2, new TimeoutNow(1, 2, 1)))
                 .as("log ends elsewhere")
                 .isEmpty();
-        harness.receive(2, appendEntries(2, 2, 1, List.of(), 0));
+        harness.receive(2, createAppendEntries(2, 2, 1, List.of(), 0));
         assertThat(harness.receive(3, new TimeoutNow(1, 3, 2)))
                 .as("TimeoutNow from an old term")
                 .isEmpty();
@@ -309,8 +310,8 @@ class ElectionPaperTest {
     @Test
     void R14_voteForLeadershipTransferIsGrantedDespiteLiveLeader() {
         RaftHarness harness = new RaftHarness(3).start();
-        harness.receive(2, appendEntries(1, 0, 0, List.of(), 0));
-        assertThat(singleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(2, 3, 0, 0, true)))
+        harness.receive(2, createAppendEntries(1, 0, 0, List.of(), 0));
+        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(2, 3, 0, 0, true)))
                         .voteGranted())
                 .isTrue();
     }
@@ -331,9 +332,9 @@ class ElectionPaperTest {
         assertThat(harness.status().role()).isEqualTo(Role.CANDIDATE);
         harness.receive(2, new RequestVoteReply(1, true));
         RecordingCallback proposal = harness.propose("a");
-        harness.ack(4, 2);
+        harness.receiveFollowerAck(4, 2);
         assertThat(proposal.hasSucceeded()).isFalse();
-        assertThat(singleMessage(
+        assertThat(expectSingleMessage(
                                 RequestVoteReply.class,
                                 new RaftHarness(3).start().receive(4, new RequestVote(9, 4, 9, 9, false)))
                         .voteGranted())
@@ -351,7 +352,7 @@ class ElectionPaperTest {
         for (Message message : List.of(
                 new RequestVote(9, 2, 9, 9, false),
                 new PreVote(9, 2, 9, 9),
-                appendEntries(9, 0, 0, entries(1, 9), 1),
+                createAppendEntries(9, 0, 0, createEntries(1, 9), 1),
                 new Message.InstallSnapshot(9, 2, 5, 9, 1, 0, new byte[] {1}, true, 0, 1),
                 new TimeoutNow(9, 2, 0))) {
             harness.multiRaft.receive(unknownGroup, 2, message, harness.nowMs);
@@ -369,33 +370,37 @@ class ElectionPaperTest {
     @Test
     void D4_recoveringReplicaDoesNotVoteCampaignOrCountInQuorum() {
         RaftHarness harness =
-                new RaftHarness(3).withHardState(3, 2).recovering().start();
+                new RaftHarness(3).withHardState(3, 2).withRecoveringState().start();
         assertThat(messagesOfType(PreVote.class, harness.advanceTime(10 * RaftHarness.ELECTION_MAX_MS)))
                 .isEmpty();
         assertThat(grantsVote(harness, 9, 99, 8)).isFalse();
-        assertThat(singleMessage(PreVoteReply.class, harness.receive(2, new PreVote(10, 2, 99, 8)))
+        assertThat(expectSingleMessage(PreVoteReply.class, harness.receive(2, new PreVote(10, 2, 99, 8)))
                         .voteGranted())
                 .isFalse();
-        AppendEntriesReply reply =
-                singleMessage(AppendEntriesReply.class, harness.receive(2, appendEntries(9, 0, 0, entries(1, 9), 0)));
+        AppendEntriesReply reply = expectSingleMessage(
+                AppendEntriesReply.class, harness.receive(2, createAppendEntries(9, 0, 0, createEntries(1, 9), 0)));
         assertThat(reply.success()).isTrue();
         assertThat(reply.countsInQuorum()).isFalse();
     }
 
     @Test
     void D4_recoveryEndsAfterCatchingUpWithLeaderOfLaterTerm() {
-        RaftHarness harness =
-                new RaftHarness(3).withLog(1).withHardState(3, 2).recovering().start();
-        harness.receive(2, new AppendEntries(5, 2, 1, 1, entries(2, 1), 0, 3, 1));
+        RaftHarness harness = new RaftHarness(3)
+                .withLog(1)
+                .withHardState(3, 2)
+                .withRecoveringState()
+                .start();
+        harness.receive(2, new AppendEntries(5, 2, 1, 1, createEntries(2, 1), 0, 3, 1));
         assertThat(harness.recovered).as("only 2 of 3 entries are replicated").isFalse();
-        harness.receive(2, new AppendEntries(5, 2, 2, 1, entries(3, 5), 0, 3, 1));
+        harness.receive(2, new AppendEntries(5, 2, 2, 1, createEntries(3, 5), 0, 3, 1));
         assertThat(harness.recovered).isTrue();
-        AppendEntriesReply reply =
-                singleMessage(AppendEntriesReply.class, harness.receive(2, appendEntries(5, 3, 5, List.of(), 0)));
+        AppendEntriesReply reply = expectSingleMessage(
+                AppendEntriesReply.class, harness.receive(2, createAppendEntries(5, 3, 5, List.of(), 0)));
         assertThat(reply.countsInQuorum())
                 .as("the end of recovery is not durable yet")
                 .isFalse();
-        reply = singleMessage(AppendEntriesReply.class, harness.receive(2, appendEntries(5, 3, 5, List.of(), 0)));
+        reply = expectSingleMessage(
+                AppendEntriesReply.class, harness.receive(2, createAppendEntries(5, 3, 5, List.of(), 0)));
         assertThat(reply.countsInQuorum()).isTrue();
     }
 
@@ -405,8 +410,11 @@ class ElectionPaperTest {
      */
     @Test
     void D4_delayedMessageFromOldTermDoesNotEndRecovery() {
-        RaftHarness harness =
-                new RaftHarness(3).withLog(3).withHardState(3, 2).recovering().start();
+        RaftHarness harness = new RaftHarness(3)
+                .withLog(3)
+                .withHardState(3, 2)
+                .withRecoveringState()
+                .start();
         harness.receive(2, new AppendEntries(3, 2, 1, 3, List.of(), 0, 1, 1));
         assertThat(harness.recovered).isFalse();
     }
@@ -415,10 +423,10 @@ class ElectionPaperTest {
     void D4_ackFromRecoveringReplicaDoesNotCommitEntry() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
         RecordingCallback proposal = harness.propose("a");
-        long round = harness.lastRound();
+        long round = harness.lastHeartbeatRound();
         harness.receive(2, new AppendEntriesReply(1, true, 2, 0, 0, round, false, 300));
         assertThat(proposal.hasSucceeded()).isFalse();
-        harness.ack(3, 2);
+        harness.receiveFollowerAck(3, 2);
         assertThat(proposal.hasSucceeded()).isTrue();
     }
 }

@@ -1,9 +1,9 @@
 package kvctl.raft;
 
-import static kvctl.raft.RaftHarness.appendEntries;
-import static kvctl.raft.RaftHarness.entries;
+import static kvctl.raft.RaftHarness.createAppendEntries;
+import static kvctl.raft.RaftHarness.createEntries;
+import static kvctl.raft.RaftHarness.expectSingleMessage;
 import static kvctl.raft.RaftHarness.messagesOfType;
-import static kvctl.raft.RaftHarness.singleMessage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
@@ -24,7 +24,7 @@ class FollowerReadTest {
     /** Returns a replica that follows node 2 in term 1 and has applied two entries. */
     private static RaftHarness startFollower() {
         RaftHarness harness = new RaftHarness(3).start();
-        harness.receive(2, appendEntries(1, 0, 0, entries(1, 1, 1), 2));
+        harness.receive(2, createAppendEntries(1, 0, 0, createEntries(1, 1, 1), 2));
         return harness;
     }
 
@@ -48,20 +48,20 @@ class FollowerReadTest {
         assertThat(harness.multiRaft.nextDeadlineMs())
                 .as("the next deadline is the read timeout")
                 .isGreaterThan(harness.nowMs);
-        harness.receive(2, appendEntries(1, 2, 1, entries(3, 1), 2));
+        harness.receive(2, createAppendEntries(1, 2, 1, createEntries(3, 1), 2));
         assertThat(read.callCount)
                 .as("entry 3 is replicated but not known to be committed")
                 .isZero();
-        harness.receive(2, appendEntries(1, 3, 1, List.of(), 3));
+        harness.receive(2, createAppendEntries(1, 3, 1, List.of(), 3));
         assertThat(read.index).isEqualTo(3);
     }
 
     @Test
     void leaderServesReadWithoutReadIndexRequest() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         RecordingCallback read = harness.readOnAnyReplica();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         assertThat(read.hasSucceeded()).isTrue();
         assertThat(messagesOfType(ReadIndex.class, harness.sent)).isEmpty();
     }
@@ -100,7 +100,7 @@ class FollowerReadTest {
         ReadIndex request = lastReadIndexRequest(harness);
         assertThat(messagesOfType(ReadIndex.class, harness.runIteration())).isEmpty();
         assertThat(harness.multiRaft.nextDeadlineMs()).isEqualTo(harness.nowMs + RaftHarness.HEARTBEAT_MS);
-        assertThat(singleMessage(ReadIndex.class, harness.advanceTime(RaftHarness.HEARTBEAT_MS)))
+        assertThat(expectSingleMessage(ReadIndex.class, harness.advanceTime(RaftHarness.HEARTBEAT_MS)))
                 .isEqualTo(request);
         sendReadIndexReply(harness, request.token(), 2);
         assertThat(one.hasSucceeded() && two.hasSucceeded()).isTrue();
@@ -132,18 +132,20 @@ class FollowerReadTest {
     @Test
     void C2_leaderStartsHeartbeatRoundForEachReadIndexRequest() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        harness.ack(2, 1);
-        long before = harness.lastRound();
+        harness.receiveFollowerAck(2, 1);
+        long before = harness.lastHeartbeatRound();
         List<SentMessage> round = harness.receive(3, new ReadIndex(1, 77));
         assertThat(messagesOfType(AppendEntries.class, round)).hasSize(2);
-        assertThat(messagesOfType(ReadIndexReply.class, harness.ack(2, 1, before)))
+        assertThat(messagesOfType(ReadIndexReply.class, harness.receiveFollowerAck(2, 1, before)))
                 .isEmpty();
-        assertThat(singleMessage(ReadIndexReply.class, harness.ack(2, 1))).isEqualTo(new ReadIndexReply(1, 77, 1));
-        long ackedRound = harness.lastRound();
+        assertThat(expectSingleMessage(ReadIndexReply.class, harness.receiveFollowerAck(2, 1)))
+                .isEqualTo(new ReadIndexReply(1, 77, 1));
+        long ackedRound = harness.lastHeartbeatRound();
         harness.receive(3, new ReadIndex(1, 77));
-        assertThat(messagesOfType(ReadIndexReply.class, harness.ack(2, 1, ackedRound)))
+        assertThat(messagesOfType(ReadIndexReply.class, harness.receiveFollowerAck(2, 1, ackedRound)))
                 .isEmpty();
-        assertThat(messagesOfType(ReadIndexReply.class, harness.ack(2, 1))).hasSize(1);
+        assertThat(messagesOfType(ReadIndexReply.class, harness.receiveFollowerAck(2, 1)))
+                .hasSize(1);
     }
 
     @Test
@@ -151,19 +153,21 @@ class FollowerReadTest {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1).withHardState(1, 0).start().electAsLeader();
         harness.receive(3, new ReadIndex(2, 77));
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
-        assertThat(messagesOfType(ReadIndexReply.class, harness.ack(2, 1))).isEmpty();
-        harness.ack(2, 2);
+        assertThat(messagesOfType(ReadIndexReply.class, harness.receiveFollowerAck(2, 1)))
+                .isEmpty();
+        harness.receiveFollowerAck(2, 2);
         harness.runIteration();
-        assertThat(singleMessage(ReadIndexReply.class, harness.ack(2, 2)).readIndex())
+        assertThat(expectSingleMessage(ReadIndexReply.class, harness.receiveFollowerAck(2, 2))
+                        .readIndex())
                 .isEqualTo(2);
     }
 
     @Test
     void onlyLeaderOfRequestTermRepliesToReadIndex() {
         RaftHarness leader = new RaftHarness(3).start().electAsLeader();
-        leader.ack(2, 1);
+        leader.receiveFollowerAck(2, 1);
         assertThat(leader.receive(3, new ReadIndex(0, 77))).isEmpty();
         assertThat(startFollower().receive(3, new ReadIndex(1, 77))).isEmpty();
     }
@@ -173,7 +177,7 @@ class FollowerReadTest {
         RaftHarness newTerm = startFollower();
         RecordingCallback read = newTerm.readOnAnyReplica();
         long token = lastReadIndexRequest(newTerm).token();
-        newTerm.receive(3, appendEntries(2, 2, 1, List.of(), 2));
+        newTerm.receive(3, createAppendEntries(2, 2, 1, List.of(), 2));
         assertThat(read.failure).isEqualTo(CompletionCallback.Failure.TOO_OLD);
         newTerm.receive(2, new ReadIndexReply(1, token, 2));
         assertThat(read.callCount).isEqualTo(1);
@@ -198,7 +202,7 @@ class FollowerReadTest {
         while (harness.nowMs < endMs) {
             assertThat(read.callCount).isZero();
             harness.advanceTime(RaftHarness.HEARTBEAT_MS);
-            harness.receive(2, appendEntries(1, 2, 1, List.of(), 2));
+            harness.receive(2, createAppendEntries(1, 2, 1, List.of(), 2));
         }
         assertThat(read.failure).isEqualTo(CompletionCallback.Failure.TOO_OLD);
     }
@@ -214,7 +218,7 @@ class FollowerReadTest {
     void C11_obsoleteSnapshotTransferDoesNotBlockReads() {
         RaftHarness harness = startFollower();
         harness.receive(2, new InstallSnapshot(1, 2, 3, 1, 1, 0, new byte[] {'x'}, false, 0, 5));
-        harness.receive(2, appendEntries(1, 2, 1, entries(3, 1), 3));
+        harness.receive(2, createAppendEntries(1, 2, 1, createEntries(3, 1), 3));
         assertThat(harness.readOnAnyReplica().callCount)
                 .as("the read waits for a read index")
                 .isZero();
@@ -235,7 +239,7 @@ class FollowerReadTest {
                 d.retainedEntries(),
                 d.chunkBytes());
         RaftHarness follower = new RaftHarness(3, two).start();
-        follower.receive(2, appendEntries(1, 0, 0, entries(1, 1, 1), 2));
+        follower.receive(2, createAppendEntries(1, 0, 0, createEntries(1, 1, 1), 2));
         RecordingCallback first = follower.readOnAnyReplica();
         follower.readOnAnyReplica();
         assertThat(follower.readOnAnyReplica().failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
@@ -244,11 +248,12 @@ class FollowerReadTest {
         assertThat(follower.readOnAnyReplica().callCount).isZero();
 
         RaftHarness leader = new RaftHarness(3, two).start().electAsLeader();
-        leader.ack(2, 1);
+        leader.receiveFollowerAck(2, 1);
         for (int token = 1; token <= 5; token++) {
             leader.receive(3, new ReadIndex(1, token));
         }
-        assertThat(messagesOfType(ReadIndexReply.class, leader.ack(2, 1))).hasSize(2);
+        assertThat(messagesOfType(ReadIndexReply.class, leader.receiveFollowerAck(2, 1)))
+                .hasSize(2);
         assertThat(Stream.generate(RecordingCallback::new)
                         .limit(5)
                         .filter(read -> leader.multiRaft.readUnderLease(RaftHarness.GROUP, read, leader.nowMs)))
@@ -270,7 +275,7 @@ class FollowerReadTest {
     void R1_readIndexRequestIsSentAfterNewTermIsPersisted() {
         RaftHarness harness = new RaftHarness(3).start();
         harness.startBatch();
-        harness.receive(2, appendEntries(4, 0, 0, entries(1, 4), 1));
+        harness.receive(2, createAppendEntries(4, 0, 0, createEntries(1, 4), 1));
         RecordingCallback read = harness.readOnAnyReplica();
         harness.endBatch().runIteration();
         assertThat(read.callCount).isZero();

@@ -1,9 +1,9 @@
 package kvctl.raft;
 
-import static kvctl.raft.RaftHarness.appendEntries;
-import static kvctl.raft.RaftHarness.entries;
+import static kvctl.raft.RaftHarness.createAppendEntries;
+import static kvctl.raft.RaftHarness.createEntries;
+import static kvctl.raft.RaftHarness.expectSingleMessage;
 import static kvctl.raft.RaftHarness.messagesOfType;
-import static kvctl.raft.RaftHarness.singleMessage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
@@ -27,9 +27,9 @@ class LeaseTest {
 
     private static RaftHarness startLeader() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         return harness;
     }
 
@@ -40,7 +40,7 @@ class LeaseTest {
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
         long roundStartMs = harness.nowMs;
         harness.nowMs += 40;
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         harness.nowMs = roundStartMs + LEASE_MS;
         assertThat(harness.tryLeaseRead()).isTrue();
         harness.nowMs++;
@@ -52,15 +52,15 @@ class LeaseTest {
     @Test
     void C6_minorityAcksDoNotRenewLease() {
         RaftHarness harness = new RaftHarness(5).start().electAsLeader();
-        harness.ack(2, 1);
-        harness.ack(3, 1);
+        harness.receiveFollowerAck(2, 1);
+        harness.receiveFollowerAck(3, 1);
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
-        harness.ack(3, 1);
+        harness.receiveFollowerAck(3, 1);
         assertThat(harness.tryLeaseRead())
                 .as("the lease of the previous round is still valid")
                 .isTrue();
         harness.nowMs += LEASE_MS;
-        harness.ack(3, 1);
+        harness.receiveFollowerAck(3, 1);
         assertThat(harness.tryLeaseRead()).isFalse();
     }
 
@@ -68,9 +68,9 @@ class LeaseTest {
     void R3_leaderHasNoLeaseUntilNoopCommits() {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1).withHardState(1, 0).start().electAsLeader();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         assertThat(harness.tryLeaseRead()).isFalse();
-        harness.ack(2, 2);
+        harness.receiveFollowerAck(2, 2);
         assertThat(harness.tryLeaseRead()).isTrue();
     }
 
@@ -82,8 +82,8 @@ class LeaseTest {
     void C6_leaseIsLimitedByShortestFollowerElectionTimeout() {
         RaftHarness harness = startLeader();
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
-        harness.ack(2, 1);
-        harness.receive(3, new AppendEntriesReply(1, true, 1, 0, 0, harness.lastRound(), true, 100));
+        harness.receiveFollowerAck(2, 1);
+        harness.receive(3, new AppendEntriesReply(1, true, 1, 0, 0, harness.lastHeartbeatRound(), true, 100));
         harness.nowMs += 80;
         assertThat(harness.tryLeaseRead()).isTrue();
         harness.nowMs += 20;
@@ -103,14 +103,14 @@ class LeaseTest {
         assertThat(harness.tryLeaseRead()).isFalse();
         for (int i = 0; i < 30; i++) {
             harness.advanceTime(RaftHarness.HEARTBEAT_MS);
-            harness.ack(2, 1);
-            harness.ack(3, 1);
+            harness.receiveFollowerAck(2, 1);
+            harness.receiveFollowerAck(3, 1);
         }
         assertThat(harness.propose("x").failure).as("the transfer was aborted").isNull();
         assertThat(harness.tryLeaseRead()).isFalse();
         harness.receive(3, new PreVoteReply(7, false));
         harness.electAsLeader();
-        harness.ack(2, harness.status().lastLogIndex());
+        harness.receiveFollowerAck(2, harness.status().lastLogIndex());
         assertThat(harness.tryLeaseRead()).as("in another term").isTrue();
     }
 
@@ -120,10 +120,10 @@ class LeaseTest {
     @Test
     void C7_processPauseExpiresLease() {
         RaftHarness harness = startLeader();
-        harness.multiRaft.addSkippedTime(LEASE_MS + 1);
+        harness.multiRaft.addProcessPauseTime(LEASE_MS + 1);
         assertThat(harness.tryLeaseRead()).isFalse();
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         assertThat(harness.tryLeaseRead()).as("after a new round").isTrue();
     }
 
@@ -140,8 +140,9 @@ class LeaseTest {
     @Test
     void C6_restartedReplicaRefusesToVoteForMinElectionTimeout() {
         for (long term : new long[] {0, 1}) {
-            RaftHarness harness = new RaftHarness(3).withHardState(term, 0).startWithoutBackdating();
-            PreVoteReply reply = singleMessage(PreVoteReply.class, harness.receive(3, new PreVote(term + 1, 3, 0, 0)));
+            RaftHarness harness = new RaftHarness(3).withHardState(term, 0).startInVoteRefusalPeriod();
+            PreVoteReply reply =
+                    expectSingleMessage(PreVoteReply.class, harness.receive(3, new PreVote(term + 1, 3, 0, 0)));
             assertThat(reply.voteGranted())
                     .as("in term 0 it cannot have acknowledged a leader")
                     .isEqualTo(term == 0);
@@ -149,14 +150,14 @@ class LeaseTest {
             assertThat(messagesOfType(RequestVoteReply.class, vote)).hasSize(term == 0 ? 1 : 0);
             assertThat(harness.status().currentTerm()).isEqualTo(1);
         }
-        RaftHarness later = new RaftHarness(3).withHardState(1, 0).startWithoutBackdating();
+        RaftHarness later = new RaftHarness(3).withHardState(1, 0).startInVoteRefusalPeriod();
         later.nowMs += RaftHarness.ELECTION_MIN_MS - 1;
         assertThat(messagesOfType(RequestVoteReply.class, later.receive(3, new RequestVote(2, 3, 0, 0, false))))
                 .isEmpty();
         later.nowMs++;
         later.startBatch();
         later.receive(3, new RequestVote(2, 3, 0, 0, false));
-        assertThat(singleMessage(RequestVoteReply.class, later.endBatch().runIteration())
+        assertThat(expectSingleMessage(RequestVoteReply.class, later.endBatch().runIteration())
                         .voteGranted())
                 .isTrue();
     }
@@ -168,7 +169,7 @@ class LeaseTest {
     @Test
     void C6_recentLeaderContactBlocksVotesEvenInHigherTerm() {
         RaftHarness harness = new RaftHarness(3).start();
-        harness.receive(2, appendEntries(1, 0, 0, entries(1, 1), 1));
+        harness.receive(2, createAppendEntries(1, 0, 0, createEntries(1, 1), 1));
         harness.receive(3, new AppendEntriesReply(5, false, 0, 0, 0, 0, true, 300));
         assertThat(harness.status().currentTerm()).isEqualTo(5);
         assertThat(harness.receive(3, new RequestVote(6, 3, 1, 1, false))).isEmpty();
@@ -185,10 +186,10 @@ class LeaseTest {
     @Test
     void C10_followerStalenessIsMeasuredFromLastReadIndexRequest() {
         RaftHarness harness = new RaftHarness(3).start();
-        assertThat(harness.readFreshness()).isEqualTo(new ReadFreshness(-1, Long.MAX_VALUE, true));
-        harness.receive(2, appendEntries(1, 0, 0, entries(1, 1, 1), 2));
+        assertThat(harness.replicaFreshness()).isEqualTo(new ReadFreshness(-1, Long.MAX_VALUE, true));
+        harness.receive(2, createAppendEntries(1, 0, 0, createEntries(1, 1, 1), 2));
         harness.nowMs += 7;
-        assertThat(harness.readFreshness())
+        assertThat(harness.replicaFreshness())
                 .as("the sender of a heartbeat may have been deposed")
                 .isEqualTo(new ReadFreshness(7, Long.MAX_VALUE, true));
         RecordingCallback read = harness.readOnAnyReplica();
@@ -197,20 +198,20 @@ class LeaseTest {
         Message.ReadIndex request =
                 messagesOfType(Message.ReadIndex.class, harness.sent).get(0);
         harness.receive(2, new ReadIndexReply(1, request.token(), 3));
-        assertThat(harness.readFreshness().ageMs()).as("3 is not applied").isEqualTo(Long.MAX_VALUE);
-        harness.receive(2, appendEntries(1, 2, 1, entries(3, 1), 3));
+        assertThat(harness.replicaFreshness().ageMs()).as("3 is not applied").isEqualTo(Long.MAX_VALUE);
+        harness.receive(2, createAppendEntries(1, 2, 1, createEntries(3, 1), 3));
         assertThat(read.hasSucceeded()).isTrue();
         harness.nowMs = requestedMs + 90;
-        assertThat(harness.readFreshness().ageMs()).isEqualTo(102);
-        harness.multiRaft.addSkippedTime(900);
-        assertThat(harness.readFreshness()).isEqualTo(new ReadFreshness(970, 1102, true));
+        assertThat(harness.replicaFreshness().ageMs()).isEqualTo(102);
+        harness.multiRaft.addProcessPauseTime(900);
+        assertThat(harness.replicaFreshness()).isEqualTo(new ReadFreshness(970, 1102, true));
     }
 
     @Test
     void C10_leaderStalenessIsMeasuredFromLastAckedHeartbeat() {
         RaftHarness harness = startLeader();
         harness.nowMs += 90;
-        assertThat(harness.readFreshness()).isEqualTo(new ReadFreshness(90, 102, true));
+        assertThat(harness.replicaFreshness()).isEqualTo(new ReadFreshness(90, 102, true));
     }
 
     /** After a restart, previously applied entries are still in the log but may be missing from the state machine. */
@@ -218,22 +219,22 @@ class LeaseTest {
     void C4_restartedReplicaIsNotFullyRestoredUntilLogIsReapplied() {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1, 1, 1).withHardState(1, 0).start();
-        assertThat(harness.readFreshness().isFullyRestored()).isFalse();
-        harness.receive(2, appendEntries(1, 2, 1, List.of(), 2));
-        assertThat(harness.readFreshness().isFullyRestored()).isFalse();
-        harness.receive(2, appendEntries(1, 3, 1, List.of(), 3));
-        assertThat(harness.readFreshness().isFullyRestored()).isTrue();
+        assertThat(harness.replicaFreshness().isFullyRestored()).isFalse();
+        harness.receive(2, createAppendEntries(1, 2, 1, List.of(), 2));
+        assertThat(harness.replicaFreshness().isFullyRestored()).isFalse();
+        harness.receive(2, createAppendEntries(1, 3, 1, List.of(), 3));
+        assertThat(harness.replicaFreshness().isFullyRestored()).isTrue();
 
         RaftHarness overwritten =
                 new RaftHarness(3).withLog(1, 1, 1).withHardState(1, 0).start();
-        overwritten.receive(2, appendEntries(2, 2, 1, entries(3, 2, 2), 2));
-        assertThat(overwritten.readFreshness().isFullyRestored())
+        overwritten.receive(2, createAppendEntries(2, 2, 1, createEntries(3, 2, 2), 2));
+        assertThat(overwritten.replicaFreshness().isFullyRestored())
                 .as("entry 3 was never committed, so it was never applied")
                 .isTrue();
 
         RaftHarness recovering =
-                new RaftHarness(3).withHardState(3, 2).recovering().start();
-        assertThat(recovering.readFreshness().isFullyRestored()).isFalse();
+                new RaftHarness(3).withHardState(3, 2).withRecoveringState().start();
+        assertThat(recovering.replicaFreshness().isFullyRestored()).isFalse();
     }
 
     // --- writes acknowledged by the leader alone ---
@@ -241,13 +242,13 @@ class LeaseTest {
     @Test
     void leaderAckedWriteIsDurableOnLeaderAndReplicatedNormally() {
         RaftHarness harness = startLeader();
-        RecordingCallback accepted = harness.proposeWithLeaderAck("x");
+        RecordingCallback accepted = harness.proposeWithLeaderOnlyAck("x");
         assertThat(accepted.index).isEqualTo(2);
         assertThat(accepted.reply).as("the term").isEqualTo(1L);
         assertThat(harness.savedTerms()).containsExactly(1L, 1L);
         RecordingCallback proposed = harness.propose("y");
         assertThat(harness.machine.applied).isEmpty();
-        harness.ack(2, 3);
+        harness.receiveFollowerAck(2, 3);
         assertThat(harness.machine.applied).containsExactly("x", "y");
         assertThat(proposed.reply).isEqualTo("y");
         assertThat(accepted.callCount).isEqualTo(1);
@@ -258,25 +259,25 @@ class LeaseTest {
      * to another group.
      */
     @Test
-    void newLeaderWaitsForQuorumOnLeaderAckWriteUntilNoopIsApplied() {
+    void leaderOnlyAckFallsBackToQuorumUntilNoopIsApplied() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        RecordingCallback early = harness.proposeWithLeaderAck("x");
+        RecordingCallback early = harness.proposeWithLeaderOnlyAck("x");
         assertThat(early.callCount).isZero();
-        harness.ack(2, 2);
+        harness.receiveFollowerAck(2, 2);
         assertThat(early.reply).isEqualTo("x");
     }
 
     @Test
-    void R16_leaderAckWriteFailsIfLeadershipIsLostBeforeSave() {
+    void R16_leaderOnlyAckWriteFailsIfLeadershipIsLostBeforeSave() {
         RaftHarness harness = startLeader();
         harness.startBatch();
-        RecordingCallback accepted = harness.proposeWithLeaderAck("x");
+        RecordingCallback accepted = harness.proposeWithLeaderOnlyAck("x");
         harness.endBatch().receive(3, new PreVoteReply(7, false));
         assertThat(accepted.failure).isEqualTo(CompletionCallback.Failure.LOST_LEADERSHIP);
-        assertThat(harness.proposeWithLeaderAck("y").failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
+        assertThat(harness.proposeWithLeaderOnlyAck("y").failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
         RaftHarness stopping = startLeader();
         stopping.startBatch();
-        RecordingCallback waiting = stopping.proposeWithLeaderAck("x");
+        RecordingCallback waiting = stopping.proposeWithLeaderOnlyAck("x");
         stopping.multiRaft.stop();
         assertThat(waiting.failure).isEqualTo(CompletionCallback.Failure.STOPPED);
     }

@@ -1,9 +1,9 @@
 package kvctl.raft;
 
-import static kvctl.raft.RaftHarness.appendEntries;
-import static kvctl.raft.RaftHarness.entries;
+import static kvctl.raft.RaftHarness.createAppendEntries;
+import static kvctl.raft.RaftHarness.createEntries;
+import static kvctl.raft.RaftHarness.expectSingleMessage;
 import static kvctl.raft.RaftHarness.messagesOfType;
-import static kvctl.raft.RaftHarness.singleMessage;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -30,7 +30,7 @@ class MembersPaperTest {
     /** Returns the leader of nodes 1 to 3 in term 1, with its no-op entry committed. */
     private static RaftHarness startLeader() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         return harness;
     }
 
@@ -38,14 +38,16 @@ class MembersPaperTest {
      * Returns a leader in joint consensus between voters 1,2,3 and 1,4,5. The joint configuration is the last entry in
      * its log.
      */
-    private static RaftHarness startJointLeader() {
+    private static RaftHarness startLeaderInJointConsensus() {
         RaftHarness harness = startLeader();
         harness.changeMembers(current -> current.withLearner(4, REPLICA_ID).withLearner(5, REPLICA_ID));
         for (int follower : List.of(2, 4, 5)) {
-            harness.ack(follower, 2);
+            harness.receiveFollowerAck(follower, 2);
         }
-        harness.changeMembers(current ->
-                current.withPromoted(4).withPromoted(5).withoutMember(2).withoutMember(3));
+        harness.changeMembers(current -> current.withLearnerPromoted(4)
+                .withLearnerPromoted(5)
+                .withoutMember(2)
+                .withoutMember(3));
         assertThat(harness.members()).isEqualTo("1,2,3>1,4,5");
         return harness;
     }
@@ -62,12 +64,12 @@ class MembersPaperTest {
                 new RaftHarness(3).withLog(1, 1).withHardState(1, 0).start().electAsLeader();
         RecordingCallback early = harness.changeMembers(current -> current.withLearner(4, REPLICA_ID));
         assertThat(early.failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
-        harness.ack(2, 3);
+        harness.receiveFollowerAck(2, 3);
         RecordingCallback first = harness.changeMembers(current -> current.withLearner(4, REPLICA_ID));
         assertThat(harness.changeMembers(current -> current.withLearner(5, REPLICA_ID)).failure)
                 .isEqualTo(CompletionCallback.Failure.TOO_BUSY);
         assertThat(first.callCount).isZero();
-        harness.ack(3, 4);
+        harness.receiveFollowerAck(3, 4);
         assertThat(first.index).isEqualTo(4);
         assertThat(harness.changeMembers(current -> current.withLearner(5, REPLICA_ID)).failure)
                 .isNull();
@@ -76,9 +78,9 @@ class MembersPaperTest {
 
     @Test
     void M1_nextChangeIsRejectedUntilJointConsensusExitCommits() {
-        RaftHarness harness = startJointLeader();
-        harness.ack(2, 3);
-        harness.startBatch().ack(4, 3);
+        RaftHarness harness = startLeaderInJointConsensus();
+        harness.receiveFollowerAck(2, 3);
+        harness.startBatch().receiveFollowerAck(4, 3);
         RecordingCallback between = harness.changeMembers(current -> current.withoutMember(5));
         harness.endBatch().runIteration();
         assertThat(between.failure).isEqualTo(CompletionCallback.Failure.TOO_BUSY);
@@ -88,7 +90,7 @@ class MembersPaperTest {
         assertThat(harness.status().lastLogIndex()).isEqualTo(4);
         assertThat(harness.changeMembers(current -> current.withoutMember(5)).failure)
                 .isEqualTo(CompletionCallback.Failure.TOO_BUSY);
-        harness.ack(5, 4);
+        harness.receiveFollowerAck(5, 4);
         assertThat(harness.changeMembers(current -> current.withoutMember(5)).failure)
                 .isNull();
     }
@@ -99,15 +101,15 @@ class MembersPaperTest {
      */
     @Test
     void M1_newLeaderCompletesInterruptedJointConsensus() {
-        Members first = Members.of(List.of(1, 2, 3));
+        Members first = Members.ofInitialVoters(List.of(1, 2, 3));
         RaftHarness harness = new RaftHarness(3)
                 .withLog(1)
-                .withLog(jointConfiguration(first, first.withoutMember(3)))
+                .withMembershipEntry(jointConfiguration(first, first.withoutMember(3)))
                 .start();
         harness.electAsLeader();
-        harness.ack(2, 3);
+        harness.receiveFollowerAck(2, 3);
         assertThat(harness.members()).isEqualTo("1,2");
-        harness.ack(2, 4);
+        harness.receiveFollowerAck(2, 4);
         assertThat(harness.status().commitIndex()).isEqualTo(4);
     }
 
@@ -115,11 +117,11 @@ class MembersPaperTest {
 
     @Test
     void M2_jointConsensusElectionRequiresBothMajorities() {
-        Members first = Members.of(List.of(1, 2, 3));
-        Members next = new Members(Members.of(List.of(1, 4, 5)).voters(), List.of(), List.of());
+        Members first = Members.ofInitialVoters(List.of(1, 2, 3));
+        Members next = new Members(Members.ofInitialVoters(List.of(1, 4, 5)).voters(), List.of(), List.of());
         RaftHarness harness = new RaftHarness(3)
                 .withLog(1)
-                .withLog(jointConfiguration(first, next))
+                .withMembershipEntry(jointConfiguration(first, next))
                 .withHardState(1, 0)
                 .start();
         List<SentMessage> preVotes = harness.advanceTime(RaftHarness.ELECTION_MIN_MS);
@@ -140,13 +142,13 @@ class MembersPaperTest {
     @Test
     void M2_jointConsensusCommitsAndReadsRequireBothMajorities() {
         for (List<Integer> two : List.of(List.of(2, 3), List.of(4, 5))) {
-            RaftHarness harness = startJointLeader();
+            RaftHarness harness = startLeaderInJointConsensus();
             RecordingCallback read = harness.read();
-            long round = harness.lastRound();
-            two.forEach(from -> harness.ack(from, 3, round));
+            long round = harness.lastHeartbeatRound();
+            two.forEach(from -> harness.receiveFollowerAck(from, 3, round));
             assertThat(harness.status().commitIndex()).as("with %s", two).isEqualTo(2);
             assertThat(read.callCount).isZero();
-            harness.ack(two.get(0) == 2 ? 4 : 2, 3, round);
+            harness.receiveFollowerAck(two.get(0) == 2 ? 4 : 2, 3, round);
             assertThat(harness.status().commitIndex()).isEqualTo(3);
             assertThat(read.hasSucceeded()).isTrue();
         }
@@ -154,17 +156,17 @@ class MembersPaperTest {
 
     @Test
     void M2_leaseAndCheckQuorumRequireBothMajorities() {
-        RaftHarness harness = startJointLeader();
+        RaftHarness harness = startLeaderInJointConsensus();
         harness.advanceTime(RaftHarness.ELECTION_MIN_MS);
-        long round = harness.lastRound();
-        harness.ack(2, 2, round);
-        harness.ack(3, 2, round);
+        long round = harness.lastHeartbeatRound();
+        harness.receiveFollowerAck(2, 2, round);
+        harness.receiveFollowerAck(3, 2, round);
         assertThat(harness.tryLeaseRead()).isFalse();
-        harness.ack(4, 2, round);
+        harness.receiveFollowerAck(4, 2, round);
         assertThat(harness.tryLeaseRead()).isTrue();
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2);
-        harness.ack(2, 2);
-        harness.ack(3, 2);
+        harness.receiveFollowerAck(2, 2);
+        harness.receiveFollowerAck(3, 2);
         assertThat(harness.status().role())
                 .as("node 4 replied half an election timeout ago")
                 .isEqualTo(Role.LEADER);
@@ -177,15 +179,15 @@ class MembersPaperTest {
     void M2_recoveringVoterCountsTowardNeitherMajority() {
         RaftHarness harness = startLeader();
         harness.changeMembers(current -> current.withLearner(4, REPLICA_ID));
-        harness.ack(2, 2);
-        harness.ack(4, 2);
-        harness.changeMembers(current -> current.withPromoted(4).withoutMember(3));
-        harness.receive(2, new AppendEntriesReply(1, true, 3, 0, 0, harness.lastRound(), false, 300));
-        harness.ack(3, 3);
+        harness.receiveFollowerAck(2, 2);
+        harness.receiveFollowerAck(4, 2);
+        harness.changeMembers(current -> current.withLearnerPromoted(4).withoutMember(3));
+        harness.receive(2, new AppendEntriesReply(1, true, 3, 0, 0, harness.lastHeartbeatRound(), false, 300));
+        harness.receiveFollowerAck(3, 3);
         assertThat(harness.status().commitIndex())
                 .as("acknowledged by 1 and 3 of the old voters, but only 1 of the new")
                 .isEqualTo(2);
-        harness.ack(4, 3);
+        harness.receiveFollowerAck(4, 3);
         assertThat(harness.status().commitIndex()).isEqualTo(3);
     }
 
@@ -201,10 +203,11 @@ class MembersPaperTest {
                 .as("the leader contacts the new member immediately")
                 .contains(4);
 
-        Members first = Members.of(List.of(1, 2, 3));
+        Members first = Members.ofInitialVoters(List.of(1, 2, 3));
         RaftHarness follower = new RaftHarness(3).start();
-        Members next = new Members(Members.of(List.of(1, 2, 3, 4)).voters(), List.of(), List.of());
-        follower.receive(2, appendEntries(1, 0, 0, List.of(Entry.members(1, 1, jointConfiguration(first, next))), 0));
+        Members next = new Members(Members.ofInitialVoters(List.of(1, 2, 3, 4)).voters(), List.of(), List.of());
+        follower.receive(
+                2, createAppendEntries(1, 0, 0, List.of(Entry.members(1, 1, jointConfiguration(first, next))), 0));
         assertThat(follower.status().commitIndex()).isZero();
         assertThat(follower.members()).isEqualTo("1,2,3>1,2,3,4");
         assertThat(messagesOfType(PreVote.class, follower.advanceTime(RaftHarness.ELECTION_MAX_MS)))
@@ -232,12 +235,12 @@ class MembersPaperTest {
         harness.changeMembers(current -> current.withLearner(4, REPLICA_ID).withLearner(5, REPLICA_ID));
         RecordingCallback read = harness.read();
         RecordingCallback write = harness.propose("a");
-        harness.ack(4, 3);
-        harness.ack(5, 3);
+        harness.receiveFollowerAck(4, 3);
+        harness.receiveFollowerAck(5, 3);
         assertThat(read.callCount + write.callCount).isZero();
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2);
-        harness.ack(4, 3);
-        harness.ack(5, 3);
+        harness.receiveFollowerAck(4, 3);
+        harness.receiveFollowerAck(5, 3);
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2);
         assertThat(harness.status().role()).isEqualTo(Role.FOLLOWER);
         List<SentMessage> preVotes = harness.advanceTime(RaftHarness.ELECTION_MAX_MS);
@@ -253,18 +256,18 @@ class MembersPaperTest {
     @Test
     void M4_learnerDoesNotStartElection() {
         Members members = new Members(
-                Members.of(List.of(2, 3)).voters(),
+                Members.ofInitialVoters(List.of(2, 3)).voters(),
                 List.of(),
-                Members.of(List.of(1)).voters());
+                Members.ofInitialVoters(List.of(1)).voters());
         RaftHarness harness = new RaftHarness(3)
                 .withLog(1)
-                .withLog(members)
+                .withMembershipEntry(members)
                 .withHardState(1, 0)
                 .start();
-        harness.receive(2, appendEntries(1, 2, 1, List.of(), 2));
+        harness.receive(2, createAppendEntries(1, 2, 1, List.of(), 2));
         assertThat(harness.advanceTime(10 * RaftHarness.ELECTION_MAX_MS)).isEmpty();
         assertThat(harness.receive(2, new TimeoutNow(1, 2, 2))).isEmpty();
-        assertThat(singleMessage(RequestVoteReply.class, harness.receive(2, new RequestVote(2, 2, 2, 1, false)))
+        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(2, new RequestVote(2, 2, 2, 1, false)))
                         .voteGranted())
                 .isTrue();
     }
@@ -273,8 +276,8 @@ class MembersPaperTest {
     void M4_leadershipIsNotTransferredToLearner() {
         RaftHarness harness = startLeader();
         harness.changeMembers(current -> current.withLearner(4, REPLICA_ID));
-        harness.ack(2, 2);
-        harness.ack(4, 2);
+        harness.receiveFollowerAck(2, 2);
+        harness.receiveFollowerAck(4, 2);
         harness.multiRaft.transferLeadership(RaftHarness.GROUP, 4, harness.nowMs);
         assertThat(harness.propose("a").failure)
                 .as("no leadership transfer is in progress")
@@ -290,14 +293,14 @@ class MembersPaperTest {
     void M5_learnerIsNotPromotedUntilItKnowsItIsAMember() {
         RaftHarness harness = startLeader();
         harness.changeMembers(current -> current.withLearner(4, REPLICA_ID));
-        harness.ack(2, 2);
-        assertThat(harness.changeMembers(current -> current.withPromoted(4)).failure)
+        harness.receiveFollowerAck(2, 2);
+        assertThat(harness.changeMembers(current -> current.withLearnerPromoted(4)).failure)
                 .isEqualTo(CompletionCallback.Failure.TOO_BUSY);
-        harness.ack(4, 1);
-        assertThat(harness.changeMembers(current -> current.withPromoted(4)).failure)
+        harness.receiveFollowerAck(4, 1);
+        assertThat(harness.changeMembers(current -> current.withLearnerPromoted(4)).failure)
                 .isEqualTo(CompletionCallback.Failure.TOO_BUSY);
-        harness.ack(4, 2);
-        assertThat(harness.changeMembers(current -> current.withPromoted(4)).failure)
+        harness.receiveFollowerAck(4, 2);
+        assertThat(harness.changeMembers(current -> current.withLearnerPromoted(4)).failure)
                 .isNull();
     }
 
@@ -308,16 +311,16 @@ class MembersPaperTest {
         RaftHarness harness = startLeader();
         RecordingCallback outcome = harness.changeMembers(current -> current.withoutMember(1));
         assertThat(harness.members()).isEqualTo("1,2,3>2,3");
-        harness.ack(2, 2);
+        harness.receiveFollowerAck(2, 2);
         assertThat(outcome.callCount).as("both new voters must acknowledge").isZero();
-        harness.ack(3, 2);
+        harness.receiveFollowerAck(3, 2);
         assertThat(outcome.hasSucceeded()).isTrue();
         assertThat(harness.members()).isEqualTo("2,3");
-        harness.ack(2, 3);
+        harness.receiveFollowerAck(2, 3);
         assertThat(harness.status().role()).isEqualTo(Role.LEADER);
         assertThat(harness.status().commitIndex()).isEqualTo(2);
         assertThat(messagesOfType(TimeoutNow.class, harness.sent)).isEmpty();
-        harness.ack(3, 3);
+        harness.receiveFollowerAck(3, 3);
         assertThat(harness.status().commitIndex()).isEqualTo(3);
         harness.runIteration();
         assertThat(messagesOfType(TimeoutNow.class, harness.sent)).containsExactly(new TimeoutNow(1, 1, 3));
@@ -331,12 +334,12 @@ class MembersPaperTest {
     /** A voter whose removal is uncommitted may be the only one that has all entries (thesis §4.2.2). */
     @Test
     void M5_removedNodeCanStillWinElectionUntilRemovalCommits() {
-        Members first = Members.of(List.of(1, 2, 3));
+        Members first = Members.ofInitialVoters(List.of(1, 2, 3));
         Members jointMembers = jointConfiguration(first, first.withoutMember(1));
         RaftHarness harness = new RaftHarness(3)
                 .withLog(1)
-                .withLog(jointMembers)
-                .withLog(jointMembers.leaveJoint())
+                .withMembershipEntry(jointMembers)
+                .withMembershipEntry(jointMembers.leaveJointConsensus())
                 .withHardState(1, 0)
                 .start();
         harness.advanceTime(RaftHarness.ELECTION_MIN_MS);
@@ -348,8 +351,8 @@ class MembersPaperTest {
         harness.receive(2, new RequestVoteReply(2, true));
         harness.receive(3, new RequestVoteReply(2, true));
         assertThat(harness.status().role()).isEqualTo(Role.LEADER);
-        harness.ack(2, 4);
-        harness.ack(3, 4);
+        harness.receiveFollowerAck(2, 4);
+        harness.receiveFollowerAck(3, 4);
         harness.runIteration();
         harness.runIteration();
         assertThat(harness.status().role()).isEqualTo(Role.FOLLOWER);
@@ -360,51 +363,54 @@ class MembersPaperTest {
     /** Node 1 was wiped, so it has lost its votes and may have fewer entries than it had acknowledged. */
     @Test
     void D11_M6_replacementReplicaVotesOnlyOnceAddedToConfiguration() {
-        RaftHarness harness = new RaftHarness(3).joiningAs(REPLICA_ID).start();
-        AppendEntriesReply reply =
-                singleMessage(AppendEntriesReply.class, harness.receive(2, appendEntries(4, 0, 0, entries(1, 4), 1)));
+        RaftHarness harness =
+                new RaftHarness(3).withJoiningReplicaId(REPLICA_ID).start();
+        AppendEntriesReply reply = expectSingleMessage(
+                AppendEntriesReply.class, harness.receive(2, createAppendEntries(4, 0, 0, createEntries(1, 4), 1)));
         assertThat(reply.success()).isTrue();
         assertThat(reply.countsInQuorum()).isFalse();
-        Members first = Members.of(List.of(1, 2, 3));
-        harness.receive(2, appendEntries(4, 1, 4, List.of(Entry.members(2, 4, first)), 2));
+        Members first = Members.ofInitialVoters(List.of(1, 2, 3));
+        harness.receive(2, createAppendEntries(4, 1, 4, List.of(Entry.members(2, 4, first)), 2));
         harness.nowMs += RaftHarness.ELECTION_MAX_MS;
-        assertThat(singleMessage(PreVoteReply.class, harness.receive(3, new PreVote(5, 3, 9, 4)))
+        assertThat(expectSingleMessage(PreVoteReply.class, harness.receive(3, new PreVote(5, 3, 9, 4)))
                         .voteGranted())
                 .as("the configuration refers to the lost replica")
                 .isFalse();
-        assertThat(singleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(5, 3, 9, 4, false)))
+        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(5, 3, 9, 4, false)))
                         .voteGranted())
                 .isFalse();
         assertThat(messagesOfType(PreVote.class, harness.advanceTime(10 * RaftHarness.ELECTION_MAX_MS)))
                 .isEmpty();
-        assertThat(harness.readFreshness().isFullyRestored()).isFalse();
+        assertThat(harness.replicaFreshness().isFullyRestored()).isFalse();
 
         Members without = jointConfiguration(first, first.withoutMember(1));
         List<Entry> again = List.of(
                 Entry.members(3, 5, without),
-                Entry.members(4, 5, without.leaveJoint()),
-                Entry.members(5, 5, without.leaveJoint().withLearner(1, REPLICA_ID)));
-        reply = singleMessage(AppendEntriesReply.class, harness.receive(2, appendEntries(5, 2, 4, again, 5)));
+                Entry.members(4, 5, without.leaveJointConsensus()),
+                Entry.members(5, 5, without.leaveJointConsensus().withLearner(1, REPLICA_ID)));
+        reply = expectSingleMessage(
+                AppendEntriesReply.class, harness.receive(2, createAppendEntries(5, 2, 4, again, 5)));
         assertThat(reply.countsInQuorum()).isTrue();
-        assertThat(harness.readFreshness().isFullyRestored()).isTrue();
+        assertThat(harness.replicaFreshness().isFullyRestored()).isTrue();
         harness.nowMs += RaftHarness.ELECTION_MAX_MS;
-        assertThat(singleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(6, 3, 9, 5, false)))
+        assertThat(expectSingleMessage(RequestVoteReply.class, harness.receive(3, new RequestVote(6, 3, 9, 5, false)))
                         .voteGranted())
                 .isTrue();
     }
 
     @Test
     void M6_nodeCannotHaveTwoReplicasInOneGroup() {
-        Members first = Members.of(List.of(1, 2, 3));
+        Members first = Members.ofInitialVoters(List.of(1, 2, 3));
         assertThatThrownBy(() -> first.withLearner(3, REPLICA_ID)).hasMessage("node 3 is already a member");
         assertThatThrownBy(() -> first.transitionTo(first.withoutMember(3).withLearner(3, REPLICA_ID)))
                 .hasMessage("node 3 must be removed before it can be added again");
         assertThat(first.transitionTo(first.withoutMember(3).withLearner(3, 0)))
                 .as("a voter may be demoted to learner")
                 .hasToString("1,2,3>1,2+3");
-        assertThatThrownBy(() -> first.withPromoted(3)).hasMessage("node 3 is not a learner");
+        assertThatThrownBy(() -> first.withLearnerPromoted(3)).hasMessage("node 3 is not a learner");
         assertThatThrownBy(() -> first.withoutMember(4)).hasMessage("node 4 is not a member");
-        assertThatThrownBy(() -> Members.of(List.of(1)).withoutMember(1)).hasMessage("node 1 is the last voter");
+        assertThatThrownBy(() -> Members.ofInitialVoters(List.of(1)).withoutMember(1))
+                .hasMessage("node 1 is the last voter");
     }
 
     /** A delayed reply from the node's previous replica must not make its replacement count toward the quorum. */
@@ -412,13 +418,13 @@ class MembersPaperTest {
     void D11_delayedAckFromLostReplicaDoesNotAddReplacementToQuorum() {
         RaftHarness harness = startLeader();
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
-        long early = harness.lastRound();
+        long early = harness.lastHeartbeatRound();
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
         RecordingCallback outcome = harness.propose("a");
-        harness.receive(2, new AppendEntriesReply(1, true, 2, 0, 0, harness.lastRound(), false, 300));
-        harness.ack(2, 1, early);
+        harness.receive(2, new AppendEntriesReply(1, true, 2, 0, 0, harness.lastHeartbeatRound(), false, 300));
+        harness.receiveFollowerAck(2, 1, early);
         assertThat(outcome.callCount).isZero();
-        harness.ack(3, 2);
+        harness.receiveFollowerAck(3, 2);
         assertThat(outcome.hasSucceeded()).isTrue();
     }
 
@@ -427,20 +433,22 @@ class MembersPaperTest {
     @Test
     void M8_logTruncationRollsBackMembershipChange() {
         RaftHarness harness = new RaftHarness(3).start();
-        Members first = Members.of(List.of(1, 2, 3));
+        Members first = Members.ofInitialVoters(List.of(1, 2, 3));
         Members jointMembers = jointConfiguration(first, first.withoutMember(1));
         harness.receive(
                 2,
-                appendEntries(
+                createAppendEntries(
                         1,
                         0,
                         0,
-                        List.of(Entry.members(1, 1, jointMembers), Entry.members(2, 1, jointMembers.leaveJoint())),
+                        List.of(
+                                Entry.members(1, 1, jointMembers),
+                                Entry.members(2, 1, jointMembers.leaveJointConsensus())),
                         0));
         assertThat(harness.members()).isEqualTo("2,3");
-        harness.receive(2, appendEntries(2, 1, 1, entries(2, 2), 0));
+        harness.receive(2, createAppendEntries(2, 1, 1, createEntries(2, 2), 0));
         assertThat(harness.members()).isEqualTo("1,2,3>2,3");
-        harness.receive(2, appendEntries(3, 0, 0, entries(1, 3), 0));
+        harness.receive(2, createAppendEntries(3, 0, 0, createEntries(1, 3), 0));
         assertThat(harness.members()).isEqualTo("1,2,3");
     }
 
@@ -464,12 +472,12 @@ class MembersPaperTest {
     void M8_installedSnapshotReplacesMembership() {
         RaftHarness harness = new RaftHarness(3)
                 .withLog(1, 1)
-                .withLog(Members.of(List.of(1, 2)).withLearner(9, 1))
+                .withMembershipEntry(Members.ofInitialVoters(List.of(1, 2)).withLearner(9, 1))
                 .withHardState(1, 0)
                 .start();
         assertThat(harness.members()).isEqualTo("1,2+9");
-        harness.snapshotMembers = Members.of(List.of(1, 2, 3, 4));
-        assertThat(singleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot()))
+        harness.snapshotMembers = Members.ofInitialVoters(List.of(1, 2, 3, 4));
+        assertThat(expectSingleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot()))
                         .success())
                 .isTrue();
         assertThat(harness.members()).isEqualTo("1,2,3,4");
@@ -491,10 +499,10 @@ class MembersPaperTest {
     @Test
     void M8_snapshotDoesNotOverrideLaterConfigurationEntry() {
         RaftHarness harness = new RaftHarness(3).start();
-        harness.snapshotMembers = Members.of(List.of(1, 2, 3));
+        harness.snapshotMembers = Members.ofInitialVoters(List.of(1, 2, 3));
         Members next = harness.snapshotMembers.withLearner(4, REPLICA_ID);
         harness.startBatch().receive(2, singleChunkSnapshot());
-        harness.receive(2, appendEntries(3, 8, 2, List.of(Entry.members(9, 3, next)), 9));
+        harness.receive(2, createAppendEntries(3, 8, 2, List.of(Entry.members(9, 3, next)), 9));
         harness.endBatch().runIteration();
         assertThat(harness.members()).isEqualTo("1,2,3+4");
         assertThat(harness.storedMembers).isEqualTo(next);
@@ -507,9 +515,9 @@ class MembersPaperTest {
     @Test
     void M8_storedMembershipOverridesConfiguredVotersOnRestart() {
         RaftHarness harness = new RaftHarness(3).start();
-        harness.receive(2, appendEntries(1, 0, 0, entries(1, 1), 1));
-        assertThat(harness.storedMembers).isEqualTo(Members.of(List.of(1, 2, 3)));
-        harness.withVoters(5).start();
+        harness.receive(2, createAppendEntries(1, 0, 0, createEntries(1, 1), 1));
+        assertThat(harness.storedMembers).isEqualTo(Members.ofInitialVoters(List.of(1, 2, 3)));
+        harness.withVoterCount(5).start();
         assertThat(harness.members()).isEqualTo("1,2,3");
     }
 
@@ -526,40 +534,41 @@ class MembersPaperTest {
         assertThat(harness.status().currentTerm())
                 .as("it is not a majority of the old voters on its own")
                 .isEqualTo(1);
-        harness.receive(2, appendEntries(2, 1, 1, entries(2, 2), 2));
+        harness.receive(2, createAppendEntries(2, 1, 1, createEntries(2, 2), 2));
         assertThat(harness.members()).isEqualTo("1,2,3");
     }
 
     @Test
     void M10_leaderReportsRisksOfMembershipChange() {
         RaftHarness harness = startLeader();
-        assertThat(assessRisks(harness, current -> current.withoutMember(3)))
+        assertThat(assessMembershipRisks(harness, current -> current.withoutMember(3)))
                 .containsExactly(MembershipRisk.TOO_FEW_VOTERS);
         harness.changeMembers(
                 current -> current.withLearner(4, 1).withLearner(5, 1).withLearner(6, 1));
-        harness.ack(2, 2);
-        assertThat(assessRisks(harness, current -> current.withPromoted(4)))
+        harness.receiveFollowerAck(2, 2);
+        assertThat(assessMembershipRisks(harness, current -> current.withLearnerPromoted(4)))
                 .containsExactly(MembershipRisk.NEW_VOTER_LAGGING);
         for (int learner = 4; learner <= 6; learner++) {
-            harness.ack(learner, 2);
+            harness.receiveFollowerAck(learner, 2);
         }
-        assertThat(assessRisks(harness, current -> current.withPromoted(4))).isEmpty();
-        assertThat(assessRisks(
+        assertThat(assessMembershipRisks(harness, current -> current.withLearnerPromoted(4)))
+                .isEmpty();
+        assertThat(assessMembershipRisks(
                         harness,
-                        current -> current.withPromoted(4)
-                                .withPromoted(5)
-                                .withPromoted(6)
+                        current -> current.withLearnerPromoted(4)
+                                .withLearnerPromoted(5)
+                                .withLearnerPromoted(6)
                                 .withoutMember(1)
                                 .withoutMember(2)
                                 .withoutMember(3)))
                 .containsExactly(MembershipRisk.ALL_VOTERS_REPLACED);
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2);
-        harness.ack(2, 2);
+        harness.receiveFollowerAck(2, 2);
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS / 2);
-        assertThat(assessRisks(
+        assertThat(assessMembershipRisks(
                         harness,
-                        current -> current.withPromoted(4)
-                                .withPromoted(5)
+                        current -> current.withLearnerPromoted(4)
+                                .withLearnerPromoted(5)
                                 .withoutMember(2)
                                 .withoutMember(3)))
                 .as("nodes 4 and 5 are unresponsive")
@@ -567,26 +576,26 @@ class MembersPaperTest {
         assertThat(new RaftHarness(3)
                         .start()
                         .multiRaft
-                        .assessRisks(RaftHarness.GROUP, current -> current.withoutMember(3), 0))
+                        .assessMembershipRisks(RaftHarness.GROUP, current -> current.withoutMember(3), 0))
                 .isEmpty();
     }
 
-    private static Iterable<MembershipRisk> assessRisks(RaftHarness harness, UnaryOperator<Members> change) {
-        return harness.multiRaft.assessRisks(RaftHarness.GROUP, change, harness.nowMs);
+    private static Iterable<MembershipRisk> assessMembershipRisks(RaftHarness harness, UnaryOperator<Members> change) {
+        return harness.multiRaft.assessMembershipRisks(RaftHarness.GROUP, change, harness.nowMs);
     }
 
     @Test
     void membersSurviveSerializationRoundTrip() {
         Members members = new Members(
                 List.of(new Members.Member(3, -1), new Members.Member(1, 0)),
-                Members.of(List.of(1, 2)).voters(),
+                Members.ofInitialVoters(List.of(1, 2)).voters(),
                 List.of(new Members.Member(9, Long.MAX_VALUE)));
-        assertThat(Members.of(members.toBytes())).isEqualTo(members).hasToString("1,2>1,3+9");
-        assertThat(Members.of(Members.UNKNOWN.toBytes())).isEqualTo(Members.UNKNOWN);
+        assertThat(Members.fromBytes(members.toBytes())).isEqualTo(members).hasToString("1,2>1,3+9");
+        assertThat(Members.fromBytes(Members.UNKNOWN.toBytes())).isEqualTo(Members.UNKNOWN);
         byte[] bytes = members.toBytes();
         for (int length = 0; length < bytes.length; length++) {
             byte[] truncated = Arrays.copyOf(bytes, length);
-            assertThatThrownBy(() -> Members.of(truncated)).isInstanceOf(IllegalArgumentException.class);
+            assertThatThrownBy(() -> Members.fromBytes(truncated)).isInstanceOf(IllegalArgumentException.class);
         }
     }
 }

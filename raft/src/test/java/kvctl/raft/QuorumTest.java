@@ -60,9 +60,10 @@ class QuorumTest {
                 assertThat(quorum.isReached(node -> (yes >> node & 1) == 1))
                         .as("%s, votes %s", quorum, Integer.toBinaryString(yes))
                         .isEqualTo(isQuorum(quorum, yes));
-                assertThat(quorum.isImpossible(node -> (yes >> node & 1) == 1)).isEqualTo(!isQuorum(quorum, ~yes));
+                assertThat(quorum.isUnattainable(node -> (yes >> node & 1) == 1))
+                        .isEqualTo(!isQuorum(quorum, ~yes));
             }
-            assertThat(quorum.highestQuorumValue(node -> values[node]))
+            assertThat(quorum.highestValueReachedByQuorum(node -> values[node]))
                     .as("%s of %s", quorum, values)
                     .isEqualTo(bruteForceQuorumValue(quorum, node -> values[node]));
         }
@@ -88,7 +89,7 @@ class QuorumTest {
         for (int round = 0; round < 300; round++) {
             List<Integer> before = randomVoters(random, 1);
             List<Integer> after = randomVoters(random, 1);
-            List<Quorum> steps = List.of(Quorum.of(before), new Quorum(after, before), Quorum.of(after));
+            List<Quorum> steps = List.of(Quorum.ofVoters(before), new Quorum(after, before), Quorum.ofVoters(after));
             for (int votes = 0; votes < 2 << NODES; votes += 2) {
                 int yes = votes;
                 for (int step = 0; step < 3; step++) {

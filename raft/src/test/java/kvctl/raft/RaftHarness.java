@@ -201,12 +201,12 @@ final class RaftHarness implements Outbox, Store {
     /** Sets the stored log to one command entry for each of the given terms. */
     RaftHarness withLog(long... terms) {
         log.clear();
-        log.addAll(entries(1, terms));
+        log.addAll(createEntries(1, terms));
         return this;
     }
 
     /** Appends a membership configuration entry to the stored log. */
-    RaftHarness withLog(Members members) {
+    RaftHarness withMembershipEntry(Members members) {
         long term = log.isEmpty() ? 1 : log.get(log.size() - 1).term();
         log.add(Entry.members(log.size() + 1, term, members));
         return this;
@@ -218,19 +218,19 @@ final class RaftHarness implements Outbox, Store {
         return this;
     }
 
-    RaftHarness recovering() {
+    RaftHarness withRecoveringState() {
         recovering = true;
         return this;
     }
 
     /** Makes the replica join an existing group with the given replica id. */
-    RaftHarness joiningAs(long id) {
+    RaftHarness withJoiningReplicaId(long id) {
         replicaId = id;
         return this;
     }
 
     /** Sets the number of initial voters that the node is configured with at its next start. */
-    RaftHarness withVoters(int count) {
+    RaftHarness withVoterCount(int count) {
         voters = count;
         return this;
     }
@@ -243,7 +243,7 @@ final class RaftHarness implements Outbox, Store {
      * Starts the replica as if it had restarted just now, so it is still in the initial period in which it refuses to
      * vote. {@link #start} skips that period.
      */
-    RaftHarness startWithoutBackdating() {
+    RaftHarness startInVoteRefusalPeriod() {
         return start(0);
     }
 
@@ -258,7 +258,7 @@ final class RaftHarness implements Outbox, Store {
                 limits);
         // Start the replica with a start time in the past, so that its initial period of refusing votes is over. Its
         // first election timeout still expires as if it had started now.
-        multiRaft.addGroup(GROUP, config, machine, shortestTimeouts(agoMs), nowMs - agoMs);
+        multiRaft.addGroup(GROUP, config, machine, createMinTimeoutRandom(agoMs), nowMs - agoMs);
         return this;
     }
 
@@ -266,7 +266,7 @@ final class RaftHarness implements Outbox, Store {
      * Returns a random source that always picks the minimum election timeout, except that the first one is longer by
      * {@code firstExtraMs}.
      */
-    private static RandomGenerator shortestTimeouts(int firstExtraMs) {
+    private static RandomGenerator createMinTimeoutRandom(int firstExtraMs) {
         return new RandomGenerator() {
             private int extraMs = firstExtraMs;
 
@@ -288,7 +288,7 @@ final class RaftHarness implements Outbox, Store {
      * Creates command entries with the given terms, starting at index {@code first}. Each command is the text
      * "index:term".
      */
-    static List<Entry> entries(long first, long... terms) {
+    static List<Entry> createEntries(long first, long... terms) {
         List<Entry> entries = new ArrayList<>();
         for (int i = 0; i < terms.length; i++) {
             long index = first + i;
@@ -337,15 +337,15 @@ final class RaftHarness implements Outbox, Store {
     }
 
     /** Proposes a command that the leader acknowledges without waiting for followers. */
-    RecordingCallback proposeWithLeaderAck(String command) {
+    RecordingCallback proposeWithLeaderOnlyAck(String command) {
         RecordingCallback callback = new RecordingCallback();
-        multiRaft.proposeWithLeaderAck(GROUP, command.getBytes(UTF_8), callback);
+        multiRaft.proposeWithLeaderOnlyAck(GROUP, command.getBytes(UTF_8), callback);
         runIteration();
         return callback;
     }
 
-    ReadFreshness readFreshness() {
-        return multiRaft.readFreshness(GROUP, nowMs);
+    ReadFreshness replicaFreshness() {
+        return multiRaft.replicaFreshness(GROUP, nowMs);
     }
 
     /** Requests a linearizable read on this replica, whether it is the leader or a follower. */
@@ -362,7 +362,7 @@ final class RaftHarness implements Outbox, Store {
         int before = sent.size();
         boolean served = multiRaft.readUnderLease(GROUP, callback, nowMs);
         multiRaft.save();
-        multiRaft.finish(nowMs);
+        multiRaft.finishIteration(nowMs);
         Invariant.check(
                 callback.hasSucceeded() == served && sent.size() == before,
                 "a lease read is served immediately or has no effect");
@@ -387,9 +387,9 @@ final class RaftHarness implements Outbox, Store {
             return List.of();
         }
         int before = sent.size();
-        multiRaft.prepare(nowMs);
+        multiRaft.prepareIteration(nowMs);
         multiRaft.save();
-        multiRaft.finish(nowMs);
+        multiRaft.finishIteration(nowMs);
         return List.copyOf(sent.subList(before, sent.size()));
     }
 
@@ -411,16 +411,16 @@ final class RaftHarness implements Outbox, Store {
     }
 
     /** Delivers a follower's acknowledgement of all entries up to {@code index}, for the latest heartbeat round. */
-    List<SentMessage> ack(int from, long index) {
-        return ack(from, index, lastRound());
+    List<SentMessage> receiveFollowerAck(int from, long index) {
+        return receiveFollowerAck(from, index, lastHeartbeatRound());
     }
 
-    List<SentMessage> ack(int from, long index, long round) {
+    List<SentMessage> receiveFollowerAck(int from, long index, long round) {
         return receive(from, new AppendEntriesReply(status().currentTerm(), true, index, 0, 0, round, true, 300));
     }
 
     /** Returns the heartbeat round of the last AppendEntries or snapshot chunk that was sent. */
-    long lastRound() {
+    long lastHeartbeatRound() {
         for (int i = sent.size() - 1; i >= 0; i--) {
             if (sent.get(i).message() instanceof AppendEntries append) {
                 return append.round();
@@ -433,7 +433,7 @@ final class RaftHarness implements Outbox, Store {
     }
 
     /** Creates an AppendEntries message with node 2 as the leader. */
-    static AppendEntries appendEntries(
+    static AppendEntries createAppendEntries(
             long term, long prevLogIndex, long prevLogTerm, List<Entry> entries, long leaderCommit) {
         long last = prevLogIndex + entries.size();
         return new AppendEntries(term, 2, prevLogIndex, prevLogTerm, entries, leaderCommit, last, 1);
@@ -467,7 +467,7 @@ final class RaftHarness implements Outbox, Store {
                 .toList();
     }
 
-    static <M extends Message> M singleMessage(Class<M> kind, List<SentMessage> sent) {
+    static <M extends Message> M expectSingleMessage(Class<M> kind, List<SentMessage> sent) {
         List<M> found = messagesOfType(kind, sent);
         Invariant.check(found.size() == 1, "one " + kind.getSimpleName() + " in " + sent);
         return found.get(0);
@@ -492,11 +492,11 @@ final class RaftHarness implements Outbox, Store {
     }
 
     @Override
-    public void save(List<Save> saves) {
+    public void save(List<StateUpdate> saves) {
         if (failsToSave) {
             throw new IllegalStateException("disk failed");
         }
-        for (Save save : saves) {
+        for (StateUpdate save : saves) {
             events.add(save);
             if (save.hardState() != null) {
                 hardState = save.hardState();
@@ -506,7 +506,7 @@ final class RaftHarness implements Outbox, Store {
                 storedMembers = snapshotMembers;
             }
             if (save.logStart() != null) {
-                moveLogStart(save.logStart());
+                discardLogUpTo(save.logStart());
             }
             if (!save.entries().isEmpty()) {
                 long first = save.entries().get(0).index();
@@ -516,7 +516,7 @@ final class RaftHarness implements Outbox, Store {
         }
     }
 
-    private void moveLogStart(LogStart start) {
+    private void discardLogUpTo(LogStart start) {
         boolean known = start.index() == logStart.index()
                 || log.stream().anyMatch(entry -> entry.index() == start.index() && entry.term() == start.term());
         log.removeIf(entry -> !known || entry.index() <= start.index());

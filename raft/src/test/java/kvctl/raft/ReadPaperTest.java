@@ -1,8 +1,8 @@
 package kvctl.raft;
 
-import static kvctl.raft.RaftHarness.appendEntries;
+import static kvctl.raft.RaftHarness.createAppendEntries;
+import static kvctl.raft.RaftHarness.expectSingleMessage;
 import static kvctl.raft.RaftHarness.messagesOfType;
-import static kvctl.raft.RaftHarness.singleMessage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
@@ -18,13 +18,13 @@ class ReadPaperTest {
     @Test
     void readWaitsForQuorumToAcknowledgeLaterHeartbeat() {
         RaftHarness harness = new RaftHarness(5).start().electAsLeader();
-        harness.ack(2, 1);
-        harness.ack(3, 1);
+        harness.receiveFollowerAck(2, 1);
+        harness.receiveFollowerAck(3, 1);
         RecordingCallback read = harness.read();
         assertThat(read.callCount).isZero();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         assertThat(read.callCount).isZero();
-        harness.ack(3, 1);
+        harness.receiveFollowerAck(3, 1);
         assertThat(read.hasSucceeded()).isTrue();
     }
 
@@ -37,12 +37,12 @@ class ReadPaperTest {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1).withHardState(1, 0).start().electAsLeader();
         RecordingCallback read = harness.read();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
         assertThat(read.callCount).as("commit index 0 may be stale").isZero();
-        harness.ack(2, 2);
+        harness.receiveFollowerAck(2, 2);
         harness.runIteration();
-        harness.ack(2, 2);
+        harness.receiveFollowerAck(2, 2);
         assertThat(read.hasSucceeded()).isTrue();
         assertThat(read.index).isEqualTo(2);
     }
@@ -50,22 +50,22 @@ class ReadPaperTest {
     @Test
     void C2_delayedAcksOfEarlierHeartbeatDoNotConfirmRead() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        harness.ack(2, 1);
-        long before = harness.lastRound();
+        harness.receiveFollowerAck(2, 1);
+        long before = harness.lastHeartbeatRound();
         RecordingCallback read = harness.read();
-        harness.ack(2, 1, before);
-        harness.ack(3, 1, before);
+        harness.receiveFollowerAck(2, 1, before);
+        harness.receiveFollowerAck(3, 1, before);
         assertThat(read.callCount).isZero();
-        harness.ack(3, 1);
+        harness.receiveFollowerAck(3, 1);
         assertThat(read.hasSucceeded()).isTrue();
     }
 
     @Test
     void C2_ackFromOlderTermDoesNotConfirmRead() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         RecordingCallback read = harness.read();
-        harness.receive(2, new Message.AppendEntriesReply(0, true, 1, 0, 0, harness.lastRound(), true, 300));
+        harness.receive(2, new Message.AppendEntriesReply(0, true, 1, 0, 0, harness.lastHeartbeatRound(), true, 300));
         assertThat(read.callCount).isZero();
     }
 
@@ -78,25 +78,25 @@ class ReadPaperTest {
     void C2_rejectionOfOldTermMessageDoesNotConfirmRead() {
         RaftHarness follower = new RaftHarness(3).withHardState(5, 0).start();
         AppendEntries late = new AppendEntries(4, 2, 0, 0, List.of(), 0, 0, 93);
-        AppendEntriesReply rejection = singleMessage(AppendEntriesReply.class, follower.receive(2, late));
+        AppendEntriesReply rejection = expectSingleMessage(AppendEntriesReply.class, follower.receive(2, late));
         assertThat(rejection.term()).isEqualTo(5);
         assertThat(rejection.round()).isZero();
 
         RaftHarness leader = new RaftHarness(3).start().electAsLeader();
-        leader.ack(2, 1);
+        leader.receiveFollowerAck(2, 1);
         leader.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, 0, true, 300));
         RecordingCallback read = leader.read();
         assertThat(read.callCount).isZero();
-        leader.ack(3, 1);
+        leader.receiveFollowerAck(3, 1);
         assertThat(read.hasSucceeded()).isTrue();
     }
 
     @Test
     void C3_readsFailWhenLeadershipIsLost() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         RecordingCallback read = harness.read();
-        harness.receive(2, appendEntries(2, 0, 0, List.of(), 0));
+        harness.receive(2, createAppendEntries(2, 0, 0, List.of(), 0));
         assertThat(read.failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
         assertThat(read.callCount).isEqualTo(1);
     }
@@ -106,15 +106,15 @@ class ReadPaperTest {
         RaftConfig.Limits oneByOne =
                 new RaftConfig.Limits(1 << 20, 64, 8 << 20, 1 << 20, 10, 1, 10_000, 16 << 20, 1_000, 256 << 10);
         RaftHarness harness = new RaftHarness(3, oneByOne).start().electAsLeader();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         harness.startBatch();
         harness.propose("a");
         harness.propose("b");
         harness.propose("c");
         harness.endBatch().runIteration();
-        harness.ack(2, 4);
+        harness.receiveFollowerAck(2, 4);
         RecordingCallback read = harness.read();
-        harness.ack(2, 4);
+        harness.receiveFollowerAck(2, 4);
         for (int i = 0; i < 10 && !read.hasSucceeded(); i++) {
             harness.runIteration();
         }
@@ -125,15 +125,15 @@ class ReadPaperTest {
     @Test
     void batchedReadsShareOneHeartbeatRound() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        harness.ack(2, 1);
-        harness.ack(3, 1);
+        harness.receiveFollowerAck(2, 1);
+        harness.receiveFollowerAck(3, 1);
         int before = harness.sent.size();
         harness.startBatch();
         List<RecordingCallback> reads = List.of(harness.read(), harness.read(), harness.read());
         harness.endBatch().runIteration();
         assertThat(messagesOfType(AppendEntries.class, harness.sent.subList(before, harness.sent.size())))
                 .hasSize(2);
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         assertThat(reads).allMatch(RecordingCallback::hasSucceeded);
     }
 
@@ -148,7 +148,7 @@ class ReadPaperTest {
     }
 
     @Test
-    void followerRejectsLeaderReadAndSingleVoterServesItAlone() {
+    void followerRejectsLeaderOnlyReadAndSingleVoterReadsWithoutPeers() {
         assertThat(new RaftHarness(3).start().read().failure).isEqualTo(CompletionCallback.Failure.NOT_LEADER);
         RaftHarness alone = new RaftHarness(1).start();
         alone.advanceTime(RaftHarness.ELECTION_MIN_MS);

@@ -1,10 +1,10 @@
 package kvctl.raft;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static kvctl.raft.RaftHarness.appendEntries;
-import static kvctl.raft.RaftHarness.entries;
+import static kvctl.raft.RaftHarness.createAppendEntries;
+import static kvctl.raft.RaftHarness.createEntries;
+import static kvctl.raft.RaftHarness.expectSingleMessage;
 import static kvctl.raft.RaftHarness.messagesOfType;
-import static kvctl.raft.RaftHarness.singleMessage;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -31,8 +31,8 @@ class ReplicationPaperTest {
     @Test
     void proposalIsSentToAllFollowersImmediately() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        harness.ack(2, 1);
-        harness.ack(3, 1);
+        harness.receiveFollowerAck(2, 1);
+        harness.receiveFollowerAck(3, 1);
         int before = harness.sent.size();
         harness.propose("a");
         List<AppendEntries> sent =
@@ -51,9 +51,9 @@ class ReplicationPaperTest {
     void proposalCompletesOnceReplicatedOnMajority() {
         RaftHarness harness = new RaftHarness(5).start().electAsLeader();
         RecordingCallback outcome = harness.propose("a");
-        harness.ack(2, 2);
+        harness.receiveFollowerAck(2, 2);
         assertThat(outcome.callCount).isZero();
-        harness.ack(3, 2);
+        harness.receiveFollowerAck(3, 2);
         assertThat(outcome.reply).isEqualTo("a");
         assertThat(outcome.index).isEqualTo(2);
         assertThat(harness.machine.applied).containsExactly("a");
@@ -63,9 +63,9 @@ class ReplicationPaperTest {
     @Test
     void followersLearnTheCommitIndex() {
         RaftHarness harness = new RaftHarness(3).start();
-        harness.receive(2, appendEntries(1, 0, 0, entries(1, 1, 1), 1));
+        harness.receive(2, createAppendEntries(1, 0, 0, createEntries(1, 1, 1), 1));
         assertThat(harness.machine.applied).containsExactly("1:1");
-        harness.receive(2, appendEntries(1, 2, 1, List.of(), 2));
+        harness.receive(2, createAppendEntries(1, 2, 1, List.of(), 2));
         assertThat(harness.machine.applied).containsExactly("1:1", "2:1");
     }
 
@@ -76,11 +76,11 @@ class ReplicationPaperTest {
     @Test
     void idleLeaderCanAnnounceCommitBeforeNextHeartbeat() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        harness.ack(2, 1);
-        harness.ack(3, 1);
+        harness.receiveFollowerAck(2, 1);
+        harness.receiveFollowerAck(3, 1);
         harness.propose("a");
         assertThat(harness.multiRaft.hasUnannouncedCommits()).isFalse();
-        harness.ack(2, 2);
+        harness.receiveFollowerAck(2, 2);
         assertThat(harness.multiRaft.hasUnannouncedCommits()).isTrue();
         harness.multiRaft.announceCommits(harness.nowMs);
         assertThat(messagesOfType(AppendEntries.class, harness.runIteration()))
@@ -94,12 +94,12 @@ class ReplicationPaperTest {
     void appendWithGapOrTermMismatchIsRejectedWithConflictIndex() {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1, 1, 2, 2).withHardState(2, 0).start();
-        AppendEntriesReply gap =
-                singleMessage(AppendEntriesReply.class, harness.receive(2, appendEntries(4, 9, 4, entries(10, 4), 0)));
+        AppendEntriesReply gap = expectSingleMessage(
+                AppendEntriesReply.class, harness.receive(2, createAppendEntries(4, 9, 4, createEntries(10, 4), 0)));
         assertThat(gap.success()).isFalse();
         assertThat(gap.conflictIndex()).as("the follower's last index").isEqualTo(4);
-        AppendEntriesReply other =
-                singleMessage(AppendEntriesReply.class, harness.receive(2, appendEntries(4, 4, 1, entries(5, 4), 0)));
+        AppendEntriesReply other = expectSingleMessage(
+                AppendEntriesReply.class, harness.receive(2, createAppendEntries(4, 4, 1, createEntries(5, 4), 0)));
         assertThat(other.success()).isFalse();
         assertThat(other.conflictIndex())
                 .as("the last index whose term is at most 1")
@@ -112,8 +112,8 @@ class ReplicationPaperTest {
     void conflictingEntriesAreOverwritten() {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1, 2, 2, 2).withHardState(2, 0).start();
-        AppendEntriesReply reply =
-                singleMessage(AppendEntriesReply.class, harness.receive(2, appendEntries(3, 1, 1, entries(2, 3), 0)));
+        AppendEntriesReply reply = expectSingleMessage(
+                AppendEntriesReply.class, harness.receive(2, createAppendEntries(3, 1, 1, createEntries(2, 3), 0)));
         assertThat(reply.success()).isTrue();
         assertThat(reply.matchIndex()).isEqualTo(2);
         assertThat(harness.savedTerms()).containsExactly(1L, 3L);
@@ -123,14 +123,14 @@ class ReplicationPaperTest {
     @Test
     void R4_lateAndDuplicateAppendsChangeNothing() {
         RaftHarness harness = new RaftHarness(3).start();
-        AppendEntries first = appendEntries(1, 0, 0, entries(1, 1), 0);
+        AppendEntries first = createAppendEntries(1, 0, 0, createEntries(1, 1), 0);
         harness.receive(2, first);
-        harness.receive(2, appendEntries(1, 1, 1, entries(2, 1, 1), 0));
+        harness.receive(2, createAppendEntries(1, 1, 1, createEntries(2, 1, 1), 0));
         harness.events.clear();
-        AppendEntriesReply again = singleMessage(AppendEntriesReply.class, harness.receive(2, first));
+        AppendEntriesReply again = expectSingleMessage(AppendEntriesReply.class, harness.receive(2, first));
         assertThat(again.matchIndex()).as("the match index does not decrease").isEqualTo(3);
         assertThat(harness.savedTerms()).hasSize(3);
-        assertThat(harness.events).as("nothing to save").noneMatch(Store.Save.class::isInstance);
+        assertThat(harness.events).as("nothing to save").noneMatch(Store.StateUpdate.class::isInstance);
     }
 
     /** Figure 8: "raft never commits log entries from previous terms by counting replicas." (§5.4.2) */
@@ -139,14 +139,14 @@ class ReplicationPaperTest {
         RaftHarness harness =
                 new RaftHarness(5).withLog(1, 2).withHardState(3, 0).start().electAsLeader();
         assertThat(harness.status().currentTerm()).isEqualTo(4);
-        harness.ack(2, 2);
-        harness.ack(3, 2);
-        harness.ack(4, 2);
+        harness.receiveFollowerAck(2, 2);
+        harness.receiveFollowerAck(3, 2);
+        harness.receiveFollowerAck(4, 2);
         assertThat(harness.status().commitIndex())
                 .as("entry 2 of term 2 is on four of five nodes")
                 .isZero();
-        harness.ack(2, 3);
-        harness.ack(3, 3);
+        harness.receiveFollowerAck(2, 3);
+        harness.receiveFollowerAck(3, 3);
         assertThat(harness.status().commitIndex()).isEqualTo(3);
     }
 
@@ -155,7 +155,7 @@ class ReplicationPaperTest {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1).withHardState(1, 0).start().electAsLeader();
         assertThat(harness.savedTerms()).containsExactly(1L, 2L);
-        harness.ack(2, 2);
+        harness.receiveFollowerAck(2, 2);
         assertThat(harness.machine.applied)
                 .as("committed without a client proposal")
                 .containsExactly("1:1");
@@ -165,11 +165,11 @@ class ReplicationPaperTest {
     void R5_followerCommitsOnlyEntriesKnownToMatchLeader() {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1, 1, 1).withHardState(1, 0).start();
-        harness.receive(2, appendEntries(2, 1, 1, List.of(), 3));
+        harness.receive(2, createAppendEntries(2, 1, 1, List.of(), 3));
         assertThat(harness.status().commitIndex())
                 .as("entries 2 and 3 may still be overwritten")
                 .isEqualTo(1);
-        harness.receive(2, appendEntries(2, 1, 1, entries(2, 2), 3));
+        harness.receive(2, createAppendEntries(2, 1, 1, createEntries(2, 2), 3));
         assertThat(harness.status().commitIndex()).isEqualTo(2);
         assertThat(harness.machine.applied).containsExactly("1:1", "2:2");
     }
@@ -177,19 +177,19 @@ class ReplicationPaperTest {
     @Test
     void R5_heartbeatDoesNotAdvanceCommitIndexOfEmptyLog() {
         RaftHarness harness = new RaftHarness(3).start();
-        harness.receive(2, appendEntries(2, 0, 0, List.of(), 7));
+        harness.receive(2, createAppendEntries(2, 0, 0, List.of(), 7));
         assertThat(harness.status().commitIndex()).isZero();
     }
 
     @Test
     void R6_entriesAreOnDiskBeforeTheyAreAcknowledged() {
         RaftHarness harness = new RaftHarness(3).start();
-        harness.receive(2, appendEntries(1, 0, 0, entries(1, 1, 1), 0));
-        assertThat(harness.events.get(0)).isInstanceOf(Store.Save.class);
+        harness.receive(2, createAppendEntries(1, 0, 0, createEntries(1, 1, 1), 0));
+        assertThat(harness.events.get(0)).isInstanceOf(Store.StateUpdate.class);
         assertThat(harness.events.get(1)).isInstanceOf(AppendEntriesReply.class);
         harness.failsToSave = true;
         int sent = harness.sent.size();
-        assertThatThrownBy(() -> harness.receive(2, appendEntries(1, 2, 1, entries(3, 1), 0)))
+        assertThatThrownBy(() -> harness.receive(2, createAppendEntries(1, 2, 1, createEntries(3, 1), 0)))
                 .hasMessageContaining("disk failed");
         assertThat(harness.sent).hasSize(sent);
     }
@@ -201,12 +201,12 @@ class ReplicationPaperTest {
         harness.events.clear();
         RecordingCallback outcome = new RecordingCallback();
         harness.multiRaft.propose(RaftHarness.GROUP, "a".getBytes(UTF_8), outcome);
-        harness.multiRaft.prepare(harness.nowMs);
+        harness.multiRaft.prepareIteration(harness.nowMs);
         assertThat(harness.status().commitIndex())
                 .as("the only voter has not saved the entry yet")
                 .isEqualTo(1);
         harness.multiRaft.save();
-        harness.multiRaft.finish(harness.nowMs);
+        harness.multiRaft.finishIteration(harness.nowMs);
         assertThat(outcome.hasSucceeded()).isTrue();
     }
 
@@ -217,18 +217,18 @@ class ReplicationPaperTest {
     @Test
     void R7_followerAckBeforeLeadersSaveDoesNotCommitEntry() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         RecordingCallback outcome = new RecordingCallback();
         harness.multiRaft.propose(RaftHarness.GROUP, "a".getBytes(UTF_8), outcome);
-        harness.multiRaft.prepare(harness.nowMs);
+        harness.multiRaft.prepareIteration(harness.nowMs);
         harness.multiRaft.receive(
                 RaftHarness.GROUP,
                 2,
-                new AppendEntriesReply(1, true, 2, 0, 0, harness.lastRound(), true, 300),
+                new AppendEntriesReply(1, true, 2, 0, 0, harness.lastHeartbeatRound(), true, 300),
                 harness.nowMs);
         assertThat(harness.status().commitIndex()).isEqualTo(1);
         harness.multiRaft.save();
-        harness.multiRaft.finish(harness.nowMs);
+        harness.multiRaft.finishIteration(harness.nowMs);
         assertThat(harness.status().commitIndex()).isEqualTo(2);
         assertThat(outcome.hasSucceeded()).isTrue();
     }
@@ -237,12 +237,12 @@ class ReplicationPaperTest {
     @Test
     void leaderSendsEntriesBeforeSavingThem() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        harness.ack(2, 1);
-        harness.ack(3, 1);
+        harness.receiveFollowerAck(2, 1);
+        harness.receiveFollowerAck(3, 1);
         harness.events.clear();
         harness.propose("a");
         assertThat(harness.events.get(0)).isInstanceOf(AppendEntries.class);
-        assertThat(harness.events.get(harness.events.size() - 1)).isInstanceOf(Store.Save.class);
+        assertThat(harness.events.get(harness.events.size() - 1)).isInstanceOf(Store.StateUpdate.class);
     }
 
     @Test
@@ -303,12 +303,12 @@ class ReplicationPaperTest {
     @Test
     void R6_formerCandidateAcksOnlyEntriesMatchingNewLeader() {
         RaftHarness harness = new RaftHarness(3).start();
-        harness.receive(2, appendEntries(1, 0, 0, entries(1, 1, 1, 1, 1), 0));
+        harness.receive(2, createAppendEntries(1, 0, 0, createEntries(1, 1, 1, 1, 1), 0));
         harness.advanceTime(RaftHarness.ELECTION_MAX_MS);
         harness.receive(3, new PreVoteReply(2, true));
         assertThat(harness.status().role()).isEqualTo(RaftStatus.Role.CANDIDATE);
-        AppendEntriesReply reply =
-                singleMessage(AppendEntriesReply.class, harness.receive(2, appendEntries(2, 1, 1, entries(2, 2), 0)));
+        AppendEntriesReply reply = expectSingleMessage(
+                AppendEntriesReply.class, harness.receive(2, createAppendEntries(2, 1, 1, createEntries(2, 2), 0)));
         assertThat(reply.matchIndex()).isEqualTo(2);
     }
 
@@ -318,7 +318,7 @@ class ReplicationPaperTest {
     void R16_overwrittenProposalFailsWithUnknownOutcome() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
         RecordingCallback lost = harness.propose("a");
-        harness.receive(2, appendEntries(2, 1, 1, entries(2, 2), 2));
+        harness.receive(2, createAppendEntries(2, 1, 1, createEntries(2, 2), 2));
         assertThat(lost.failure).isEqualTo(CompletionCallback.Failure.LOST_LEADERSHIP);
         assertThat(lost.failure.isDefinite()).isFalse();
         assertThat(lost.callCount).isEqualTo(1);
@@ -338,7 +338,7 @@ class ReplicationPaperTest {
         digest.update(state, 0, state.length);
         harness.startBatch();
         harness.receive(2, new Message.InstallSnapshot(2, 2, 5, 2, 1, 0, state, true, (int) digest.getValue(), 1));
-        harness.receive(2, appendEntries(2, 5, 2, entries(6, 2), 6));
+        harness.receive(2, createAppendEntries(2, 5, 2, createEntries(6, 2), 6));
         harness.endBatch().runIteration();
         assertThat(harness.machine.applied).containsExactly("x", "y", "6:2");
         assertThat(lost.failure).isEqualTo(CompletionCallback.Failure.LOST_LEADERSHIP);
@@ -381,7 +381,7 @@ class ReplicationPaperTest {
         assertThat(harness.propose("d").failure)
                 .as("uncommitted entries of the earlier term still count")
                 .isEqualTo(CompletionCallback.Failure.TOO_BUSY);
-        harness.ack(2, harness.status().lastLogIndex());
+        harness.receiveFollowerAck(2, harness.status().lastLogIndex());
         assertThat(harness.propose("e").failure).isNull();
     }
 
@@ -390,14 +390,14 @@ class ReplicationPaperTest {
         RaftConfig.Limits limits =
                 new RaftConfig.Limits(1, 2, 8 << 20, 1 << 20, 10, 8 << 20, 10_000, 16 << 20, 1_000, 256 << 10);
         RaftHarness harness = new RaftHarness(3, limits).start().electAsLeader();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         int before = harness.sent.size();
         for (String command : List.of("a", "b", "c", "d")) {
             harness.propose(command);
         }
         assertThat(indexesSentTo(harness, 2, before)).containsExactly(2L, 3L);
         before = harness.sent.size();
-        harness.ack(2, 2);
+        harness.receiveFollowerAck(2, 2);
         assertThat(indexesSentTo(harness, 2, before)).containsExactly(4L);
     }
 
@@ -418,11 +418,11 @@ class ReplicationPaperTest {
         RaftConfig.Limits limits =
                 new RaftConfig.Limits(1, 1, 8 << 20, 1 << 20, 10, 8 << 20, 2, 16 << 20, 0, 256 << 10);
         RaftHarness harness = new RaftHarness(3, limits).start().electAsLeader();
-        harness.ack(2, 1);
-        harness.ack(3, 1);
+        harness.receiveFollowerAck(2, 1);
+        harness.receiveFollowerAck(3, 1);
         for (int i = 2; i < 10; i++) {
             harness.propose("c" + i);
-            harness.ack(3, i);
+            harness.receiveFollowerAck(3, i);
         }
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
         assertThat(harness.sent).anyMatch(sent -> sent.to() == 2 && sent.message() instanceof Message.InstallSnapshot);
@@ -435,20 +435,22 @@ class ReplicationPaperTest {
     @Test
     void D20_replicaIgnoresLeaderThatConflictsWithCommittedEntries() {
         for (AppendEntries other : List.of(
-                appendEntries(3, 2, 2, List.of(), 2), // the previous log entry's term conflicts with a committed entry
-                appendEntries(3, 1, 1, entries(2, 3), 2), // the appended entry's term conflicts with a committed entry
-                appendEntries(
+                createAppendEntries(
+                        3, 2, 2, List.of(), 2), // the previous log entry's term conflicts with a committed entry
+                createAppendEntries(
+                        3, 1, 1, createEntries(2, 3), 2), // the appended entry's term conflicts with a committed entry
+                createAppendEntries(
                         3,
                         1,
                         1,
                         List.of(Entry.command(2, 1, "other".getBytes(UTF_8))),
                         2))) { // the appended entry has the index and term of a committed entry, but different content
             RaftHarness harness = new RaftHarness(3).start();
-            harness.receive(2, appendEntries(1, 0, 0, entries(1, 1, 1), 2));
+            harness.receive(2, createAppendEntries(1, 0, 0, createEntries(1, 1, 1), 2));
             assertThat(harness.receive(2, other)).as("%s", other).isEmpty();
             assertThat(harness.status().leaderId()).isZero();
             assertThat(harness.status().divergentLeaderId()).isEqualTo(2);
-            assertThat(harness.receive(2, appendEntries(3, 2, 3, entries(3, 3), 3)))
+            assertThat(harness.receive(2, createAppendEntries(3, 2, 3, createEntries(3, 3), 3)))
                     .isEmpty();
             assertThat(harness.receive(3, new InstallSnapshot(3, 3, 9, 3, 1, 0, new byte[1], false, 0, 1)))
                     .as("the last copy is not replaced")
@@ -458,7 +460,7 @@ class ReplicationPaperTest {
                     .extracting(SentMessage::message)
                     .containsExactly(new Message.RequestVoteReply(4, false));
 
-            harness.receive(3, new AppendEntries(4, 3, 2, 1, entries(3, 4), 3, 3, 1));
+            harness.receive(3, new AppendEntries(4, 3, 2, 1, createEntries(3, 4), 3, 3, 1));
             assertThat(harness.machine.applied).as("another leader agrees").containsExactly("1:1", "2:1", "3:4");
             assertThat(harness.status().divergentLeaderId()).isZero();
         }
@@ -474,7 +476,8 @@ class ReplicationPaperTest {
                 new RaftHarness(3).withLog(1, 1, 1).withCommitIndex(2).start();
         harness.advanceTime(0);
         assertThat(harness.machine.applied).containsExactly("1:1", "2:1");
-        assertThat(harness.receive(2, appendEntries(2, 1, 1, entries(2, 2), 2))).isEmpty();
+        assertThat(harness.receive(2, createAppendEntries(2, 1, 1, createEntries(2, 2), 2)))
+                .isEmpty();
         assertThat(harness.savedTerms()).containsExactly(1L, 1L, 1L);
     }
 

@@ -1,10 +1,10 @@
 package kvctl.raft;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static kvctl.raft.RaftHarness.appendEntries;
-import static kvctl.raft.RaftHarness.entries;
+import static kvctl.raft.RaftHarness.createAppendEntries;
+import static kvctl.raft.RaftHarness.createEntries;
+import static kvctl.raft.RaftHarness.expectSingleMessage;
 import static kvctl.raft.RaftHarness.messagesOfType;
-import static kvctl.raft.RaftHarness.singleMessage;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -110,7 +110,7 @@ class SnapshotPaperTest {
         RaftHarness harness =
                 new RaftHarness(3).withLog(1, 1, 2, 2).withHardState(2, 0).start();
         AppendEntriesReply reply =
-                singleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(2, 1)));
+                expectSingleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(2, 1)));
         assertThat(reply.success()).isTrue();
         assertThat(harness.savedTerms()).containsExactly(2L, 2L);
         assertThat(harness.savedLogStart()).isEqualTo(new Store.LogStart(2, 1));
@@ -131,10 +131,10 @@ class SnapshotPaperTest {
     @Test
     void S4_staleSnapshotIsIgnoredButAcknowledged() {
         RaftHarness harness = new RaftHarness(3).start();
-        harness.receive(2, appendEntries(3, 0, 0, entries(1, 3, 3, 3), 3));
+        harness.receive(2, createAppendEntries(3, 0, 0, createEntries(1, 3, 3, 3), 3));
         assertThat(harness.machine.applied).hasSize(3);
         AppendEntriesReply reply =
-                singleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(2, 3)));
+                expectSingleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(2, 3)));
         assertThat(reply.success()).isTrue();
         assertThat(reply.matchIndex()).isEqualTo(3);
         assertThat(harness.machine.applied).as("the state is not rolled back").hasSize(3);
@@ -144,9 +144,9 @@ class SnapshotPaperTest {
     void S4_duplicateSnapshotIsInstalledOnce() {
         RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
         harness.receive(2, singleChunkSnapshot(5, 2));
-        harness.receive(2, appendEntries(3, 5, 2, entries(6, 3), 6));
+        harness.receive(2, createAppendEntries(3, 5, 2, createEntries(6, 3), 6));
         AppendEntriesReply reply =
-                singleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(5, 2)));
+                expectSingleMessage(AppendEntriesReply.class, harness.receive(2, singleChunkSnapshot(5, 2)));
         assertThat(reply.matchIndex()).isEqualTo(6);
         assertThat(harness.machine.applied).containsExactly("x", "y", "6:3");
     }
@@ -154,12 +154,12 @@ class SnapshotPaperTest {
     @Test
     void S5_transferStartsOverAfterFollowerRestart() {
         RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
-        InstallSnapshotReply half =
-                singleMessage(InstallSnapshotReply.class, harness.receive(2, snapshotChunk(5, 2, 1, "x,", 0, false)));
+        InstallSnapshotReply half = expectSingleMessage(
+                InstallSnapshotReply.class, harness.receive(2, snapshotChunk(5, 2, 1, "x,", 0, false)));
         assertThat(half.nextOffset()).isEqualTo(2);
         harness.start();
-        InstallSnapshotReply again =
-                singleMessage(InstallSnapshotReply.class, harness.receive(2, snapshotChunk(5, 2, 1, "y", 2, true)));
+        InstallSnapshotReply again = expectSingleMessage(
+                InstallSnapshotReply.class, harness.receive(2, snapshotChunk(5, 2, 1, "y", 2, true)));
         assertThat(again.nextOffset()).isZero();
         assertThat(harness.status().lastLogIndex()).isZero();
         harness.receive(2, singleChunkSnapshot(5, 2));
@@ -169,10 +169,10 @@ class SnapshotPaperTest {
     /** Returns a leader that has committed 20 entries and compacted most of them. Follower 3 has acknowledged none. */
     private static RaftHarness startLeaderWithCompactedLog(RaftConfig.Limits limits) {
         RaftHarness harness = new RaftHarness(3, limits).start().electAsLeader();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         for (int i = 2; i <= 20; i++) {
             harness.propose("c" + i);
-            harness.ack(2, i);
+            harness.receiveFollowerAck(2, i);
         }
         harness.runIteration();
         return harness;
@@ -192,7 +192,7 @@ class SnapshotPaperTest {
         received.append(new String(last.data(), UTF_8));
         assertThat(received.toString()).startsWith("c2,c3").endsWith("c" + last.lastIncludedIndex());
         harness.propose("more");
-        List<SentMessage> rest = harness.ack(3, last.lastIncludedIndex());
+        List<SentMessage> rest = harness.receiveFollowerAck(3, last.lastIncludedIndex());
         AppendEntries append = messagesOfType(AppendEntries.class, rest).get(0);
         assertThat(append.prevLogIndex()).isEqualTo(last.lastIncludedIndex());
         assertThat(append.entries()).isNotEmpty();
@@ -213,7 +213,7 @@ class SnapshotPaperTest {
         for (long offset = 1; !last.done(); offset++) {
             for (int i = 0; i < 10; i++) {
                 harness.propose("x".repeat(300));
-                harness.ack(2, ++written);
+                harness.receiveFollowerAck(2, ++written);
                 assertThat(harness.status().logBytes()).isLessThanOrEqualTo(maxLogBytes);
             }
             harness.receive(3, new InstallSnapshotReply(1, last.transferId(), offset, last.round(), true));
@@ -222,7 +222,7 @@ class SnapshotPaperTest {
         int chunks = messagesOfType(InstallSnapshot.class, harness.sent).size();
         long matchIndex = last.lastIncludedIndex();
         while (matchIndex < written) {
-            AppendEntries next = messagesOfType(AppendEntries.class, harness.ack(3, matchIndex))
+            AppendEntries next = messagesOfType(AppendEntries.class, harness.receiveFollowerAck(3, matchIndex))
                     .get(0);
             assertThat(next.prevLogIndex()).isEqualTo(matchIndex);
             assertThat(next.entries()).isNotEmpty();
@@ -243,9 +243,10 @@ class SnapshotPaperTest {
         InstallSnapshot snapshot = lastSentChunk(harness);
         for (int i = 21; i <= 40; i++) {
             harness.propose("x");
-            harness.ack(2, i);
+            harness.receiveFollowerAck(2, i);
         }
-        AppendEntries next = messagesOfType(AppendEntries.class, harness.ack(3, snapshot.lastIncludedIndex()))
+        AppendEntries next = messagesOfType(
+                        AppendEntries.class, harness.receiveFollowerAck(3, snapshot.lastIncludedIndex()))
                 .get(0);
         assertThat(next.prevLogIndex()).isEqualTo(snapshot.lastIncludedIndex());
         assertThat(next.entries()).hasSizeBetween(1, 2);
@@ -261,8 +262,8 @@ class SnapshotPaperTest {
         InstallSnapshot first = lastSentChunk(harness);
         for (int i = 21; i < 21 + 100 * RaftHarness.ELECTION_MAX_MS / RaftHarness.HEARTBEAT_MS; i++) {
             harness.propose("later");
-            harness.ack(2, i);
-            harness.ack(3, first.lastIncludedIndex());
+            harness.receiveFollowerAck(2, i);
+            harness.receiveFollowerAck(3, first.lastIncludedIndex());
             harness.advanceTime(RaftHarness.HEARTBEAT_MS);
         }
         assertThat(lastSentChunk(harness).lastIncludedIndex())
@@ -280,9 +281,9 @@ class SnapshotPaperTest {
         InstallSnapshot first = lastSentChunk(harness);
         for (int i = 21; i <= 100; i++) {
             harness.propose("x".repeat(1_000));
-            harness.ack(2, i);
+            harness.receiveFollowerAck(2, i);
         }
-        harness.ack(3, first.lastIncludedIndex());
+        harness.receiveFollowerAck(3, first.lastIncludedIndex());
         assertThat(lastSentChunk(harness).lastIncludedIndex()).isGreaterThan(first.lastIncludedIndex());
     }
 
@@ -302,7 +303,7 @@ class SnapshotPaperTest {
             received.append(new String(last.data(), UTF_8));
             int before = harness.sent.size();
             harness.propose("later" + iterations);
-            harness.ack(2, 21 + iterations);
+            harness.receiveFollowerAck(2, 21 + iterations);
             iterations++;
             assertThat(harness.machine.applied).hasSize(19 + iterations);
             harness.receive(3, new InstallSnapshotReply(1, last.transferId(), received.length(), last.round(), true));
@@ -325,7 +326,7 @@ class SnapshotPaperTest {
     @Test
     void S6_lostChunkIsResentFromFollowersOffset() {
         RaftHarness harness = startLeaderWithCompactedLog(TINY_LIMITS);
-        harness.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastRound(), true, 300));
+        harness.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastHeartbeatRound(), true, 300));
         InstallSnapshot first = lastSentChunk(harness);
         InstallSnapshot second = messagesOfType(
                         InstallSnapshot.class,
@@ -333,7 +334,7 @@ class SnapshotPaperTest {
                 .get(0);
         for (int i = 0; i < 2 * RaftHarness.ELECTION_MAX_MS / RaftHarness.HEARTBEAT_MS; i++) {
             harness.advanceTime(RaftHarness.HEARTBEAT_MS);
-            harness.ack(2, 20);
+            harness.receiveFollowerAck(2, 20);
         }
         InstallSnapshot again = lastSentChunk(harness);
         assertThat(again.transferId()).isEqualTo(first.transferId());
@@ -348,12 +349,12 @@ class SnapshotPaperTest {
     @Test
     void S6_transferResumesAfterFollowerIsBrieflyUnresponsive() {
         RaftHarness harness = startLeaderWithCompactedLog(TINY_LIMITS);
-        harness.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastRound(), true, 300));
+        harness.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastHeartbeatRound(), true, 300));
         InstallSnapshot first = lastSentChunk(harness);
         for (int i = 0; i < 5 * RaftHarness.ELECTION_MAX_MS / RaftHarness.HEARTBEAT_MS; i++) {
             harness.advanceTime(RaftHarness.HEARTBEAT_MS);
             harness.propose("later" + i);
-            harness.ack(2, 21 + i);
+            harness.receiveFollowerAck(2, 21 + i);
         }
         harness.receive(3, new InstallSnapshotReply(1, first.transferId(), 4, first.round(), true));
         assertThat(lastSentChunk(harness).transferId()).isEqualTo(first.transferId());
@@ -367,11 +368,11 @@ class SnapshotPaperTest {
         for (int i = 1; i <= 20; i++) {
             harness.propose("c" + i);
             for (int follower = 2; follower <= 6; follower++) {
-                harness.ack(follower, i + 1);
+                harness.receiveFollowerAck(follower, i + 1);
             }
         }
-        assertThat(snapshotReceivers(harness, 6)).containsExactly(7, 8, 9, 10);
-        assertThat(snapshotReceivers(harness, 7))
+        assertThat(runHeartbeatsAndGetSnapshotRecipients(harness, 6)).containsExactly(7, 8, 9, 10);
+        assertThat(runHeartbeatsAndGetSnapshotRecipients(harness, 7))
                 .as("the waiting follower gets the free slot")
                 .containsExactly(7, 8, 9, 10, 11);
     }
@@ -380,10 +381,10 @@ class SnapshotPaperTest {
      * Runs several heartbeats in which followers 2 to {@code lastCaughtUp} acknowledge the whole log, and returns the
      * followers that have been sent snapshot chunks.
      */
-    private static Set<Integer> snapshotReceivers(RaftHarness harness, int lastCaughtUp) {
+    private static Set<Integer> runHeartbeatsAndGetSnapshotRecipients(RaftHarness harness, int lastCaughtUp) {
         for (int i = 0; i < 20; i++) {
             for (int follower = 2; follower <= 11; follower++) {
-                harness.ack(follower, follower <= lastCaughtUp ? 21 : 0);
+                harness.receiveFollowerAck(follower, follower <= lastCaughtUp ? 21 : 0);
             }
             harness.advanceTime(RaftHarness.HEARTBEAT_MS);
         }
@@ -400,14 +401,14 @@ class SnapshotPaperTest {
     @Test
     void S10_abortedTransferRestartsWithNewTransferId() {
         RaftHarness harness = startLeaderWithCompactedLog(TINY_LIMITS);
-        harness.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastRound(), true, 300));
+        harness.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastHeartbeatRound(), true, 300));
         InstallSnapshot first = lastSentChunk(harness);
         for (int i = 0; i < 11 * RaftHarness.ELECTION_MAX_MS / RaftHarness.HEARTBEAT_MS; i++) {
             harness.advanceTime(RaftHarness.HEARTBEAT_MS);
             harness.propose("later" + i);
-            harness.ack(2, 21 + i);
+            harness.receiveFollowerAck(2, 21 + i);
         }
-        harness.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastRound(), true, 300));
+        harness.receive(3, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastHeartbeatRound(), true, 300));
         InstallSnapshot again = lastSentChunk(harness);
         assertThat(again.lastIncludedIndex()).isGreaterThan(first.lastIncludedIndex());
         assertThat(again.transferId()).isGreaterThan(first.transferId());
@@ -422,16 +423,16 @@ class SnapshotPaperTest {
     @Test
     void S7_matchIndexIsResetWhenFollowerLosesAckedEntries() {
         RaftHarness harness = new RaftHarness(3).start().electAsLeader();
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         harness.propose("a");
-        harness.ack(2, 2);
+        harness.receiveFollowerAck(2, 2);
         assertThat(harness.status().commitIndex()).isEqualTo(2);
         harness.advanceTime(RaftHarness.HEARTBEAT_MS);
-        harness.receive(2, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastRound(), true, 300));
+        harness.receive(2, new AppendEntriesReply(1, false, 0, 0, 0, harness.lastHeartbeatRound(), true, 300));
         RaftStatus.Peer peer = harness.status().peers().get(0);
         assertThat(peer.matchIndex()).isZero();
         harness.propose("b");
-        harness.ack(2, 1);
+        harness.receiveFollowerAck(2, 1);
         assertThat(harness.status().commitIndex())
                 .as("entry 3 is only on the leader")
                 .isEqualTo(2);
@@ -443,9 +444,9 @@ class SnapshotPaperTest {
         harness.receive(2, singleChunkSnapshot(5, 2));
         for (long prev = 3; prev <= 6; prev++) {
             long prevTerm = prev <= 5 ? 2 : 3;
-            AppendEntriesReply reply = singleMessage(
+            AppendEntriesReply reply = expectSingleMessage(
                     AppendEntriesReply.class,
-                    harness.receive(2, appendEntries(3, prev, prevTerm, entriesInRange(prev + 1, 7), 5)));
+                    harness.receive(2, createAppendEntries(3, prev, prevTerm, entriesInRange(prev + 1, 7), 5)));
             assertThat(reply.success()).as("entries behind %d", prev).isTrue();
             assertThat(reply.matchIndex()).isEqualTo(7);
         }
@@ -457,15 +458,15 @@ class SnapshotPaperTest {
         for (int i = 0; i < terms.length; i++) {
             terms[i] = first + i <= 5 ? 2 : 3;
         }
-        return entries(first, terms);
+        return createEntries(first, terms);
     }
 
     @Test
     void S10_chunksOfDifferentTransfersAreNotMixed() {
         RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
         harness.receive(2, snapshotChunk(5, 2, 1, "x,", 0, false));
-        InstallSnapshotReply stray =
-                singleMessage(InstallSnapshotReply.class, harness.receive(2, snapshotChunk(9, 2, 2, "z", 2, true)));
+        InstallSnapshotReply stray = expectSingleMessage(
+                InstallSnapshotReply.class, harness.receive(2, snapshotChunk(9, 2, 2, "z", 2, true)));
         assertThat(stray.nextOffset()).isZero();
         assertThat(harness.status().lastLogIndex()).isZero();
         harness.receive(2, snapshotChunk(5, 2, 1, "y", 2, true));
@@ -473,12 +474,12 @@ class SnapshotPaperTest {
     }
 
     @Test
-    void D12_transferAbortedByFollowerRestartsFromOffsetZero() {
+    void D12_transferRestartsAtOffsetZeroAfterFollowerAbortsIt() {
         RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
         harness.receive(2, snapshotChunk(5, 2, 1, "x,", 0, false));
         harness.multiRaft.abortIncomingSnapshots();
-        InstallSnapshotReply rest =
-                singleMessage(InstallSnapshotReply.class, harness.receive(2, snapshotChunk(5, 2, 1, "y", 2, true)));
+        InstallSnapshotReply rest = expectSingleMessage(
+                InstallSnapshotReply.class, harness.receive(2, snapshotChunk(5, 2, 1, "y", 2, true)));
         assertThat(rest.nextOffset()).isZero();
         harness.receive(2, singleChunkSnapshot(5, 2));
         assertThat(harness.machine.applied).containsExactly("x", "y");
@@ -488,7 +489,7 @@ class SnapshotPaperTest {
     void S10_snapshotWithWrongChecksumIsNotInstalled() {
         RaftHarness harness = new RaftHarness(3).withHardState(2, 0).start();
         InstallSnapshot wrong = new InstallSnapshot(3, 2, 5, 2, 1, 0, "x,z".getBytes(UTF_8), true, 4711, 1);
-        assertThat(singleMessage(InstallSnapshotReply.class, harness.receive(2, wrong))
+        assertThat(expectSingleMessage(InstallSnapshotReply.class, harness.receive(2, wrong))
                         .nextOffset())
                 .isZero();
         assertThat(harness.status().lastLogIndex()).isZero();
@@ -500,7 +501,7 @@ class SnapshotPaperTest {
     void snapshotIsPersistedBeforeItIsAcknowledged() {
         RaftHarness harness = new RaftHarness(3).withHardState(3, 0).start();
         harness.receive(2, singleChunkSnapshot(5, 2));
-        assertThat(harness.events.get(0)).isInstanceOf(Store.Save.class);
+        assertThat(harness.events.get(0)).isInstanceOf(Store.StateUpdate.class);
         assertThat(harness.events.get(1)).isInstanceOf(AppendEntriesReply.class);
     }
 
@@ -512,7 +513,7 @@ class SnapshotPaperTest {
     void S3_snapshotBatchedWithEntriesDoesNotOverstateMatchIndex() {
         RaftHarness harness = new RaftHarness(3).withHardState(3, 0).start();
         harness.startBatch();
-        harness.receive(2, appendEntries(3, 0, 0, entries(1, 2, 2, 2, 2, 2, 3, 3), 0));
+        harness.receive(2, createAppendEntries(3, 0, 0, createEntries(1, 2, 2, 2, 2, 2, 3, 3), 0));
         harness.receive(2, singleChunkSnapshot(5, 2));
         harness.endBatch();
         List<AppendEntriesReply> replies = messagesOfType(AppendEntriesReply.class, harness.runIteration());

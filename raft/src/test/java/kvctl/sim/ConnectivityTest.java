@@ -55,7 +55,7 @@ class ConnectivityTest {
         cluster.network()
                 .partition(others.stream().map(id -> List.of(id, middle)).toList());
         cluster.runFor(10 * ELECTION_TIMEOUT_MS);
-        assertThat(cluster.checker().highestCommitted())
+        assertThat(cluster.checker().highestCommittedIndex())
                 .as("no new entries are committed")
                 .isEqualTo(committed);
         assertThat(cluster.leader()).isZero();

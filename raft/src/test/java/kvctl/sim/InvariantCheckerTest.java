@@ -216,7 +216,7 @@ class InvariantCheckerTest {
      * nodes elect a new leader and commit writes.
      */
     private static boolean servesStaleLeaseRead(long seed, double rate, double othersRate) {
-        SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.Options.of(3));
+        SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.Options.withNodeCount(3));
         cluster.nodeIds().forEach(id -> cluster.node(id).setClock(id == 1 ? rate : othersRate, 0));
         cluster.startAll();
         try {

@@ -30,7 +30,7 @@ class MembershipScenariosTest {
      * leadership to node {@code leader}.
      */
     private static SimCluster startCluster(long seed, int nodes, int initialMembers, int leader) {
-        SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.Options.of(nodes))
+        SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.Options.withNodeCount(nodes))
                 .withInitialMembers(initialMembers)
                 .startAll();
         cluster.awaitLeader(5 * ELECTION_TIMEOUT_MS);
@@ -116,7 +116,7 @@ class MembershipScenariosTest {
     }
 
     private static Members promoteOrRemove(Members members, int nodeId) {
-        return nodeId > 0 ? members.withPromoted(nodeId) : members.withoutMember(-nodeId);
+        return nodeId > 0 ? members.withLearnerPromoted(nodeId) : members.withoutMember(-nodeId);
     }
 
     /**
@@ -153,7 +153,7 @@ class MembershipScenariosTest {
             slowestUs = Math.max(slowestUs, cluster.simulation().nowUs() - startUs);
         }
         assertThat(slowestUs).isLessThan(10 * baselineUs + 10_000);
-        requestChange(cluster, 1, current -> current.withPromoted(4));
+        requestChange(cluster, 1, current -> current.withLearnerPromoted(4));
         awaitMembers(cluster, "1,2,3,4");
         cluster.awaitConvergence(5 * ELECTION_TIMEOUT_MS);
     }
@@ -248,7 +248,7 @@ class MembershipScenariosTest {
         addLearner(cluster, 2);
         awaitMembers(cluster, "1,3+2");
         cluster.runFor(ELECTION_TIMEOUT_MS);
-        requestChange(cluster, cluster.leader(), current -> current.withPromoted(2));
+        requestChange(cluster, cluster.leader(), current -> current.withLearnerPromoted(2));
         awaitMembers(cluster, "1,2,3");
         cluster.crash(cluster.leader());
         cluster.commitCommand(COMMAND_BYTES, 2, 10 * ELECTION_TIMEOUT_MS);

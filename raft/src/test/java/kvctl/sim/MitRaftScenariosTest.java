@@ -19,12 +19,12 @@ class MitRaftScenariosTest {
     class LogReplication {
         @ForEachSeed
         void RPCBytes(long seed) {
-            MitCluster c = new MitCluster(seed, 3);
-            c.commitOne(99, 3);
+            MitLabCluster c = new MitLabCluster(seed, 3);
+            c.commitCommand(99, 3);
             long before = c.cluster.network().sentBytes();
             long sent = 0;
             for (int i = 0; i < 10; i++) {
-                c.commitOne(5_000, 3);
+                c.commitCommand(5_000, 3);
                 sent += 5_000;
             }
             assertThat(c.cluster.network().sentBytes() - before).isLessThanOrEqualTo(3 * sent + 50_000);
@@ -32,15 +32,15 @@ class MitRaftScenariosTest {
 
         @ForEachSeed
         void Backup(long seed) {
-            MitCluster c = new MitCluster(seed, 5);
-            c.commitOne(5);
+            MitLabCluster c = new MitLabCluster(seed, 5);
+            c.commitCommand(5);
             int first = c.checkOneLeader();
             c.disconnect(c.nodeAfter(first, 2), c.nodeAfter(first, 3), c.nodeAfter(first, 4));
             c.submit(first, 50);
             c.sleep(500);
             c.disconnect(first, c.nodeAfter(first, 1));
             IntStream.rangeClosed(2, 4).forEach(n -> c.connect(c.nodeAfter(first, n)));
-            c.commitMany(3, 50);
+            c.commitCommands(3, 50);
             int second = c.checkOneLeader();
             int other = c.nodeAfter(first, 2) == second ? c.nodeAfter(second, 1) : c.nodeAfter(first, 2);
             c.disconnect(other);
@@ -50,11 +50,11 @@ class MitRaftScenariosTest {
             c.connect(first);
             c.connect(c.nodeAfter(first, 1));
             c.connect(other);
-            c.commitMany(3, 50);
+            c.commitCommands(3, 50);
             long beforeHealing = c.cluster.network().sentMessages();
             long healedUs = c.cluster.simulation().nowUs();
             c.connectAll();
-            c.commitOne(5);
+            c.commitCommand(5);
             c.cluster.awaitConvergence(5_000);
             long heartbeats = 2 * 4 * (2 + (c.cluster.simulation().nowUs() - healedUs) / 100_000);
             assertThat(c.cluster.network().sentMessages() - beforeHealing - heartbeats)
@@ -66,7 +66,7 @@ class MitRaftScenariosTest {
 
         @ForEachSeed
         void Count(long seed) {
-            MitCluster c = new MitCluster(seed, 3);
+            MitLabCluster c = new MitLabCluster(seed, 3);
             int leader = c.checkOneLeader();
             assertThat(c.cluster.network().sentMessages())
                     .as("messages to elect")
@@ -94,20 +94,20 @@ class MitRaftScenariosTest {
 
         @ForEachSeed
         void SnapshotInstallUnCrash(long seed) {
-            MitCluster c = MitCluster.withSnapshots(seed, 3).withUnreliableNetwork();
-            c.commitOne(3);
+            MitLabCluster c = MitLabCluster.createWithSnapshots(seed, 3).withUnreliableNetwork();
+            c.commitCommand(3);
             int leader = c.checkOneLeader();
             for (int round = 0; round < 30; round++) {
                 boolean leaderIsVictim = round % 3 == 1;
                 int victim = leaderIsVictim ? leader : c.nodeAfter(leader, 1);
                 int sender = leaderIsVictim ? c.nodeAfter(leader, 1) : leader;
                 c.crash(victim);
-                c.commitOne(2);
+                c.commitCommand(2);
                 c.submit(sender, 5 + c.random.nextInt(10));
-                c.commitOne(2);
+                c.commitCommand(2);
                 assertThat(c.maxRaftStateBytes()).as("bytes of log on disk").isLessThan(MAX_LOG_BYTES);
                 c.start(victim);
-                c.commitOne(3);
+                c.commitCommand(3);
                 leader = c.checkOneLeader();
             }
             assertThat(c.cluster.simulation().nowUs()).isLessThan(120_000_000);

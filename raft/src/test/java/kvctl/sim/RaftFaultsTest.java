@@ -198,7 +198,7 @@ class RaftFaultsTest {
     /** Every node's clock has a different offset and a different rate, from half to twice the normal speed. */
     @ForEachSeed
     void C8_clockDriftAndOffsetViolateNoProperty(long seed) {
-        SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.Options.of(5));
+        SimCluster cluster = new SimCluster(new Simulation(seed), SimCluster.Options.withNodeCount(5));
         double[] rates = {0.5, 0.75, 1, 1.5, 2};
         for (int nodeId : cluster.nodeIds()) {
             cluster.node(nodeId).setClock(rates[(nodeId + (int) seed) % 5], 3_600_000L * nodeId);
@@ -357,7 +357,7 @@ class RaftFaultsTest {
     private static long countWritesInHalfAMinute(SimCluster cluster, boolean flaps) {
         int one = cluster.leader();
         int two = one % 5 + 1;
-        long before = cluster.checker().clientResults().successfulProposals();
+        long before = cluster.checker().clientResultChecker().successfulProposalCount();
         for (int i = 0; i < 50; i++) {
             if (flaps) {
                 cluster.network().cut(i % 2 == 0 ? one : two, i % 2 == 0 ? two : one);
@@ -371,7 +371,7 @@ class RaftFaultsTest {
             }
             cluster.heal();
         }
-        return cluster.checker().clientResults().successfulProposals() - before;
+        return cluster.checker().clientResultChecker().successfulProposalCount() - before;
     }
 
     /**
@@ -383,7 +383,7 @@ class RaftFaultsTest {
         SimCluster cluster = startFiveNodeCluster(seed);
         cluster.network().setFaults(new LinkFaults(200, 3_000, 0.3, 0.5, 1, 0.1, 0.3));
         for (int second = 0; second < 30; second += 5) {
-            long before = cluster.checker().clientResults().successfulProposals();
+            long before = cluster.checker().clientResultChecker().successfulProposalCount();
             for (int ms = 0; ms < 5_000; ms += 25) {
                 if (cluster.leader() != 0) {
                     cluster.propose(cluster.leader(), COMMAND_BYTES);
@@ -391,7 +391,7 @@ class RaftFaultsTest {
                 }
                 cluster.runFor(25);
             }
-            assertThat(cluster.checker().clientResults().successfulProposals() - before)
+            assertThat(cluster.checker().clientResultChecker().successfulProposalCount() - before)
                     .as("successful proposals in the 5 s after second %d: %s", second, cluster)
                     .isPositive();
         }
@@ -409,8 +409,10 @@ class RaftFaultsTest {
     void A1_A2_stalledFollowerNeitherSlowsGroupNorGrowsLeaderLog(long seed) {
         int limit = 20_000;
         RaftConfig.Limits limits = RaftConfig.Limits.DEFAULT.withSnapshotThresholds(10_000, limit, 20);
-        SimCluster cluster =
-                new SimCluster(new Simulation(seed), SimCluster.Options.of(3).withLimits(limits)).startAll();
+        SimCluster cluster = new SimCluster(
+                        new Simulation(seed),
+                        SimCluster.Options.withNodeCount(3).withLimits(limits))
+                .startAll();
         int leader = cluster.awaitLeader(5 * ELECTION_TIMEOUT_MS);
         long baselineMs = measureVirtualMs(cluster, () -> commitCommands(cluster, 100, 2));
         cluster.pause(leader % 3 + 1);
@@ -456,20 +458,22 @@ class RaftFaultsTest {
                 defaults.snapshotBytes(),
                 defaults.retainedEntries(),
                 defaults.chunkBytes());
-        SimCluster cluster =
-                new SimCluster(new Simulation(seed), SimCluster.Options.of(3).withLimits(limits)).startAll();
+        SimCluster cluster = new SimCluster(
+                        new Simulation(seed),
+                        SimCluster.Options.withNodeCount(3).withLimits(limits))
+                .startAll();
         int leader = cluster.awaitLeader(5 * ELECTION_TIMEOUT_MS);
         long term = highestTerm(cluster);
-        double capacity = offerLoad(cluster, 6).successRate();
-        LoadResult twice = offerLoad(cluster, (int) Math.ceil(2 * 6 * capacity));
-        LoadResult burst = offerLoad(cluster, (int) Math.ceil(10 * 6 * capacity));
+        double capacity = runProposalLoad(cluster, 6).successRate();
+        LoadResult twice = runProposalLoad(cluster, (int) Math.ceil(2 * 6 * capacity));
+        LoadResult burst = runProposalLoad(cluster, (int) Math.ceil(10 * 6 * capacity));
         assertThat(twice.rejected()).isPositive();
         assertThat(burst.rejected()).isGreaterThan(twice.rejected());
         assertThat(burst.succeeded())
                 .as("successful proposals, compared with %d at twice the capacity", twice.succeeded())
                 .isGreaterThan(twice.succeeded() / 2);
         cluster.runFor(20);
-        LoadResult lightLoad = offerLoad(cluster, 1);
+        LoadResult lightLoad = runProposalLoad(cluster, 1);
         assertThat(lightLoad.succeeded()).isEqualTo(lightLoad.proposed());
         assertThat(cluster.leader()).isEqualTo(leader);
         assertThat(highestTerm(cluster)).isEqualTo(term);
@@ -485,7 +489,7 @@ class RaftFaultsTest {
      * Proposes {@code perStep} commands of 300 bytes every 2 ms for half a second, and returns how many succeeded and
      * how many were rejected.
      */
-    private static LoadResult offerLoad(SimCluster cluster, int perStep) {
+    private static LoadResult runProposalLoad(SimCluster cluster, int perStep) {
         List<SimCluster.Proposal> all = new ArrayList<>();
         for (int ms = 0; ms < 500; ms += 2) {
             for (int i = 0; i < perStep; i++) {

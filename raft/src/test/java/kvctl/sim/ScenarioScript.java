@@ -37,19 +37,19 @@ final class ScenarioScript {
     /** Runs a block of commands and returns the resulting trace. */
     String run(List<String> commands) {
         for (String command : commands) {
-            execute(command.trim().split("\\s+"));
+            executeCommand(command.trim().split("\\s+"));
         }
         String rows = cluster.simulation().trace().drainRows() + logOutput;
         logOutput.setLength(0);
         return rows;
     }
 
-    private void execute(String[] args) {
+    private void executeCommand(String[] args) {
         switch (args[0]) {
             case "nodes" -> createCluster(Integer.parseInt(args[1]), args.length > 2);
             case "log" -> preloadLog(args);
             case "start" -> start(args);
-            case "elect" -> elect(parseServerId(args[1]));
+            case "elect" -> runUntilElected(parseServerId(args[1]));
             case "first" -> preferredNodeId = parseServerId(args[1]);
             case "propose" -> propose(args);
             case "crash" -> cluster.crash(parseServerId(args[1]));
@@ -58,7 +58,7 @@ final class ScenarioScript {
             case "lose" -> cluster.network().dropNextMessage(parseServerId(args[1]), parseServerId(args[2]));
             case "heal" -> cluster.heal();
             case "run" -> cluster.runFor(Long.parseLong(args[1]));
-            case "until" -> executeUntil(args);
+            case "until" -> executeUntilCommand(args);
             case "show" -> printLogs();
             default -> throw new IllegalArgumentException("no such command: " + args[0]);
         }
@@ -82,7 +82,7 @@ final class ScenarioScript {
                 defaults.retainedEntries(),
                 defaults.chunkBytes());
         cluster = new SimCluster(new Simulation(1), new SimCluster.Options(nodes, 1, 100, 300, 600, limits, 0));
-        cluster.setTimeoutSource(this::scriptedTimeouts);
+        cluster.setTimeoutSource(this::scriptedTimeoutSource);
         cluster.network().setFaults(new LinkFaults(1_000, 0, 0, 0, 0, 0, 0));
         cluster.nodes().forEach(node -> node.disk().setLatency(200, 0));
         cluster.recordTrace();
@@ -92,7 +92,7 @@ final class ScenarioScript {
      * Returns a deterministic source of election timeouts, with which the preferred node times out first and the others
      * time out much later, one after another.
      */
-    private RandomGenerator scriptedTimeouts(SimNode node) {
+    private RandomGenerator scriptedTimeoutSource(SimNode node) {
         return new RandomGenerator() {
             @Override
             public long nextLong() {
@@ -127,7 +127,7 @@ final class ScenarioScript {
         }
     }
 
-    private void elect(int nodeId) {
+    private void runUntilElected(int nodeId) {
         preferredNodeId = nodeId;
         runUntil(() -> cluster.leader() == nodeId, "S" + nodeId + " leads");
     }
@@ -139,7 +139,7 @@ final class ScenarioScript {
         }
     }
 
-    private void executeUntil(String[] args) {
+    private void executeUntilCommand(String[] args) {
         String goal = String.join(" ", args);
         if (args[1].equals("equal")) {
             cluster.awaitConvergence(WAIT_LIMIT_MS);

@@ -74,7 +74,7 @@ class SimulatorSeedsTest {
      */
     private static boolean shouldRunSeed(long seed) {
         return seed % 4 == 0
-                || SwarmOptions.generate(NODES, new Simulation(seed).newRandom("swarm"))
+                || RandomizedRunConfig.generateRandom(NODES, new Simulation(seed).newRandom("swarm"))
                                 .proposeMs()
                         > 2;
     }

@@ -38,7 +38,7 @@ final class BallastFile {
     synchronized void adjustToFreeSpace(long freeBytes) {
         if (exists ? freeBytes < DELETE_THRESHOLD_BYTES : freeBytes > CREATE_THRESHOLD_BYTES) {
             try {
-                createOrDelete();
+                toggleExistence();
             } catch (IOException e) {
                 // Reserving disk space is best effort: without the ballast file, a full disk merely stops the node
                 // sooner.
@@ -47,7 +47,7 @@ final class BallastFile {
         }
     }
 
-    private void createOrDelete() throws IOException {
+    private void toggleExistence() throws IOException {
         if (exists) {
             Files.deleteIfExists(file);
         } else {

@@ -44,9 +44,9 @@ final class DataDirectory implements AutoCloseable {
             Format2Upgrader.addTrailers(
                     env,
                     dir.resolve("mark"),
-                    hardStateFile == null || hardStateFile.format() <= Format2Upgrader.FORMAT);
+                    hardStateFile == null || hardStateFile.formatVersion() <= Format2Upgrader.FORMAT);
             files.recoverLogEnd();
-            boolean hasLogsInEngine = hardStateFile != null && hardStateFile.format() <= Format3Upgrader.FORMAT;
+            boolean hasLogsInEngine = hardStateFile != null && hardStateFile.formatVersion() <= Format3Upgrader.FORMAT;
             if (hasLogsInEngine && files.hasCorruptTail()) {
                 // Mark the replicas before opening Xodus, which truncates its corrupt log and so makes the data loss
                 // undetectable.
@@ -69,7 +69,7 @@ final class DataDirectory implements AutoCloseable {
     /**
      * Opens or creates a data directory for in-memory storage, where the logs and tables are empty after every start.
      */
-    static DataDirectory openVolatile(Path dir, StorageConfig config, long maxBytes, DiskFaults faults) {
+    static DataDirectory openVolatile(Path dir, StorageConfig config, long maxBytes, DiskFaultHook faults) {
         return open(dir, config, faults, directory -> {
             directory.engine = new MemoryDisk(maxBytes, faults).openEngine();
         });
@@ -89,7 +89,7 @@ final class DataDirectory implements AutoCloseable {
         worker.awaitTermination(1, TimeUnit.MINUTES);
     }
 
-    private static DataDirectory open(Path dir, StorageConfig config, DiskFaults faults, EngineOpener engineOpener) {
+    private static DataDirectory open(Path dir, StorageConfig config, DiskFaultHook faults, EngineOpener engineOpener) {
         DataDirectory directory = new DataDirectory();
         try {
             createDirectory(dir);

@@ -23,7 +23,7 @@ final class FileMetadataStore implements MetadataStore {
     static final int SLOT_BYTES = 128 << 10;
     private static final int MARK_BYTES = 16;
 
-    private final DiskFaults faults;
+    private final DiskFaultHook faults;
     private final Path dir;
     private final Path hardStatePath;
     private final RandomAccessFile file;
@@ -32,7 +32,7 @@ final class FileMetadataStore implements MetadataStore {
     private final ByteBuffer markBuffer = ByteBuffer.wrap(markBytes);
     private final CRC32C crc = new CRC32C();
 
-    FileMetadataStore(Path dir, DiskFaults faults) throws IOException {
+    FileMetadataStore(Path dir, DiskFaultHook faults) throws IOException {
         this.faults = faults;
         this.dir = dir;
         hardStatePath = dir.resolve("promises");

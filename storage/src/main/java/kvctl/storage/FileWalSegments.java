@@ -21,10 +21,10 @@ final class FileWalSegments implements WalSegments {
     private final Path dir;
 
     private final int segmentBytes;
-    private final DiskFaults faults;
+    private final DiskFaultHook faults;
     private final List<RandomAccessFile> files = new CopyOnWriteArrayList<>();
 
-    FileWalSegments(Path dir, int segmentBytes, DiskFaults faults) throws IOException {
+    FileWalSegments(Path dir, int segmentBytes, DiskFaultHook faults) throws IOException {
         this.dir = dir;
         this.segmentBytes = segmentBytes;
         this.faults = faults;

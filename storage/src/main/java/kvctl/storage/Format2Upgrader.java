@@ -9,14 +9,14 @@ import java.util.List;
 import jetbrains.exodus.log.LogUtil;
 
 /**
- * Upgrades the Xodus log files of a format 2 data directory, which have no {@link FileTrailer}. In format 2, the
+ * Upgrades the Xodus log files of a format 2 data directory, which have no {@link ChecksumTrailer}. In format 2, the
  * checksums of a file's full pages are in a separate file {@code NAME.sum}, and the synced length of the log is in
  * {@code mark}, which can be very stale after a power failure.
  */
 final class Format2Upgrader {
     static final int FORMAT = 2;
 
-    private static final int PAGE_BYTES = FileTrailer.PAGE_BYTES;
+    private static final int PAGE_BYTES = ChecksumTrailer.PAGE_BYTES;
 
     private final Path env;
     private final long markedEnd;
@@ -24,7 +24,8 @@ final class Format2Upgrader {
 
     private Format2Upgrader(Path env, byte[] markBytes) {
         ByteBuffer mark = ByteBuffer.wrap(markBytes);
-        boolean readable = markBytes.length == 16 && mark.getInt(12) == FileTrailer.computeChecksum(markBytes, 0, 12);
+        boolean readable =
+                markBytes.length == 16 && mark.getInt(12) == ChecksumTrailer.computeChecksum(markBytes, 0, 12);
         this.env = env;
         this.markedEnd = readable ? mark.getLong(0) : 0;
         this.markedTailCrc = readable ? mark.getInt(8) : 0;
@@ -43,7 +44,7 @@ final class Format2Upgrader {
         for (long address : addresses) {
             long length = Files.size(upgrader.path(address));
             boolean isOld = allFiles || length > 0 && length <= XodusLogFiles.FILE_BYTES;
-            if (isOld && FileTrailer.read(upgrader.path(address), address).isEmpty()) {
+            if (isOld && ChecksumTrailer.read(upgrader.path(address), address).isEmpty()) {
                 upgrader.addTrailer(address, address == addresses.get(addresses.size() - 1));
             }
         }
@@ -57,7 +58,7 @@ final class Format2Upgrader {
         Path checksumPath = env.resolve(LogUtil.getLogFilename(address) + ".sum");
         ByteBuffer storedChecksums =
                 ByteBuffer.wrap(Files.exists(checksumPath) ? Files.readAllBytes(checksumPath) : new byte[0]);
-        FileTrailer trailer = new FileTrailer(address);
+        ChecksumTrailer trailer = new ChecksumTrailer(address);
         try (RandomAccessFile file = new RandomAccessFile(path(address).toFile(), "rw")) {
             int length = (int) Math.min(file.length(), XodusLogFiles.FILE_BYTES);
             byte[] bytes = new byte[length];
@@ -71,15 +72,15 @@ final class Format2Upgrader {
                 int checksum =
                         isSynced && storedChecksums.limit() >= 4 * page + 4 ? storedChecksums.getInt(4 * page) : 0;
                 trailer.setPageChecksum(
-                        page, checksum == 0 ? FileTrailer.computeChecksum(bytes, start, PAGE_BYTES) : checksum);
+                        page, checksum == 0 ? ChecksumTrailer.computeChecksum(bytes, start, PAGE_BYTES) : checksum);
             }
             int tail = length - length % PAGE_BYTES;
-            file.setLength(XodusLogFiles.FILE_BYTES + FileTrailer.BYTES);
-            int tailCrc = FileTrailer.computeChecksum(bytes, tail, length - tail);
-            trailer.writeNext(file, length, tailCrc);
+            file.setLength(XodusLogFiles.FILE_BYTES + ChecksumTrailer.BYTES);
+            int tailCrc = ChecksumTrailer.computeChecksum(bytes, tail, length - tail);
+            trailer.writeNextVersion(file, length, tailCrc);
             // Write the checksum trailer twice, because recovery assumes that a file's first trailer may belong to an
             // interrupted sync.
-            trailer.writeNext(file, length, tailCrc);
+            trailer.writeNextVersion(file, length, tailCrc);
             file.getFD().sync();
         }
         Files.deleteIfExists(checksumPath);
@@ -94,7 +95,7 @@ final class Format2Upgrader {
         int tail = marked - marked % PAGE_BYTES;
         if (address + marked == markedEnd
                 && marked > tail
-                && FileTrailer.computeChecksum(bytes, tail, marked - tail) != markedTailCrc) {
+                && ChecksumTrailer.computeChecksum(bytes, tail, marked - tail) != markedTailCrc) {
             // Synced data is corrupt. Xodus continues from the preceding page, and the loss is detected later.
             return tail;
         }

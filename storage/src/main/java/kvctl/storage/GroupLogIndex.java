@@ -36,7 +36,7 @@ final class GroupLogIndex {
 
     private long replayedBytes;
 
-    LogStart start() {
+    LogStart logStart() {
         return start;
     }
 
@@ -84,11 +84,11 @@ final class GroupLogIndex {
      */
     void trimApplied(long applied) {
         if (replayedEntries == null && applied > start.index() && applied <= lastIndex) {
-            dropUpTo(applied);
+            dropEntriesUpTo(applied);
         }
     }
 
-    private void dropUpTo(long index) {
+    private void dropEntriesUpTo(long index) {
         start = new LogStart(index, termAt(index));
         if (index == lastIndex) {
             runs.clear();
@@ -163,7 +163,7 @@ final class GroupLogIndex {
         while (replayedBytes > MAX_RETAINED_BYTES && replayedEntries.peekFirst().index() < applied) {
             Entry first = replayedEntries.pollFirst();
             replayedBytes -= first.sizeBytes();
-            dropUpTo(first.index());
+            dropEntriesUpTo(first.index());
         }
     }
 

@@ -50,7 +50,7 @@ public final class GroupTables {
      */
     public void setLastApplied(long index, long term) {
         storage.beforeTableWrite(group);
-        storage.saveApplied(group, index, term);
+        storage.saveLastApplied(group, index, term);
     }
 
     /**

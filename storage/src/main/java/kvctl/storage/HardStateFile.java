@@ -67,7 +67,7 @@ final class HardStateFile {
     }
 
     /** Returns the on-disk format version of this file. */
-    int format() {
+    int formatVersion() {
         return format;
     }
 
@@ -134,7 +134,7 @@ final class HardStateFile {
      * Returns true if hard state {@code a} has a higher term than {@code b}, or the same term and a vote that {@code b}
      * does not have.
      */
-    static boolean isNewer(HardState a, HardState b) {
+    static boolean isNewerHardState(HardState a, HardState b) {
         return a.currentTerm() > b.currentTerm()
                 || (a.currentTerm() == b.currentTerm()
                         && a.votedFor() != HardState.NO_NODE

@@ -8,7 +8,7 @@ import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.Invariant;
 import kvctl.raft.Store.LogStart;
-import kvctl.raft.Store.Save;
+import kvctl.raft.Store.StateUpdate;
 
 /**
  * Manages the Raft logs of all groups in the shared {@link WriteAheadLog} (WAL). It bounds the size of the WAL by
@@ -54,7 +54,7 @@ final class LogManager {
         wal.appendHardState(groupId, hardState);
     }
 
-    void appendChanges(StoredGroup group, Save save) {
+    void appendChanges(StoredGroup group, StateUpdate save) {
         LogStart start = save.logStart();
         if (start != null) {
             Invariant.check(
@@ -106,7 +106,7 @@ final class LogManager {
      * Writes the commit indexes to the WAL, appends an empty batch that proves the last batch durable, and records the
      * WAL's durable position. Periodic maintenance calls this, so that it also happens when nothing is being appended.
      */
-    void sealWhenIdle() {
+    void finalizeWalWrites() {
         groups.forEach(this::recordCommitIndex);
         flush();
         wal.sealLastBatch();
@@ -116,7 +116,7 @@ final class LogManager {
     /** Returns all entries of a group after its log start. */
     List<Entry> loadEntries(StoredGroup group) {
         List<Entry> replayed = group.log.takeReplayedEntries();
-        return replayed == null ? wal.readEntries(group.id, group.log.start().index() + 1) : replayed;
+        return replayed == null ? wal.readEntries(group.id, group.log.logStart().index() + 1) : replayed;
     }
 
     /** Returns the disk space that the WAL occupies, in bytes. */
@@ -173,7 +173,7 @@ final class LogManager {
      * otherwise pin their segment and all later ones.
      */
     private void rewriteUnappliedEntries(StoredGroup group) {
-        long applied = group.log.start().index();
+        long applied = group.log.logStart().index();
         if (applied == group.lastApplied
                 && group.log.firstNeededSegment(wal.currentSegment()) <= wal.currentSegment() - MAX_SEGMENTS / 2) {
             group.log.rewriteEntries(group.id, wal.readEntries(group.id, applied + 1), wal);
@@ -184,8 +184,8 @@ final class LogManager {
     private void appendPreamble() {
         hardStateFile.replicaRecords().forEach((groupId, stored) -> wal.appendHardState(groupId, stored.hardState()));
         for (StoredGroup group : groups) {
-            if (group.log.start().index() > 0) {
-                wal.appendLogStart(group.id, group.log.start());
+            if (group.log.logStart().index() > 0) {
+                wal.appendLogStart(group.id, group.log.logStart());
             }
         }
     }

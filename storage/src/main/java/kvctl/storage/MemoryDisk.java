@@ -23,7 +23,7 @@ public final class MemoryDisk {
     private final NavigableMap<String, NavigableMap<byte[], byte[]>> tables = new TreeMap<>();
     private final MemoryWalSegments segments = new MemoryWalSegments(this::beforeWrite, this::beforeSync);
     private final MemoryMetadataStore metadataStore = new MemoryMetadataStore();
-    private final List<MemoryView> views = new ArrayList<>();
+    private final List<MemoryTablesView> views = new ArrayList<>();
 
     /** The tasks submitted to the simulated background thread. Each task runs when the next one is submitted. */
     private final Deque<Runnable> pendingTasks = new ArrayDeque<>();
@@ -46,9 +46,9 @@ public final class MemoryDisk {
     /**
      * Creates the disk of a node with in-memory storage. It reports the unused part of {@code maxBytes} as free space.
      */
-    MemoryDisk(long maxBytes, DiskFaults faults) {
+    MemoryDisk(long maxBytes, DiskFaultHook faults) {
         durable = false;
-        freeBytes = used -> faults.freeBytes(Math.max(0, maxBytes - used));
+        freeBytes = used -> faults.reportedFreeBytes(Math.max(0, maxBytes - used));
     }
 
     /**
@@ -179,12 +179,12 @@ public final class MemoryDisk {
                 tables.remove(name);
             }
         }
-        accountRow(key, old, -1);
-        accountRow(key, value, 1);
+        updateRowStats(key, old, -1);
+        updateRowStats(key, value, 1);
         views.forEach(view -> view.saveOldValue(name, key, old));
     }
 
-    private void accountRow(byte[] key, byte[] value, int sign) {
+    private void updateRowStats(byte[] key, byte[] value, int sign) {
         if (value != null) {
             rows += sign;
             bytes += sign * (long) (key.length + value.length);
@@ -195,7 +195,7 @@ public final class MemoryDisk {
     private long usedBytes() {
         return bytes
                 + Memtable.ROW_OVERHEAD_BYTES * rows
-                + views.stream().mapToLong(MemoryView::retainedBytes).sum();
+                + views.stream().mapToLong(MemoryTablesView::retainedBytes).sum();
     }
 
     StorageEngine openEngine() {
@@ -207,7 +207,7 @@ public final class MemoryDisk {
         return segments;
     }
 
-    WalSegments segmentsWithSize(int bytes) {
+    WalSegments segmentsSizedTo(int bytes) {
         segments.setSegmentBytes(bytes);
         return segments;
     }
@@ -217,7 +217,7 @@ public final class MemoryDisk {
     }
 
     /** Returns the simulated background thread for a storage on this disk. */
-    Executor worker() {
+    Executor backgroundExecutor() {
         return task -> {
             while (!pendingTasks.isEmpty()) {
                 pendingTasks.removeFirst().run();
@@ -280,7 +280,7 @@ public final class MemoryDisk {
         @Override
         public ReadView openView(String prefix) {
             checkNotCrashed();
-            MemoryView view = new MemoryView(tables, prefix, views);
+            MemoryTablesView view = new MemoryTablesView(tables, prefix, views);
             views.add(view);
             return view;
         }

@@ -37,7 +37,7 @@ public final class NodeMetadata {
         byte[] value = decode(name, first);
         value = value == null ? decode(name, second) : value;
         if (value == null) {
-            throw storage.fail(storage.lostFileException(name));
+            throw storage.fail(storage.newLostFileException(name));
         }
         if (!Arrays.equals(first, second)) {
             put(name, value);

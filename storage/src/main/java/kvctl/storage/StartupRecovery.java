@@ -36,20 +36,20 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
 
     // ---- replay of the WAL
 
-    private GroupLogIndex trackLog(int groupId) {
+    private GroupLogIndex getOrCreateLogIndex(int groupId) {
         groupIds.add(groupId);
         return groups.apply(groupId).log;
     }
 
     @Override
     public void onHardState(int groupId, HardState hardState) {
-        trackLog(groupId);
+        getOrCreateLogIndex(groupId);
         walHardStates.put(groupId, hardState);
     }
 
     @Override
     public void onEntry(int groupId, long prevLogTerm, Entry entry, long segment) {
-        trackLog(groupId).replayEntry(prevLogTerm, entry, segment, groups.apply(groupId).lastApplied);
+        getOrCreateLogIndex(groupId).replayEntry(prevLogTerm, entry, segment, groups.apply(groupId).lastApplied);
     }
 
     /** Replays a log start record. Entries up to a log start are committed and are never replaced. */
@@ -57,14 +57,14 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
     public void onLogStart(int groupId, LogStart start) {
         StoredGroup group = groups.apply(groupId);
         group.commitIndex = Math.max(group.commitIndex, start.index());
-        if (trackLog(groupId).conflictsWith(start)) {
-            trackLog(groupId).resetTo(start);
+        if (getOrCreateLogIndex(groupId).conflictsWith(start)) {
+            getOrCreateLogIndex(groupId).resetTo(start);
         }
     }
 
     @Override
     public void onGroupReset(int groupId) {
-        trackLog(groupId).resetTo(LogStart.INITIAL);
+        getOrCreateLogIndex(groupId).resetTo(LogStart.INITIAL);
         groups.apply(groupId).commitIndex = 0;
         walHardStates.remove(groupId);
     }
@@ -72,7 +72,7 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
     /** Discards the logs replayed so far, because the missing records may have replaced their entries. */
     @Override
     public void onCorruption() {
-        groupIds.forEach(groupId -> trackLog(groupId).resetTo(LogStart.INITIAL));
+        groupIds.forEach(groupId -> getOrCreateLogIndex(groupId).resetTo(LogStart.INITIAL));
     }
 
     // ---- reconciliation
@@ -84,12 +84,12 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
      *     recovering
      * @param wal the WAL, or null for in-memory storage
      */
-    void reconcile(HardStateFile hardStateFile, boolean walLostData, WriteAheadLog wal) {
+    void reconcileHardStateAndWal(HardStateFile hardStateFile, boolean walLostData, WriteAheadLog wal) {
         groupIds.addAll(hardStateFile.replicaRecords().keySet());
         boolean isWalStale = walLostData;
         for (int groupId : groupIds) {
             HardStateFile.ReplicaRecord stored = hardStateFile.replicaRecord(groupId);
-            isWalStale |= stored != null && HardStateFile.isNewer(stored.hardState(), walHardState(groupId));
+            isWalStale |= stored != null && HardStateFile.isNewerHardState(stored.hardState(), walHardState(groupId));
         }
         Map<Integer, HardState> latest = new HashMap<>();
         boolean changed = false;
@@ -99,7 +99,7 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
             StoredGroup group = groups.apply(groupId);
             latest.put(
                     groupId,
-                    HardStateFile.isNewer(fileHardState, walHardState(groupId))
+                    HardStateFile.isNewerHardState(fileHardState, walHardState(groupId))
                             ? fileHardState
                             : walHardState(groupId));
             boolean recovering = isWalStale || (stored != null && stored.recovering()) || hasLogGap(group, wal);
@@ -125,7 +125,7 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
 
     /** Returns true if entries are missing between the group's applied state and the start of its log. */
     private static boolean hasLogGap(StoredGroup group, WriteAheadLog wal) {
-        return wal != null && group.log.start().index() > group.lastApplied;
+        return wal != null && group.log.logStart().index() > group.lastApplied;
     }
 
     /**
@@ -152,8 +152,8 @@ final class StartupRecovery implements WriteAheadLog.ReplayListener {
     private void rewriteWal(WriteAheadLog wal) {
         wal.rollSegment();
         long first = wal.currentSegment();
-        groupIds.forEach(groupId ->
-                trackLog(groupId).rewriteEntries(groupId, trackLog(groupId).replayedEntries(), wal));
+        groupIds.forEach(groupId -> getOrCreateLogIndex(groupId)
+                .rewriteEntries(groupId, getOrCreateLogIndex(groupId).replayedEntries(), wal));
         wal.flush();
         wal.releaseSegmentsBefore(first);
     }

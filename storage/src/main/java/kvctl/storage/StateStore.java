@@ -126,13 +126,13 @@ final class StateStore {
     void scan(String table, byte[] from, RowVisitor visitor) {
         List<Memtable> changes = new ArrayList<>(frozen);
         changes.add(0, active);
-        MergingVisitor.scanMerged(changes, table, from, visitor, engine::scan);
+        MemtableMergingVisitor.scanMerged(changes, table, from, visitor, engine::scan);
     }
 
     /** Returns the sorted names of all tables. */
     List<String> tableNames() {
-        return MergingVisitor.mergeTableNames(
-                List.of(active), MergingVisitor.mergeTableNames(frozen, engine.tableNames()));
+        return MemtableMergingVisitor.mergeTableNames(
+                List.of(active), MemtableMergingVisitor.mergeTableNames(frozen, engine.tableNames()));
     }
 
     /** Removes a table, which must be empty. */
@@ -148,14 +148,15 @@ final class StateStore {
         return new StorageEngine.ReadView() {
             @Override
             public List<String> tableNames() {
-                List<String> names = new ArrayList<>(MergingVisitor.mergeTableNames(changes, engineView.tableNames()));
+                List<String> names =
+                        new ArrayList<>(MemtableMergingVisitor.mergeTableNames(changes, engineView.tableNames()));
                 names.removeIf(name -> !name.startsWith(prefix));
                 return names;
             }
 
             @Override
             public void scan(String table, byte[] from, RowVisitor visitor) {
-                MergingVisitor.scanMerged(changes, table, from, visitor, engineView::scan);
+                MemtableMergingVisitor.scanMerged(changes, table, from, visitor, engineView::scan);
             }
 
             @Override

@@ -87,11 +87,11 @@ public final class Storage implements Store {
      *     newer release; the message is a single line for the user
      */
     public static Storage open(Path dir, StorageIdentity identity, StorageConfig config) {
-        return open(dir, identity, config, DiskFaults.NONE);
+        return open(dir, identity, config, DiskFaultHook.NONE);
     }
 
     /** Opens or creates the storage in a data directory, with a hook that can inject disk faults. */
-    public static Storage open(Path dir, StorageIdentity identity, StorageConfig config, DiskFaults faults) {
+    public static Storage open(Path dir, StorageIdentity identity, StorageConfig config, DiskFaultHook faults) {
         return open(dir, identity, config, new XodusLogFiles(dir.resolve("env"), faults));
     }
 
@@ -107,7 +107,7 @@ public final class Storage implements Store {
      * @param maxBytes the memory budget for logs and tables; {@link #freeBytes} returns the unused part
      */
     public static Storage openVolatile(
-            Path dir, StorageIdentity identity, StorageConfig config, long maxBytes, DiskFaults faults) {
+            Path dir, StorageIdentity identity, StorageConfig config, long maxBytes, DiskFaultHook faults) {
         return openDirectory(dir, identity, config, DataDirectory.openVolatile(dir, config, maxBytes, faults));
     }
 
@@ -134,8 +134,8 @@ public final class Storage implements Store {
     public static Storage openSimulated(
             MemoryDisk disk, StorageIdentity identity, long incarnation, StorageConfig config) {
         StorageEngine engine = disk.openEngine();
-        Backend backend =
-                new Backend(engine, disk.segmentsWithSize(config.segmentBytes()), disk.metadataStore(), disk.worker());
+        Backend backend = new Backend(
+                engine, disk.segmentsSizedTo(config.segmentBytes()), disk.metadataStore(), disk.backgroundExecutor());
         Storage storage = new Storage("memory", config, backend, engine);
         storage.initialize(HardStateFile.read(disk.metadataStore()), identity, incarnation);
         return storage;
@@ -207,13 +207,13 @@ public final class Storage implements Store {
     private void recover() {
         StartupRecovery recovery = new StartupRecovery(new TreeSet<>(groups.keySet()), this::getOrCreateGroup);
         if (segments == null) {
-            recovery.reconcile(hardStateFile, false, null);
+            recovery.reconcileHardStateAndWal(hardStateFile, false, null);
         } else {
             WriteAheadLog wal = new WriteAheadLog(segments, hardStateFile.incarnation(), worker);
             boolean isWalIntact = wal.recover(recovery, metadataStore.readDurableMark())
                     && wal.durablePosition() >= metadataStore.readDurableMark();
             logs = new LogManager(wal, metadataStore, state, hardStateFile, groups.values());
-            recovery.reconcile(hardStateFile, !isWalIntact, wal);
+            recovery.reconcileHardStateAndWal(hardStateFile, !isWalIntact, wal);
             logs.updateDurableMark();
         }
         groups.values()
@@ -239,7 +239,7 @@ public final class Storage implements Store {
      *
      * @param file the name of the unreadable file in the data directory
      */
-    public StorageException lostFileException(String file) {
+    public StorageException newLostFileException(String file) {
         return StorageException.forLostFile(hardStateFile.identity().nodeName(), Path.of(location, file));
     }
 
@@ -257,7 +257,7 @@ public final class Storage implements Store {
         }
         return new RestoredState(
                 hardState,
-                group.log.start(),
+                group.log.logStart(),
                 logs.loadEntries(group),
                 isRecovering(groupId),
                 replicaId,
@@ -267,10 +267,10 @@ public final class Storage implements Store {
     // ---- writing
 
     @Override
-    public void save(List<Save> saves) {
+    public void save(List<StateUpdate> saves) {
         checkNotFailed();
         Invariant.check(!inTransaction, "save inside a transaction");
-        runWrite(() -> {
+        runWriteUninterruptibly(() -> {
             installSnapshots(saves);
             saves.forEach(this::saveGroup);
             if (logs != null) {
@@ -287,7 +287,7 @@ public final class Storage implements Store {
         });
     }
 
-    private void runWrite(Runnable work) {
+    private void runWriteUninterruptibly(Runnable work) {
         boolean interrupted = Thread.interrupted();
         try {
             work.run();
@@ -304,7 +304,7 @@ public final class Storage implements Store {
      * Installs the received snapshots and makes them durable. This must happen before the log records that it starts
      * after them.
      */
-    private void installSnapshots(List<Save> saves) {
+    private void installSnapshots(List<StateUpdate> saves) {
         if (saves.stream().anyMatch(save -> save.snapshot() != null)) {
             inTransaction = true;
             inSave = true;
@@ -317,7 +317,7 @@ public final class Storage implements Store {
         }
     }
 
-    private void saveGroup(Save save) {
+    private void saveGroup(StateUpdate save) {
         StoredGroup group = getOrCreateGroup(save.groupId());
         HardStateFile.ReplicaRecord stored = hardStateFile.replicaRecord(group.id);
         if (save.hardState() != null && (stored == null || !save.hardState().equals(stored.hardState()))) {
@@ -336,7 +336,7 @@ public final class Storage implements Store {
     public void applyAtomically(Runnable effects) {
         checkNotFailed();
         Invariant.check(!inTransaction, "apply inside a transaction");
-        runWrite(() -> {
+        runWriteUninterruptibly(() -> {
             inTransaction = true;
             effects.run();
             garbageCollector.deleteBatch(config.dropRowsPerCommit());
@@ -347,7 +347,7 @@ public final class Storage implements Store {
 
     /** Flushes all applied changes and waits until they are durable. */
     void flush() {
-        runWrite(state::flushAndWait);
+        runWriteUninterruptibly(state::flushAndWait);
     }
 
     private StoredGroup getOrCreateGroup(int groupId) {
@@ -370,7 +370,7 @@ public final class Storage implements Store {
         group.dirty = false;
     }
 
-    void saveApplied(StoredGroup group, long index, long term) {
+    void saveLastApplied(StoredGroup group, long index, long term) {
         state.put(
                 META_TABLE,
                 RecordCodec.encodeGroupKey(APPLIED_ROW, group.id),
@@ -418,7 +418,7 @@ public final class Storage implements Store {
             throw new StorageException(
                     "the members of group " + groupId + " in " + location + " are corrupt" + repairHint());
         }
-        return Members.of(members);
+        return Members.fromBytes(members);
     }
 
     // ---- tables and snapshots
@@ -490,7 +490,7 @@ public final class Storage implements Store {
         }
         group.stateGeneration = generation;
         saveGroupRow(group);
-        saveApplied(group, index, term);
+        saveLastApplied(group, index, term);
     }
 
     /** Schedules a table for incremental deletion. Each {@link #applyAtomically} deletes some of its rows. */
@@ -516,7 +516,7 @@ public final class Storage implements Store {
             }
             state.runMaintenance();
             if (logs != null) {
-                logs.sealWhenIdle();
+                logs.finalizeWalWrites();
             }
         } catch (RuntimeException e) {
             throw fail(e);

@@ -35,10 +35,10 @@ public final class StorageException extends RuntimeException {
      */
     public static StorageException forLostFile(String node, Path file) {
         return new StorageException(file + " is corrupt or missing, so " + node + " may have forgotten a vote"
-                + replaceNodeHint(node, file.getParent()));
+                + nodeReplacementAdvice(node, file.getParent()));
     }
 
-    private static String replaceNodeHint(String node, Path dir) {
+    private static String nodeReplacementAdvice(String node, Path dir) {
         return "; 'kvctl node replace " + node
                 + "' makes the node copy everything from the others. For a node that kvctl" + " did not start: delete "
                 + dir + " and the file 'origin' in it or next to it, and start the node again";

@@ -89,7 +89,7 @@ final class XodusEngine implements StorageEngine {
                 .setLogCacheShared(false)
                 .setLogDurableWrite(false) // Syncs are explicit; see sync().
                 .setLogFileSize(XodusLogFiles.FILE_BYTES >> 10) // The file size is in KiB; a 4 MiB value must fit.
-                .setLogCachePageSize(FileTrailer.PAGE_BYTES)
+                .setLogCachePageSize(ChecksumTrailer.PAGE_BYTES)
                 .setManagementEnabled(false)
                 .setEnvGatherStatistics(false)
                 // Xodus's transaction monitor would abort an idle node's read transaction.
@@ -187,7 +187,7 @@ final class XodusEngine implements StorageEngine {
     @Override
     public DiskUsage usage() {
         int livePercent = env.getGC().getUtilizationProfile().totalUtilizationPercent();
-        return new DiskUsage(true, env.getLog().getDiskUsage(), livePercent, files.removedBytes());
+        return new DiskUsage(true, env.getLog().getDiskUsage(), livePercent, files.deletedFileBytes());
     }
 
     @Override

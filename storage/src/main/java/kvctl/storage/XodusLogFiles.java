@@ -27,14 +27,14 @@ import jetbrains.exodus.log.LogUtil;
  * It uses {@link RandomAccessFile} and {@code FileDescriptor.sync}, which ignore interrupts. Every full page is
  * verified when it is read. It is thread-safe as Xodus requires: many concurrent readers, and one writer at a time.
  */
-final class XodusLogFiles extends AbstractDataWriter implements DataReader, DiskFaults {
+final class XodusLogFiles extends AbstractDataWriter implements DataReader, DiskFaultHook {
     /**
      * The size of a Xodus log file. It must fit the largest row (a 4 MiB value), but stay small because Xodus's log
      * cleaner blocks the writer while it processes one file.
      */
     static final int FILE_BYTES = 9 << 19;
 
-    private static final int PAGE_BYTES = FileTrailer.PAGE_BYTES;
+    private static final int PAGE_BYTES = ChecksumTrailer.PAGE_BYTES;
 
     /** The name of the marker file that records the location of a corrupt page. */
     private static final String CORRUPTION_MARKER_FILE = "damaged";
@@ -47,19 +47,19 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
 
     private final Path dir;
     private final Map<Long, RandomAccessFile> openForRead = new ConcurrentHashMap<>();
-    private final Map<Long, FileTrailer> trailers = new ConcurrentHashMap<>();
+    private final Map<Long, ChecksumTrailer> trailers = new ConcurrentHashMap<>();
     private volatile long freeSpaceCheckedNs = System.nanoTime() - FREE_SPACE_CACHE_NS - 1;
     private volatile long freeBytes;
     private volatile RuntimeException failure;
     private volatile boolean writesDisabled;
     private final BallastFile ballast;
-    private DiskFaults faults;
+    private DiskFaultHook faults;
     private String nodeName = "NODE";
 
     private RandomAccessFile file;
     private RandomAccessFile trailerFile;
     private FileBlock block;
-    private FileTrailer trailer;
+    private ChecksumTrailer trailer;
 
     /** The address after the last byte of the Xodus log. */
     private volatile long endAddress;
@@ -71,16 +71,16 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     private boolean hasCorruptTail;
 
     XodusLogFiles(Path dir) {
-        this(dir, DiskFaults.NONE);
+        this(dir, DiskFaultHook.NONE);
     }
 
-    XodusLogFiles(Path dir, DiskFaults faults) {
+    XodusLogFiles(Path dir, DiskFaultHook faults) {
         this.dir = dir;
         this.ballast = new BallastFile(dir.resolveSibling("reserve"));
         this.faults = faults;
     }
 
-    void setFaults(DiskFaults hook) {
+    void setFaults(DiskFaultHook hook) {
         faults = hook;
     }
 
@@ -114,14 +114,14 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
             // Set the timestamp last, because another thread may read the cached free space.
             freeSpaceCheckedNs = nowNs;
         }
-        return faults.freeBytes(freeBytes);
+        return faults.reportedFreeBytes(freeBytes);
     }
 
     /**
      * Returns the total size of the files deleted since startup, which is the space that Xodus's log cleaner has
      * reclaimed.
      */
-    long removedBytes() {
+    long deletedFileBytes() {
         return removedBytes.get();
     }
 
@@ -147,7 +147,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         recheckCorruptPage();
         List<Long> all = listFileAddresses(0);
         int last = all.size() - 1;
-        FileTrailer found = last < 0 ? null : findDurableTrailer(all.get(last));
+        ChecksumTrailer found = last < 0 ? null : findDurableTrailer(all.get(last));
         if (found == null && last > 0) {
             found = findDurableTrailer(all.get(--last));
             if (found == null) { // A file is created only after the previous one has been synced.
@@ -172,15 +172,15 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
      * page cache: either the previous process was killed, or its last sync failed and the operating system marked the
      * pages as clean.
      */
-    private void rewriteAndSync(long address, FileTrailer last) {
-        runGuardedIo("sync", () -> {
+    private void rewriteAndSync(long address, ChecksumTrailer last) {
+        runIoRecordingFailure("sync", () -> {
             try (RandomAccessFile logFile = new RandomAccessFile(path(address).toFile(), "rw")) {
                 byte[] bytes = new byte[last.syncedLength()];
                 logFile.readFully(bytes);
                 logFile.seek(0);
                 logFile.write(bytes);
                 if (!hasCorruptTail) {
-                    last.writeCurrent(logFile);
+                    last.writeCurrentVersion(logFile);
                 }
                 logFile.getFD().sync();
             }
@@ -191,23 +191,23 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
      * Returns the checksum trailer that describes the last durable sync of a Xodus log file, or null if the file has
      * never been synced.
      */
-    private FileTrailer findDurableTrailer(long address) throws IOException {
-        List<FileTrailer> readable = FileTrailer.read(path(address), address);
-        for (FileTrailer each : readable) {
+    private ChecksumTrailer findDurableTrailer(long address) throws IOException {
+        List<ChecksumTrailer> readable = ChecksumTrailer.read(path(address), address);
+        for (ChecksumTrailer each : readable) {
             if (each.matchesFile(path(address))) {
                 return each;
             }
         }
-        if (readable.isEmpty() || readable.get(0).isFirst()) {
+        if (readable.isEmpty() || readable.get(0).isFirstVersion()) {
             return null;
         }
         // No checksum trailer matches the file, although an older trailer was durable before the newest was written, so
         // synced data is corrupt.
-        FileTrailer newest = readable.get(0);
+        ChecksumTrailer newest = readable.get(0);
         int validLength = newest.validLength(path(address));
         if (validLength < newest.syncedLength()) {
             hasCorruptTail = true;
-            newest.truncateTo(validLength);
+            newest.reduceSyncedLength(validLength);
         }
         return newest;
     }
@@ -261,11 +261,11 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         return dir.resolve(LogUtil.getLogFilename(address));
     }
 
-    private FileTrailer trailer(long address) {
+    private ChecksumTrailer trailer(long address) {
         return trailers.computeIfAbsent(address, a -> {
             try {
-                List<FileTrailer> readable = Files.exists(path(a)) ? FileTrailer.read(path(a), a) : List.of();
-                return readable.isEmpty() ? new FileTrailer(a) : readable.get(0);
+                List<ChecksumTrailer> readable = Files.exists(path(a)) ? ChecksumTrailer.read(path(a), a) : List.of();
+                return readable.isEmpty() ? new ChecksumTrailer(a) : readable.get(0);
             } catch (IOException e) {
                 throw new UncheckedIOException(e.getMessage(), e);
             }
@@ -354,7 +354,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
 
     @Override
     public Block write(byte[] bytes, int off, int len) {
-        runGuardedIo("write", () -> {
+        runIoRecordingFailure("write", () -> {
             file.write(bytes, off, len);
             updatePageChecksums(bytes, off, len);
         });
@@ -382,25 +382,26 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     @Override
     protected void syncImpl() {
         long end = endAddress;
-        runGuardedIo(
+        runIoRecordingFailure(
                 "trailer",
-                () -> trailer.writeNext(trailerFile, (int) (end - block.getAddress()), (int) pageCrc.getValue()));
-        runGuardedIo("sync", () -> file.getFD().sync());
+                () -> trailer.writeNextVersion(
+                        trailerFile, (int) (end - block.getAddress()), (int) pageCrc.getValue()));
+        runIoRecordingFailure("sync", () -> file.getFD().sync());
     }
 
     @Override
     public void syncDirectory() {
-        runGuardedIo("syncDirectory", () -> DataDirectory.syncDirectory(dir));
+        runIoRecordingFailure("syncDirectory", () -> DataDirectory.syncDirectory(dir));
     }
 
     @Override
     protected Block openOrCreateBlockImpl(long address, long length) {
-        runGuardedIo("open", () -> {
+        runIoRecordingFailure("open", () -> {
             file = new RandomAccessFile(path(address).toFile(), "rw");
             trailerFile = new RandomAccessFile(path(address).toFile(), "rw");
-            if (file.length() != FILE_BYTES + FileTrailer.BYTES) {
-                file.setLength(
-                        FILE_BYTES + FileTrailer.BYTES); // The file is sparse, so unwritten parts use no disk space.
+            if (file.length() != FILE_BYTES + ChecksumTrailer.BYTES) {
+                file.setLength(FILE_BYTES
+                        + ChecksumTrailer.BYTES); // The file is sparse, so unwritten parts use no disk space.
             }
             trailer = trailer(address);
             pageCrc.reset();
@@ -437,7 +438,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     @Override
     public void removeBlock(long blockAddress, RemoveBlockType type) {
         closeQuietly(openForRead.remove(blockAddress));
-        runGuardedIo("remove", () -> {
+        runIoRecordingFailure("remove", () -> {
             removedBytes.addAndGet(path(blockAddress).toFile().length());
             Files.deleteIfExists(path(blockAddress));
             trailers.remove(blockAddress);
@@ -448,12 +449,12 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
     public void truncateBlock(long blockAddress, long length) {
         closeQuietly(openForRead.remove(blockAddress));
         syncDirectory(); // Sync the directory, so that deleted later log files do not reappear after a crash.
-        runGuardedIo("truncate", () -> {
+        runIoRecordingFailure("truncate", () -> {
             try (RandomAccessFile logFile =
                     new RandomAccessFile(path(blockAddress).toFile(), "rw")) {
                 byte[] tail = readPartialPage(logFile, length);
                 trailer(blockAddress)
-                        .writeNext(logFile, (int) length, FileTrailer.computeChecksum(tail, 0, tail.length));
+                        .writeNextVersion(logFile, (int) length, ChecksumTrailer.computeChecksum(tail, 0, tail.length));
                 logFile.getFD().sync();
             }
             endAddress = blockAddress + length;
@@ -494,7 +495,7 @@ final class XodusLogFiles extends AbstractDataWriter implements DataReader, Disk
         }
     }
 
-    private void runGuardedIo(String operation, IoOperation body) {
+    private void runIoRecordingFailure(String operation, IoOperation body) {
         if (writesDisabled) {
             return;
         }

@@ -21,7 +21,7 @@ import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.Store.LogStart;
 import kvctl.raft.Store.RestoredState;
-import kvctl.raft.Store.Save;
+import kvctl.raft.Store.StateUpdate;
 import org.junit.jupiter.api.Test;
 
 /** Tests recovery from files that were truncated, corrupted, replaced or rolled back (HAZARDS D4, D5, D10). */
@@ -32,10 +32,11 @@ class DiskCorruptionTest extends DiskFixture {
     // ---- lost or corrupt WAL and hard state (HAZARDS D4, D10)
 
     /** Writes thirty batches for group 1 and the hard state of group 2, then closes the storage. */
-    private void writeBatches() {
+    private void writeWalBatches() {
         Storage storage = open(dir);
         for (int i = 0; i < 30; i++) {
-            storage.save(List.of(new Save(1, new HardState(i + 1, 2), null, entries(i * 9 + 1, i * 9 + 9, 1), null)));
+            storage.save(
+                    List.of(new StateUpdate(1, new HardState(i + 1, 2), null, entries(i * 9 + 1, i * 9 + 9, 1), null)));
         }
         storage.save(saveHardState(2, 9, 3));
         storage.close();
@@ -47,7 +48,7 @@ class DiskCorruptionTest extends DiskFixture {
 
     @Test
     void D4_zeroedWalTailMarksReplicasAsRecovering() throws IOException {
-        writeBatches();
+        writeWalBatches();
         for (int bytes : new int[] {1, 7, 100, 1_000, 4_096, 8_000}) {
             Path copy = copyAsIfKilled();
             int end = findWalEnd(firstWalSegment(copy));
@@ -81,7 +82,7 @@ class DiskCorruptionTest extends DiskFixture {
 
     @Test
     void D4_truncatedWalMarksReplicaAsRecovering() throws IOException {
-        writeBatches();
+        writeWalBatches();
         try (RandomAccessFile file = new RandomAccessFile(firstWalSegment(dir).toFile(), "rw")) {
             file.setLength(1_000);
         }
@@ -98,7 +99,7 @@ class DiskCorruptionTest extends DiskFixture {
      */
     @Test
     void D4_D10_corruptByteAnywhereInWalIsDetected() throws IOException {
-        writeBatches();
+        writeWalBatches();
         int end = findWalEnd(firstWalSegment(dir));
         int lastBatch = 32 + 17;
         for (int i = 0; i <= 30; i++) {
@@ -119,7 +120,7 @@ class DiskCorruptionTest extends DiskFixture {
 
     @Test
     void D4_dataLossIsRecordedBeforeWalIsWrittenAgain() throws IOException {
-        writeBatches();
+        writeWalBatches();
         flipBit(firstWalSegment(dir), findWalEnd(firstWalSegment(dir)) / 2);
         XodusLogFiles failing = new XodusLogFiles(dir.resolve("env"), call -> {
             if (call.equals("writePromises")) {
@@ -140,7 +141,7 @@ class DiskCorruptionTest extends DiskFixture {
         Storage storage = open(dir);
         storage.save(saveEntries(1, entries(1, 10, 1)));
         Path old = copyAsIfKilled();
-        storage.save(List.of(new Save(1, new HardState(2, 3), null, entries(11, 12, 2), null)));
+        storage.save(List.of(new StateUpdate(1, new HardState(2, 3), null, entries(11, 12, 2), null)));
         storage.close();
         Files.copy(dir.resolve("promises"), old.resolve("promises"), StandardCopyOption.REPLACE_EXISTING);
         Files.delete(old.resolve("mark"));
@@ -213,7 +214,7 @@ class DiskCorruptionTest extends DiskFixture {
     @Test
     void D4_lostTablesAreDetectedWhenWalHasNoEntriesOfTheGroup() throws IOException {
         Storage quiet = open(dir);
-        quiet.save(List.of(new Save(2, new HardState(4, 1), null, entries(1, 60, 4), null)));
+        quiet.save(List.of(new StateUpdate(2, new HardState(4, 1), null, entries(1, 60, 4), null)));
         applyUpTo(quiet, 2, 60, 4);
         flush(quiet);
         quiet.close();
@@ -229,7 +230,7 @@ class DiskCorruptionTest extends DiskFixture {
 
     @Test
     void D4_D10_repairedCorruptionIsNotDetectedAgainOnRestart() throws IOException {
-        writeBatches();
+        writeWalBatches();
         flipBit(firstWalSegment(dir), findWalEnd(firstWalSegment(dir)) / 2);
         Storage storage = open(dir);
         assertThat(storage.restore(1).recovering()).isTrue();
@@ -467,7 +468,7 @@ class DiskCorruptionTest extends DiskFixture {
     @Test
     void D5_misplacedBlockOrFileNeverCausesUndetectedDataLoss() throws IOException {
         writeLargeEntries();
-        List<Path> files = new ArrayList<>(envFileSizes(dir).keySet());
+        List<Path> files = new ArrayList<>(xodusFileSizes(dir).keySet());
         files.add(Path.of("journal/0"));
         files.add(Path.of("journal/1"));
         for (int i = 1; i < files.size(); i++) {
@@ -478,7 +479,7 @@ class DiskCorruptionTest extends DiskFixture {
         for (Path file : files) {
             for (int from : new int[] {0, 4_096, 70_000}) {
                 Path copy = copyAsIfKilled();
-                copyBlock(copy.resolve(file), from, from + 2 * FileTrailer.PAGE_BYTES);
+                copyBlock(copy.resolve(file), from, from + 2 * ChecksumTrailer.PAGE_BYTES);
                 assertIntactOrLossDetected(copy, "block of " + file + " at " + from + " copied to another offset");
             }
         }

@@ -68,7 +68,7 @@ abstract class DiskFixture {
         failingCall = failing;
     }
 
-    static Map<Path, Long> envFileSizes(Path dataDir) throws IOException {
+    static Map<Path, Long> xodusFileSizes(Path dataDir) throws IOException {
         Map<Path, Long> lengths = new TreeMap<>();
         try (Stream<Path> files = Files.list(dataDir.resolve("env"))) {
             for (Path file : files.toList()) {
@@ -93,7 +93,7 @@ abstract class DiskFixture {
     Path copyAsIfPowerFailed() throws IOException {
         Path cut = copyDirectory(dir);
         Path last = lastXodusFile(cut);
-        zeroFrom(last, syncedLength(last));
+        zeroLogFromOffset(last, syncedLength(last));
         return cut;
     }
 
@@ -138,7 +138,7 @@ abstract class DiskFixture {
 
     static Path lastXodusFile(Path dataDir) throws IOException {
         Path last = null;
-        for (Path file : envFileSizes(dataDir).keySet()) {
+        for (Path file : xodusFileSizes(dataDir).keySet()) {
             if (file.toString().endsWith(".xd")) {
                 last = dataDir.resolve(file);
             }
@@ -149,11 +149,11 @@ abstract class DiskFixture {
     /** Returns the offset at which the Xodus log ends in its last file, as of the last sync. */
     static int syncedLength(Path lastFile) throws IOException {
         long address = LogUtil.getAddress(lastFile.getFileName().toString());
-        return FileTrailer.read(lastFile, address).get(0).syncedLength();
+        return ChecksumTrailer.read(lastFile, address).get(0).syncedLength();
     }
 
     /** Zeroes the log data of a Xodus file from the given offset on, leaving the checksum trailer intact. */
-    static void zeroFrom(Path file, long length) throws IOException {
+    static void zeroLogFromOffset(Path file, long length) throws IOException {
         try (RandomAccessFile each = new RandomAccessFile(file.toFile(), "rw")) {
             int from = (int) Math.max(0, length);
             each.seek(from);
@@ -178,7 +178,7 @@ abstract class DiskFixture {
     }
 
     long walSyncCount() {
-        return callsWithoutPreallocation().stream()
+        return ioCallsExceptPreallocation().stream()
                 .filter("syncJournal"::equals)
                 .count();
     }
@@ -187,7 +187,7 @@ abstract class DiskFixture {
      * Returns the recorded I/O operations, excluding the preallocation of WAL segments, which the background thread
      * performs at unpredictable times.
      */
-    List<String> callsWithoutPreallocation() {
+    List<String> ioCallsExceptPreallocation() {
         synchronized (ioCalls) {
             return ioCalls.stream()
                     .filter(call -> !call.equals("allocateJournal"))

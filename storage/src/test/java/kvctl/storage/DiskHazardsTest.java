@@ -23,7 +23,7 @@ import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.Store.LogStart;
 import kvctl.raft.Store.RestoredState;
-import kvctl.raft.Store.Save;
+import kvctl.raft.Store.StateUpdate;
 import org.junit.jupiter.api.Test;
 
 /** Tests the ordering of writes and syncs, I/O error handling and startup checks in a real data directory. */
@@ -78,10 +78,10 @@ class DiskHazardsTest extends DiskFixture {
             resetCalls(-1);
             storage.save(saveEntries(1, entries(i, i, 1)));
             assertThat(walSyncCount()).isEqualTo(1);
-            assertThat(callsWithoutPreallocation()).containsExactly("writeJournal", "syncJournal");
+            assertThat(ioCallsExceptPreallocation()).containsExactly("writeJournal", "syncJournal");
             resetCalls(-1);
             applyUpTo(storage, 1, i, 1);
-            assertThat(callsWithoutPreallocation()).isEmpty();
+            assertThat(ioCallsExceptPreallocation()).isEmpty();
         }
         Storage copy = open(copyAsIfPowerFailed());
         assertThat(describeLog(copy.restore(1))).isEqualTo(describeLog(entries(1, 20, 1)));
@@ -95,9 +95,9 @@ class DiskHazardsTest extends DiskFixture {
     void D2_saveOfManyGroupsUsesOneSync() {
         Storage storage = open(dir);
         resetCalls(-1);
-        List<Save> saves = new ArrayList<>();
+        List<StateUpdate> saves = new ArrayList<>();
         for (int group = 1; group <= 50; group++) {
-            saves.add(new Save(group, new HardState(1, 0), null, entries(1, 3, 1), null));
+            saves.add(new StateUpdate(group, new HardState(1, 0), null, entries(1, 3, 1), null));
         }
         storage.save(saves);
         assertThat(walSyncCount()).isEqualTo(1);
@@ -285,7 +285,7 @@ class DiskHazardsTest extends DiskFixture {
             storage.save(saveEntries(1, entries(1, 1, 1)));
             broken[0] = true;
             HardState vote = new HardState(7, 1);
-            assertThatThrownBy(() -> storage.save(List.of(new Save(1, vote, null, List.of(), null))))
+            assertThatThrownBy(() -> storage.save(List.of(new StateUpdate(1, vote, null, List.of(), null))))
                     .isInstanceOf(StorageException.class)
                     .hasMessageContaining("injected EIO");
             broken[0] = false;
@@ -398,7 +398,7 @@ class DiskHazardsTest extends DiskFixture {
     }
 
     private void overwriteFormatVersion(int format) throws IOException {
-        FileMetadataStore metadataStore = new FileMetadataStore(dir, DiskFaults.NONE);
+        FileMetadataStore metadataStore = new FileMetadataStore(dir, DiskFaultHook.NONE);
         for (int slot = 0; slot < 2; slot++) {
             byte[] content = metadataStore.readSlot(slot);
             if (content != null) {

@@ -31,12 +31,12 @@ class FlushMemoryTest extends DiskFixture {
      * Reports low disk space, which makes Xodus's log cleaner start at once and clean every file with more than 15 %
      * garbage.
      */
-    private static final DiskFaults LOW_DISK_SPACE = new DiskFaults() {
+    private static final DiskFaultHook LOW_DISK_SPACE = new DiskFaultHook() {
         @Override
         public void beforeIo(String call) {}
 
         @Override
-        public long freeBytes(long bytes) {
+        public long reportedFreeBytes(long bytes) {
             return 100 << 20;
         }
     };
@@ -52,7 +52,7 @@ class FlushMemoryTest extends DiskFixture {
     }
 
     @Test
-    void D21_cleaningAFileWithScatteredParentsFitsInASmallHeap() throws Exception {
+    void D21_garbageCollectingScatteredTreeNodesFitsInSmallHeap() throws Exception {
         runWithSmallHeap("clean");
     }
 
@@ -73,9 +73,9 @@ class FlushMemoryTest extends DiskFixture {
     public static void main(String[] args) {
         Path dir = Path.of(args[0]);
         switch (args[1]) {
-            case "insert" -> insertScattered(dir);
-            case "delete" -> deleteScattered(dir);
-            default -> cleanScattered(dir);
+            case "insert" -> insertScatteredKeys(dir);
+            case "delete" -> deleteScatteredKeys(dir);
+            default -> cleanFileWithScatteredParents(dir);
         }
     }
 
@@ -83,7 +83,7 @@ class FlushMemoryTest extends DiskFixture {
      * Inserts keys that each extend an existing key, so that the flush rewrites the tree node that holds the existing
      * value.
      */
-    private static void insertScattered(Path dir) {
+    private static void insertScatteredKeys(Path dir) {
         try (Storage storage = Storage.open(dir, DELHI_IDENTITY, SMALL_CACHE)) {
             putRows(storage, KEYS, i -> key(i, ""), VALUE_BYTES);
             putRows(storage, KEYS / STRIDE, i -> key(i * STRIDE, "/child"), 1);
@@ -95,7 +95,7 @@ class FlushMemoryTest extends DiskFixture {
      * Deletes one of two sibling keys in many places of the Patricia tree. Each deletion merges the other sibling, with
      * its value, into the parent node.
      */
-    private static void deleteScattered(Path dir) {
+    private static void deleteScatteredKeys(Path dir) {
         try (Storage storage = Storage.open(dir, DELHI_IDENTITY, SMALL_CACHE)) {
             putRows(storage, KEYS, i -> key(i / 2, i % 2 == 0 ? "a" : "b"), VALUE_BYTES);
             storage.applyAtomically(() -> {
@@ -112,7 +112,7 @@ class FlushMemoryTest extends DiskFixture {
      * Makes Xodus's log cleaner process a file whose only live rows are tree nodes with parents that are each on a
      * different page of a later file.
      */
-    private static void cleanScattered(Path dir) {
+    private static void cleanFileWithScatteredParents(Path dir) {
         try (Storage storage = Storage.open(dir, DELHI_IDENTITY, SMALL_CACHE, LOW_DISK_SPACE)) {
             putRows(storage, KEYS / STRIDE, i -> key(i * STRIDE, ""), 1);
             putRows(storage, KEYS / STRIDE, i -> key(i * STRIDE, "/child"), 1);

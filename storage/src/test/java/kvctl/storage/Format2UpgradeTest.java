@@ -32,7 +32,7 @@ class Format2UpgradeTest extends DiskFixture {
     private static final int ROWS = 1_000;
     private static final int LAST = 104;
 
-    private void unpack(String name) throws IOException {
+    private void unzipDataDirectory(String name) throws IOException {
         try (InputStream in = Format2UpgradeTest.class.getResourceAsStream("/format2/" + name);
                 ZipInputStream zip = new ZipInputStream(in)) {
             for (ZipEntry each = zip.getNextEntry(); each != null; each = zip.getNextEntry()) {
@@ -69,28 +69,28 @@ class Format2UpgradeTest extends DiskFixture {
 
     @Test
     void upgradePreservesAllDataAcrossRestarts() throws IOException {
-        unpack("cleaned.zip");
+        unzipDataDirectory("cleaned.zip");
         assertDataIsIntact(dir);
         assertDataIsIntact(dir);
     }
 
     @Test
     void D10_staleDurableMarkCausesNoDataLoss() throws IOException {
-        unpack("cleaned.zip");
+        unzipDataDirectory("cleaned.zip");
         Files.move(temp.resolve("mark.stale"), dir.resolve("mark"), StandardCopyOption.REPLACE_EXISTING);
         assertDataIsIntact(dir);
     }
 
     @Test
     void D10_missingDurableMarkCausesNoDataLoss() throws IOException {
-        unpack("cleaned.zip");
+        unzipDataDirectory("cleaned.zip");
         Files.delete(dir.resolve("mark"));
         assertDataIsIntact(dir);
     }
 
     @Test
     void D10_tornDurableMarkCausesNoDataLoss() throws IOException {
-        unpack("cleaned.zip");
+        unzipDataDirectory("cleaned.zip");
         flipBit(dir.resolve("mark"), 3);
         assertDataIsIntact(dir);
     }
@@ -99,7 +99,7 @@ class Format2UpgradeTest extends DiskFixture {
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 2, 9, 4_096, 70_000})
     void D10_zeroFilledLastFileIsDropped(int length) throws IOException {
-        unpack("cleaned.zip");
+        unzipDataDirectory("cleaned.zip");
         Path last = lastXodusFile(dir);
         long next = LogUtil.getAddress(last.getFileName().toString()) + XodusLogFiles.FILE_BYTES;
         padToFullSize(last);

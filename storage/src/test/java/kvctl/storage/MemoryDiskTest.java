@@ -21,7 +21,7 @@ import kvctl.raft.HardState;
 import kvctl.raft.StateMachine;
 import kvctl.raft.Store.LogStart;
 import kvctl.raft.Store.RestoredState;
-import kvctl.raft.Store.Save;
+import kvctl.raft.Store.StateUpdate;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -70,11 +70,12 @@ class MemoryDiskTest {
     @Test
     void formatIsUpgradedOnlyWhenAReplicaIdIsStored() {
         Storage storage = open(disk);
-        storage.save(List.of(new Save(1, new HardState(3, 2), null, entries(1, 10, 1), null)));
-        assertThat(HardStateFile.read(disk.metadataStore()).format()).isEqualTo(HardStateFile.FORMAT);
+        storage.save(List.of(new StateUpdate(1, new HardState(3, 2), null, entries(1, 10, 1), null)));
+        assertThat(HardStateFile.read(disk.metadataStore()).formatVersion()).isEqualTo(HardStateFile.FORMAT);
         storage.joinGroup(2, 77);
         storage.close();
-        assertThat(HardStateFile.read(disk.metadataStore()).format()).isEqualTo(HardStateFile.FORMAT_WITH_REPLICA_IDS);
+        assertThat(HardStateFile.read(disk.metadataStore()).formatVersion())
+                .isEqualTo(HardStateFile.FORMAT_WITH_REPLICA_IDS);
         storage = open(disk);
         assertThat(storage.restore(1).hardState()).isEqualTo(new HardState(3, 2));
         assertThat(storage.restore(1).replicaId()).isZero();
@@ -251,11 +252,11 @@ class MemoryDiskTest {
     @Test
     void D17_failedMultiGroupSavePersistsNothing() {
         Storage storage = open(disk);
-        List<Save> first = new ArrayList<>();
-        List<Save> second = new ArrayList<>();
+        List<StateUpdate> first = new ArrayList<>();
+        List<StateUpdate> second = new ArrayList<>();
         for (int group = 1; group <= 5; group++) {
-            first.add(new Save(group, new HardState(1, 1), null, entries(1, 5, 1), null));
-            second.add(new Save(group, new HardState(2, group), null, entries(group == 3 ? 9 : 6, 9, 2), null));
+            first.add(new StateUpdate(group, new HardState(1, 1), null, entries(1, 5, 1), null));
+            second.add(new StateUpdate(group, new HardState(2, group), null, entries(group == 3 ? 9 : 6, 9, 2), null));
         }
         storage.save(first);
         assertThatThrownBy(() -> storage.save(second)).isInstanceOf(StorageException.class);
@@ -337,7 +338,7 @@ class MemoryDiskTest {
             try {
                 StateMachine.SnapshotSink sink = storage.tables(1).receiveSnapshot(50, 4);
                 chunks.forEach(sink::write);
-                storage.save(List.of(new Save(1, new HardState(4, 0), new LogStart(50, 4), List.of(), sink)));
+                storage.save(List.of(new StateUpdate(1, new HardState(4, 0), new LogStart(50, 4), List.of(), sink)));
                 for (int i = 0; i < 7; i++) {
                     storage.runMaintenance(i);
                 }
@@ -459,7 +460,7 @@ class MemoryDiskTest {
                     List<Entry> more = List.of(Entry.command(from + 1, step, command), entry(from + 2, step));
                     saved.addAll(more);
                     HardState hardState = new HardState(step, random.nextInt(3));
-                    storage.save(List.of(new Save(1, hardState, null, more, null)));
+                    storage.save(List.of(new StateUpdate(1, hardState, null, more, null)));
                 } else if (action < 7 && saved.size() > applied) {
                     int to = applied + 1 + random.nextInt(saved.size() - applied);
                     apply(storage, 1, to, saved.get(to - 1).term(), seed + ":" + step);

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 import kvctl.raft.Entry;
 import kvctl.raft.HardState;
 import kvctl.raft.Store.RestoredState;
-import kvctl.raft.Store.Save;
+import kvctl.raft.Store.StateUpdate;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -54,7 +54,7 @@ class PowerCutTest {
     private List<Entry> log;
 
     /** The save that is in flight, or null between saves. */
-    private Save inFlightSave;
+    private StateUpdate inFlightSave;
 
     private HardState hardState;
 
@@ -75,7 +75,8 @@ class PowerCutTest {
 
     private void runWorkload(int targetStates) {
         try (Storage storage = Storage.open(dir, DELHI_IDENTITY, CONFIG, new PowerFailureInjector())) {
-            storage.save(List.of(new Save(2, new HardState(3, 1), null, StorageContract.entries(1, 3, 3), null)));
+            storage.save(
+                    List.of(new StateUpdate(2, new HardState(3, 1), null, StorageContract.entries(1, 3, 3), null)));
             while (checkedStates < targetStates) {
                 int applied = (int) storage.tables(1).lastApplied();
                 int action = random.nextInt(10);
@@ -104,23 +105,23 @@ class PowerCutTest {
         for (int i = 1; i <= 1 + random.nextInt(3); i++) {
             entries.add(Entry.command(from + i, term, randomBytes(random.nextInt(10) == 0 ? 60_000 : 2_000)));
         }
-        Save save = new Save(1, next, null, entries, null);
+        StateUpdate save = new StateUpdate(1, next, null, entries, null);
         setInFlightSave(save);
         storage.save(List.of(save));
-        acknowledge(save);
+        recordAcknowledgedSave(save);
     }
 
-    private synchronized void setInFlightSave(Save save) {
+    private synchronized void setInFlightSave(StateUpdate save) {
         inFlightSave = save;
     }
 
-    private synchronized void acknowledge(Save save) {
-        log = logAfterSave(save, save.entries().size());
+    private synchronized void recordAcknowledgedSave(StateUpdate save) {
+        log = expectedLogAfterSave(save, save.entries().size());
         hardState = save.hardState() == null ? hardState : save.hardState();
         inFlightSave = null;
     }
 
-    private List<Entry> logAfterSave(Save save, int entryCount) {
+    private List<Entry> expectedLogAfterSave(StateUpdate save, int entryCount) {
         List<Entry> result =
                 new ArrayList<>(log.subList(0, (int) save.entries().get(0).index() - 1));
         result.addAll(save.entries().subList(0, entryCount));
@@ -139,7 +140,7 @@ class PowerCutTest {
      * Simulates power failures at random I/O operations. It serializes the operations, so that the files can be
      * captured before and after each one.
      */
-    private final class PowerFailureInjector implements DiskFaults {
+    private final class PowerFailureInjector implements DiskFaultHook {
         @Override
         public void beforeIo(String call) {}
 
@@ -269,7 +270,7 @@ class PowerCutTest {
             for (int entryCount = 1;
                     inFlightSave != null && entryCount <= inFlightSave.entries().size();
                     entryCount++) {
-                possible.add(logAfterSave(inFlightSave, entryCount));
+                possible.add(expectedLogAfterSave(inFlightSave, entryCount));
             }
             assertThat(possible.stream().filter(each -> each.size() >= start).map(each -> describeEntries(each, start)))
                     .as(description)

@@ -21,12 +21,12 @@ class SpaceReclamationTest extends DiskFixture {
     }
 
     private void openStorage() {
-        storage = Storage.open(dir, DELHI_IDENTITY, CONFIG, new DiskFaults() {
+        storage = Storage.open(dir, DELHI_IDENTITY, CONFIG, new DiskFaultHook() {
             @Override
             public void beforeIo(String call) {}
 
             @Override
-            public long freeBytes(long bytes) {
+            public long reportedFreeBytes(long bytes) {
                 return DISK_BYTES - usedBytes();
             }
         });

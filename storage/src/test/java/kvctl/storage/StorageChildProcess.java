@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.raft.Store.Save;
+import kvctl.raft.Store.StateUpdate;
 
 /**
  * A child process that holds a storage open, for tests that need another process to lock a directory or to be killed.
@@ -22,7 +22,7 @@ final class StorageChildProcess {
         long last = storage.restore(1).entries().size();
         for (long index = last + 1; true; index++) {
             long applied = index;
-            storage.save(List.of(new Save(1, null, null, StorageContract.entries(index, index, 1), null)));
+            storage.save(List.of(new StateUpdate(1, null, null, StorageContract.entries(index, index, 1), null)));
             System.out.println(index);
             storage.applyAtomically(() -> {
                 storage.tables(1).table("rows").put(StorageContract.bytes("last"), RecordCodec.encodeIndexKey(applied));

@@ -13,7 +13,7 @@ import kvctl.raft.Members;
 import kvctl.raft.StateMachine;
 import kvctl.raft.Store.LogStart;
 import kvctl.raft.Store.RestoredState;
-import kvctl.raft.Store.Save;
+import kvctl.raft.Store.StateUpdate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -65,16 +65,16 @@ abstract class StorageContract {
         return entries;
     }
 
-    static List<Save> saveEntries(int group, List<Entry> entries) {
-        return List.of(new Save(group, null, null, entries, null));
+    static List<StateUpdate> saveEntries(int group, List<Entry> entries) {
+        return List.of(new StateUpdate(group, null, null, entries, null));
     }
 
-    static List<Save> saveHardState(int group, long term, int vote) {
-        return List.of(new Save(group, new HardState(term, vote), null, List.of(), null));
+    static List<StateUpdate> saveHardState(int group, long term, int vote) {
+        return List.of(new StateUpdate(group, new HardState(term, vote), null, List.of(), null));
     }
 
-    static List<Save> saveLogStart(int group, long index, long term) {
-        return List.of(new Save(group, null, new LogStart(index, term), List.of(), null));
+    static List<StateUpdate> saveLogStart(int group, long index, long term) {
+        return List.of(new StateUpdate(group, null, new LogStart(index, term), List.of(), null));
     }
 
     static List<String> describeLog(RestoredState restored) {
@@ -129,8 +129,8 @@ abstract class StorageContract {
         List<Entry> entries = new ArrayList<>(entries(1, 300, 2));
         entries.add(Entry.noop(301, 3));
         storage.save(List.of(
-                new Save(1, new HardState(3, 2), null, entries, null),
-                new Save(2, new HardState(7, 0), null, entries(1, 2, 7), null)));
+                new StateUpdate(1, new HardState(3, 2), null, entries, null),
+                new StateUpdate(2, new HardState(7, 0), null, entries(1, 2, 7), null)));
         reopen();
         assertThat(describeLog(storage.restore(1))).isEqualTo(describeLog(entries));
         assertThat(storage.restore(1).hardState()).isEqualTo(new HardState(3, 2));
@@ -331,7 +331,7 @@ abstract class StorageContract {
                 .as("the old state is served until the snapshot is installed")
                 .isEqualTo("gone");
         assertThat(storage.tables(2).lastApplied()).isEqualTo(10);
-        storage.save(List.of(new Save(2, new HardState(4, 0), new LogStart(50, 4), List.of(), sink)));
+        storage.save(List.of(new StateUpdate(2, new HardState(4, 0), new LogStart(50, 4), List.of(), sink)));
         for (int pass = 0; pass < 2; pass++) {
             assertThat(get(2, "old")).isNull();
             assertThat(get(2, "key1")).isEqualTo("value1");
@@ -406,7 +406,7 @@ abstract class StorageContract {
         StateMachine.SnapshotSink sink = storage.tables(2).receiveSnapshot(1, 1);
         readChunks(source, 30).forEach(sink::write);
         source.close();
-        storage.save(List.of(new Save(2, new HardState(1, 0), new LogStart(1, 1), List.of(), sink)));
+        storage.save(List.of(new StateUpdate(2, new HardState(1, 0), new LogStart(1, 1), List.of(), sink)));
         assertThat(scan(2, "", 100)).hasSize(10).allMatch(row -> row.matches("k1.=old"));
         assertThat(text(storage.tables(2).table("other").get(bytes("gone")))).isEqualTo("1");
         assertThat(storage.tables(2).table("later").get(bytes("a"))).isNull();
@@ -415,7 +415,7 @@ abstract class StorageContract {
 
     @Test
     void M8_membershipIsStoredInLogStateAndSnapshots() {
-        Members first = Members.of(List.of(1, 2, 3));
+        Members first = Members.ofInitialVoters(List.of(1, 2, 3));
         Members next = first.withLearner(4, Long.MIN_VALUE);
         storage = open();
         storage.save(saveEntries(1, List.of(Entry.noop(1, 1), Entry.members(2, 1, next), entry(3, 1))));
@@ -431,7 +431,7 @@ abstract class StorageContract {
                 .findFirst()
                 .orElseThrow();
         assertThat(membersEntry.kind()).isEqualTo(Entry.Kind.MEMBERS);
-        assertThat(Members.of(membersEntry.command())).isEqualTo(next);
+        assertThat(Members.fromBytes(membersEntry.command())).isEqualTo(next);
         storage.applyAtomically(() -> {
             storage.saveMembers(1, next);
             storage.tables(1).setLastApplied(3, 1);
@@ -441,7 +441,7 @@ abstract class StorageContract {
         readChunks(source, 1000).forEach(sink::write);
         source.close();
         assertThat(storage.loadMembers(2)).isNull();
-        storage.save(List.of(new Save(2, new HardState(1, 0), new LogStart(3, 1), List.of(), sink)));
+        storage.save(List.of(new StateUpdate(2, new HardState(1, 0), new LogStart(3, 1), List.of(), sink)));
         assertThat(storage.loadMembers(2)).isEqualTo(next);
         reopen();
         assertThat(storage.loadMembers(1)).isEqualTo(next);
@@ -456,7 +456,7 @@ abstract class StorageContract {
         reopen();
         assertThat(storage.restore(1))
                 .isEqualTo(new RestoredState(HardState.INITIAL, LogStart.INITIAL, List.of(), false, 77, 0));
-        storage.save(List.of(new Save(1, new HardState(5, 2), null, entries(1, 10, 5), null)));
+        storage.save(List.of(new StateUpdate(1, new HardState(5, 2), null, entries(1, 10, 5), null)));
         reopen();
         assertThat(storage.restore(1).hardState()).isEqualTo(new HardState(5, 2));
         assertThat(storage.restore(1).replicaId()).isEqualTo(77);
@@ -482,7 +482,7 @@ abstract class StorageContract {
     @Test
     void removedGroupIsDeletedAndCanBeRecreatedEmpty() {
         storage = open();
-        storage.save(List.of(new Save(1, new HardState(5, 1), null, entries(1, 10, 5), null)));
+        storage.save(List.of(new StateUpdate(1, new HardState(5, 1), null, entries(1, 10, 5), null)));
         applyUpTo(1, 10, 5, "a", "1");
         storage.removeGroup(1);
         assertThat(storage.restore(1)).isEqualTo(RestoredState.EMPTY);

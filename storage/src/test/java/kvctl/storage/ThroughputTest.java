@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import kvctl.raft.Entry;
 import kvctl.raft.Store.LogStart;
-import kvctl.raft.Store.Save;
+import kvctl.raft.Store.StateUpdate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -58,7 +58,7 @@ class ThroughputTest {
                     compactedIndex = index - 10_000;
                     newStart = new LogStart(compactedIndex, 1);
                 }
-                storage.save(List.of(new Save(1, null, newStart, entries, null)));
+                storage.save(List.of(new StateUpdate(1, null, newStart, entries, null)));
                 if (withApply) {
                     long last = index;
                     storage.applyAtomically(() -> {

@@ -14,7 +14,7 @@ import java.nio.file.Path;
 import java.util.List;
 import kvctl.raft.HardState;
 import kvctl.raft.Store.RestoredState;
-import kvctl.raft.Store.Save;
+import kvctl.raft.Store.StateUpdate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -35,7 +35,7 @@ class VolatileStorageTest {
         if (storage != null) {
             storage.close();
         }
-        storage = Storage.openVolatile(dir, DELHI_IDENTITY, StorageConfig.DEFAULT, MAX_BYTES, DiskFaults.NONE);
+        storage = Storage.openVolatile(dir, DELHI_IDENTITY, StorageConfig.DEFAULT, MAX_BYTES, DiskFaultHook.NONE);
         return storage;
     }
 
@@ -49,8 +49,8 @@ class VolatileStorageTest {
         long incarnation = open().incarnation();
         assertThat(storage.restore(1)).as("a new replica votes").isEqualTo(RestoredState.EMPTY);
         storage.save(List.of(
-                new Save(1, new HardState(3, 2), null, entries(1, 5, 3), null),
-                new Save(2, new HardState(1, 1), null, List.of(), null)));
+                new StateUpdate(1, new HardState(3, 2), null, entries(1, 5, 3), null),
+                new StateUpdate(2, new HardState(1, 1), null, List.of(), null)));
         put("a", "1");
         storage.metadata().put("map", bytes("news"));
         for (int start = 1; start <= 3; start++) {
@@ -77,7 +77,7 @@ class VolatileStorageTest {
         open();
         for (int term = 1; term <= 4; term++) {
             HardState vote = new HardState(term, term % 3 + 1);
-            storage.save(List.of(new Save(1, vote, null, List.of(), null)));
+            storage.save(List.of(new StateUpdate(1, vote, null, List.of(), null)));
             storage.close();
             DiskFixture.flipBit(dir.resolve("promises"), term % 2 * FileMetadataStore.SLOT_BYTES + 20);
             assertThat(open().restore(1).hardState()).isEqualTo(vote);
@@ -119,7 +119,7 @@ class VolatileStorageTest {
         storage.save(saveEntries(1, entries(1, 1, 1)));
         broken[0] = true;
         storage.save(saveEntries(1, entries(2, 2, 1)));
-        assertThatThrownBy(() -> storage.save(List.of(new Save(1, new HardState(7, 1), null, List.of(), null))))
+        assertThatThrownBy(() -> storage.save(List.of(new StateUpdate(1, new HardState(7, 1), null, List.of(), null))))
                 .isInstanceOf(StorageException.class)
                 .hasMessageContaining("injected EIO");
     }

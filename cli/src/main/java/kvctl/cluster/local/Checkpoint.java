@@ -33,7 +33,7 @@ public record Checkpoint(ClusterDir cluster, String name) {
      *
      * @throws UserException a usage error if the name is not a valid checkpoint name
      */
-    public static Checkpoint of(ClusterDir cluster, String name) {
+    public static Checkpoint forName(ClusterDir cluster, String name) {
         if (!Topology.isName(name)) {
             throw UserException.usage(
                     "'" + name + "' is not a valid name for a checkpoint.",
@@ -48,7 +48,7 @@ public record Checkpoint(ClusterDir cluster, String name) {
      * @throws UserException a usage error that lists the existing checkpoints if none has that name
      */
     public static Checkpoint requireExisting(ClusterDir cluster, String name) {
-        Checkpoint checkpoint = of(cluster, name);
+        Checkpoint checkpoint = forName(cluster, name);
         if (checkpoint.exists()) {
             return checkpoint;
         }

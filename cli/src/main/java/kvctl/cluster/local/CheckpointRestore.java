@@ -65,7 +65,7 @@ public final class CheckpointRestore implements AutoCloseable {
         byte[] floor = (VersionFloor.computeForRestore(previous, System.currentTimeMillis()) + "\n")
                 .getBytes(StandardCharsets.UTF_8);
         for (Topology.Node node : topology.present()) {
-            ClusterDir.writeAtomically(VersionFloor.file(restored.dataDir(node.name())), floor);
+            ClusterDir.writeAtomically(VersionFloor.filePath(restored.dataDir(node.name())), floor);
         }
     }
 
@@ -143,7 +143,7 @@ public final class CheckpointRestore implements AutoCloseable {
         } else {
             Files.deleteIfExists(cluster.appliedFile());
         }
-        ClusterDir.writeAtomically(cluster.restoredFile(), name.getBytes(StandardCharsets.UTF_8));
+        ClusterDir.writeAtomically(cluster.lastRestoreMarkerFile(), name.getBytes(StandardCharsets.UTF_8));
         Path old = restored.root().resolve("old");
         Path nodesDir = cluster.root().resolve("nodes");
         if (Files.exists(nodesDir)) {

@@ -21,10 +21,10 @@ import java.util.Properties;
 import java.util.stream.Stream;
 import kvctl.client.Credentials;
 import kvctl.node.auth.AccessPolicy;
+import kvctl.text.AccessTokenParser;
 import kvctl.text.AtomicFile;
 import kvctl.text.ExitCode;
 import kvctl.text.TextDecoder;
-import kvctl.text.Tokens;
 import kvctl.text.UserException;
 
 /**
@@ -341,7 +341,7 @@ public record ClusterDir(Path root) {
         return root.resolve("applied.yaml");
     }
 
-    Path restoredFile() {
+    Path lastRestoreMarkerFile() {
         return root.resolve("restored");
     }
 
@@ -350,14 +350,14 @@ public record ClusterDir(Path root) {
      * that clients saw before that time may no longer exist.
      */
     public long restoredMs() {
-        return restoredFile().toFile().lastModified();
+        return lastRestoreMarkerFile().toFile().lastModified();
     }
 
     Path endpointsFile() {
         return root.resolve("cluster.properties");
     }
 
-    Path launchFile() {
+    Path launchOptionsFile() {
         return root.resolve("launch.properties");
     }
 
@@ -453,7 +453,7 @@ public record ClusterDir(Path root) {
             Path file = directory.resolve(name);
             try {
                 if (file.toFile().exists()) {
-                    return Tokens.parseFirst(TextDecoder.readFile(file));
+                    return AccessTokenParser.parseFirst(TextDecoder.readFile(file));
                 }
             } catch (IOException e) {
                 continue;
@@ -499,7 +499,7 @@ public record ClusterDir(Path root) {
         try {
             return Optional.of(MirroredFile.read(
                     runFile(node),
-                    content -> NodeRun.fromProperties(PropertyFiles.parseAndCheckOrigin(content, root))));
+                    content -> NodeRun.fromProperties(PropertyFiles.parseAndCheckOwnerDirectory(content, root))));
         } catch (NoSuchFileException e) {
             return Optional.empty();
         } catch (IOException e) {
@@ -515,7 +515,7 @@ public record ClusterDir(Path root) {
     }
 
     public void write(String node, NodeRun run) throws IOException {
-        PropertyFiles.storeWithOrigin(runFile(node), run.toProperties(), root);
+        PropertyFiles.storeWithOwnerDirectory(runFile(node), run.toProperties(), root);
     }
 
     /**
@@ -525,22 +525,23 @@ public record ClusterDir(Path root) {
     public Optional<Launch> launch() {
         try {
             return Optional.of(MirroredFile.read(
-                    launchFile(), content -> Launch.fromProperties(PropertyFiles.parseAndCheckOrigin(content, root))));
+                    launchOptionsFile(),
+                    content -> Launch.fromProperties(PropertyFiles.parseAndCheckOwnerDirectory(content, root))));
         } catch (NoSuchFileException e) {
             return Optional.empty();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (RuntimeException e) {
-            throw corruptFileError(launchFile(), e);
+            throw corruptFileError(launchOptionsFile(), e);
         }
     }
 
     public void write(Launch launch) throws IOException {
-        PropertyFiles.storeWithOrigin(launchFile(), launch.toProperties(), root);
+        PropertyFiles.storeWithOwnerDirectory(launchOptionsFile(), launch.toProperties(), root);
     }
 
     public void forgetLaunch() throws IOException {
-        MirroredFile.delete(launchFile());
+        MirroredFile.delete(launchOptionsFile());
     }
 
     static Properties processToProperties(ProcessRef process) {

@@ -30,13 +30,13 @@ public final class InitialTopology {
      * Returns an initial topology with the groups of the given topology. Removed members are replaced by the nodes that
      * have the fewest replicas.
      */
-    public static Topology of(Topology original) {
+    public static Topology fromTopology(Topology original) {
         return new InitialTopology(original.present())
                 .buildTopology(original, original.controller(), original.groups());
     }
 
     /** Returns an initial topology with the nodes, groups and group members of the cluster's current shard map. */
-    public static Topology of(Topology original, ShardMap currentMap) {
+    public static Topology fromShardMap(Topology original, ShardMap currentMap) {
         List<Topology.Node> present = currentMap.nodes().stream()
                 .sorted(Comparator.comparingInt(ShardMap.Node::nodeId))
                 .map(node -> new Topology.Node(

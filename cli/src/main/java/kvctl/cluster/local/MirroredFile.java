@@ -88,13 +88,13 @@ final class MirroredFile {
                 ? new byte[0]
                 : Arrays.copyOfRange(storedCopy, CHECKSUM_BYTES, storedCopy.length);
         int mismatchIndex = Arrays.mismatch(current, backup);
-        boolean isBackupValid = Arrays.equals(withChecksum(backup), storedCopy);
+        boolean isBackupValid = Arrays.equals(prependChecksum(backup), storedCopy);
         if (isBackupValid && mismatchIndex < 0) {
             return;
         }
         if (!isBackupValid) {
             if (current.length > 0) {
-                ClusterDir.writeAtomically(backupPath(file), withChecksum(current));
+                ClusterDir.writeAtomically(backupPath(file), prependChecksum(current));
             }
             return;
         }
@@ -106,11 +106,11 @@ final class MirroredFile {
         if (isTruncated || isOneByteChanged) {
             ClusterDir.writeAtomically(file, backup);
         } else {
-            ClusterDir.writeAtomically(backupPath(file), withChecksum(current));
+            ClusterDir.writeAtomically(backupPath(file), prependChecksum(current));
         }
     }
 
-    private static byte[] withChecksum(byte[] content) {
+    private static byte[] prependChecksum(byte[] content) {
         CRC32C crc = new CRC32C();
         crc.update(content);
         return ByteBuffer.allocate(CHECKSUM_BYTES + content.length)

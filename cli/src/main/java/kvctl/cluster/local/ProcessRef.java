@@ -44,7 +44,8 @@ public record ProcessRef(long pid, long startMs, String born) {
     /** Returns a reference to the process that currently has the given pid, or empty if there is none. */
     public static Optional<ProcessRef> of(long pid) {
         return ProcessHandle.of(pid)
-                .map(handle -> new ProcessRef(pid, readStartMs(handle), readStartId(readStatFields(statPath(pid)))));
+                .map(handle -> new ProcessRef(
+                        pid, readStartTimeMs(handle), readBootIdAndStartTick(readStatFields(statPath(pid)))));
     }
 
     /** Returns false only if the machine is known to have rebooted since the process started. */
@@ -63,12 +64,13 @@ public record ProcessRef(long pid, long startMs, String born) {
         }
         String[] stat = readStatFields(statPath(pid));
         if (stat == null) {
-            return Files.exists(Path.of("/proc/self/stat")) || !matchesStartTime(readStartMs(handle.get()))
+            return Files.exists(Path.of("/proc/self/stat")) || !matchesStartTime(readStartTimeMs(handle.get()))
                     ? Life.GONE
                     : queryStateWithPs();
         }
-        boolean isSameProcess =
-                born.isEmpty() ? matchesStartTime(readStartMs(handle.get())) : born.equals(readStartId(stat));
+        boolean isSameProcess = born.isEmpty()
+                ? matchesStartTime(readStartTimeMs(handle.get()))
+                : born.equals(readBootIdAndStartTick(stat));
         return isSameProcess ? parseState(stat[0].charAt(0)) : Life.GONE;
     }
 
@@ -170,7 +172,7 @@ public record ProcessRef(long pid, long startMs, String born) {
         return Math.abs(otherStartMs - startMs) <= START_TOLERANCE_MS;
     }
 
-    private static long readStartMs(ProcessHandle handle) {
+    private static long readStartTimeMs(ProcessHandle handle) {
         return handle.info().startInstant().map(java.time.Instant::toEpochMilli).orElse(0L);
     }
 
@@ -195,7 +197,7 @@ public record ProcessRef(long pid, long startMs, String born) {
      * Returns the boot id and start tick of a process, or an empty string if they are unknown. The start time in ticks
      * since boot is field 22 of the stat file, and {@code stat} omits the first two fields.
      */
-    private static String readStartId(String[] stat) {
+    private static String readBootIdAndStartTick(String[] stat) {
         if (stat == null) {
             return "";
         }

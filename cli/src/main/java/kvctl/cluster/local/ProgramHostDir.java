@@ -13,7 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import kvctl.node.external.ProgramDiagnostic;
+import kvctl.node.external.ExternalProgramDiagnostic;
 
 /**
  * The directory of the program host, the process that runs a cluster's external programs. It exists only for clusters
@@ -25,13 +25,13 @@ import kvctl.node.external.ProgramDiagnostic;
  *                          NODE.start           request to start the node; the host deletes it when done
  *                          NODE.exit            pid and exit code of the node's last exited process
  *                          checks               number of the last consistency check
- *                          messages-N.tsv       {@link kvctl.node.external.MessageLog}
- *                          ports.properties     {@link kvctl.node.external.tcp.ProgramPorts}
- *                          remarks.tsv          {@link ProgramDiagnostic}
+ *                          messages-N.tsv       {@link kvctl.node.external.MaelstromMessageLog}
+ *                          ports.properties     {@link kvctl.node.external.tcp.ProgramPortAllocator}
+ *                          remarks.tsv          {@link ExternalProgramDiagnostic}
  * </pre>
  */
 public record ProgramHostDir(Path root) {
-    public static ProgramHostDir of(ClusterDir dir) {
+    public static ProgramHostDir forCluster(ClusterDir dir) {
         return new ProgramHostDir(dir.root().resolve("stage"));
     }
 
@@ -41,34 +41,34 @@ public record ProgramHostDir(Path root) {
      * @param dir the cluster's directory, or null for a remote cluster
      */
     public static boolean existsIn(ClusterDir dir) {
-        return dir != null && Files.isDirectory(of(dir).root);
+        return dir != null && Files.isDirectory(forCluster(dir).root);
     }
 
     /** Returns true if the cluster is local and runs an external program that listens on its own port. */
-    public static boolean programHasPorts(ClusterDir dir) {
+    public static boolean programListensOnPort(ClusterDir dir) {
         return existsIn(dir) && StoredTopology.read(dir).program().hasPort();
     }
 
-    public Path outFile() {
+    public Path jvmOutputFile() {
         return root.resolve("stage.out");
     }
 
-    public Path startFile(String node) {
+    public Path startRequestFile(String node) {
         return root.resolve(node + ".start");
     }
 
-    public Path exitFile(String node) {
+    public Path exitCodeFile(String node) {
         return root.resolve(node + ".exit");
     }
 
-    private Path processFile() {
+    private Path hostProcessFile() {
         return root.resolve("process.properties");
     }
 
     /** Returns the program host's process, or empty if it is not running. */
     public Optional<ProcessRef> runningProcess() throws IOException {
         try {
-            var properties = PropertyFiles.parseAndCheckOrigin(Files.readAllBytes(processFile()), root);
+            var properties = PropertyFiles.parseAndCheckOwnerDirectory(Files.readAllBytes(hostProcessFile()), root);
             return Optional.of(ClusterDir.processFromProperties(properties))
                     .filter(process -> process.life() != ProcessRef.Life.GONE);
         } catch (NoSuchFileException | IllegalArgumentException e) {
@@ -77,7 +77,7 @@ public record ProgramHostDir(Path root) {
     }
 
     public void writeProcess(ProcessRef process) throws IOException {
-        PropertyFiles.storeWithOrigin(processFile(), ClusterDir.processToProperties(process), root);
+        PropertyFiles.storeWithOwnerDirectory(hostProcessFile(), ClusterDir.processToProperties(process), root);
     }
 
     /**
@@ -87,7 +87,7 @@ public record ProgramHostDir(Path root) {
      * @param first the number to use for the first check of a new cluster, whose external program may still have an
      *     earlier cluster's data stored elsewhere
      */
-    public long nextCheckNumber(long first) throws IOException {
+    public long allocateConsistencyCheckId(long first) throws IOException {
         synchronized (ProgramHostDir.class) { // A JVM cannot hold two locks on the same file.
             try (FileChannel file = FileChannel.open(
                     root.resolve("checks"),
@@ -109,18 +109,18 @@ public record ProgramHostDir(Path root) {
      *
      * @param sinceMs the earliest time to include, in milliseconds since the epoch
      */
-    public List<ProgramDiagnostic> readDiagnostics(long sinceMs) {
-        Map<ProgramDiagnostic.Kind, ProgramDiagnostic> byKind = new LinkedHashMap<>();
-        for (ProgramDiagnostic diagnostic : ProgramDiagnostic.read(root)) {
+    public List<ExternalProgramDiagnostic> readDiagnostics(long sinceMs) {
+        Map<ExternalProgramDiagnostic.Kind, ExternalProgramDiagnostic> byKind = new LinkedHashMap<>();
+        for (ExternalProgramDiagnostic diagnostic : ExternalProgramDiagnostic.read(root)) {
             if (diagnostic.atMs() >= sinceMs) {
                 byKind.merge(
                         diagnostic.kind(),
                         diagnostic,
-                        (first, later) -> later.kind() == ProgramDiagnostic.Kind.RAFT ? first : later);
+                        (first, later) -> later.kind() == ExternalProgramDiagnostic.Kind.RAFT ? first : later);
             }
         }
-        List<ProgramDiagnostic> sorted = new ArrayList<>(byKind.values());
-        sorted.sort(Comparator.comparingLong(ProgramDiagnostic::atMs));
+        List<ExternalProgramDiagnostic> sorted = new ArrayList<>(byKind.values());
+        sorted.sort(Comparator.comparingLong(ExternalProgramDiagnostic::atMs));
         return sorted;
     }
 }

@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import kvctl.node.control.DiskWatermarks;
 import kvctl.node.topology.Topology;
-import kvctl.protocol.SizeText;
+import kvctl.protocol.ByteSizeFormat;
 import kvctl.text.AtomicFile;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -190,9 +190,9 @@ public final class StagingDirectory implements AutoCloseable {
         if (freeBytes - bytes < DiskWatermarks.DISK_LOW_WATERMARK_BYTES) {
             throw new UserException(
                     ExitCode.CONFIG,
-                    "There is not enough space on the disk: " + SizeText.format(freeBytes) + " are free at "
+                    "There is not enough space on the disk: " + ByteSizeFormat.format(freeBytes) + " are free at "
                             + cluster.root() + ", and running nodes need "
-                            + SizeText.format(DiskWatermarks.DISK_LOW_WATERMARK_BYTES) + " of that.",
+                            + ByteSizeFormat.format(DiskWatermarks.DISK_LOW_WATERMARK_BYTES) + " of that.",
                     "kvctl checkpoint list shows the size of each checkpoint");
         }
     }

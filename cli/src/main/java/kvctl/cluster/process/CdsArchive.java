@@ -87,11 +87,11 @@ public final class CdsArchive {
         this.dir = base.resolve("kvctl").resolve(jar.getRoot().relativize(jar));
     }
 
-    public Path nodeArchive() {
+    public Path nodeArchivePath() {
         return archivePath("node");
     }
 
-    public Path commandArchive() {
+    public Path cliArchivePath() {
         return archivePath("command");
     }
 
@@ -99,7 +99,7 @@ public final class CdsArchive {
      * Returns the archive for the {@link #FAST_PATH_COMMANDS}. It contains only their classes, because everything in it
      * is loaded at each start, whether needed or not.
      */
-    public Path dataCommandArchive() {
+    public Path keyCommandArchivePath() {
         return archivePath("data");
     }
 
@@ -109,14 +109,16 @@ public final class CdsArchive {
 
     /** Returns the JVM option that makes a node use its archive, or empty if there is no up-to-date archive. */
     public Optional<String> nodeJvmFlag() {
-        return isNewerThanJar(nodeArchive()) ? Optional.of("-XX:SharedArchiveFile=" + nodeArchive()) : Optional.empty();
+        return isNewerThanJar(nodeArchivePath())
+                ? Optional.of("-XX:SharedArchiveFile=" + nodeArchivePath())
+                : Optional.empty();
     }
 
     /** Returns true if all three class data sharing (CDS) archives exist and are newer than the jar. */
-    public boolean isComplete() {
-        return isNewerThanJar(dataCommandArchive())
-                && isNewerThanJar(commandArchive())
-                && isNewerThanJar(nodeArchive());
+    public boolean areAllArchivesUpToDate() {
+        return isNewerThanJar(keyCommandArchivePath())
+                && isNewerThanJar(cliArchivePath())
+                && isNewerThanJar(nodeArchivePath());
     }
 
     private boolean isNewerThanJar(Path file) {
@@ -136,7 +138,7 @@ public final class CdsArchive {
      */
     public boolean buildInBackground() {
         Path attemptMarker = dir.resolve("tried-" + System.getProperty("java.version"));
-        if (isComplete() || isNewerThanJar(attemptMarker)) {
+        if (areAllArchivesUpToDate() || isNewerThanJar(attemptMarker)) {
             return false;
         }
         try {
@@ -169,12 +171,12 @@ public final class CdsArchive {
             Path commandList = temp.resolve("command.list");
             Path dataList = temp.resolve("data.list");
             recordClassLists(temp, nodeList, commandList, dataList);
-            dumpArchive(nodeList, nodeArchive(), temp, "-XX:+UseSerialGC");
+            dumpArchive(nodeList, nodeArchivePath(), temp, "-XX:+UseSerialGC");
             // A CDS archive includes heap objects only with the G1 collector, and kvctl commands can use those objects.
-            dumpArchive(commandList, commandArchive(), temp, "-XX:+UseG1GC", "-Xmx128m");
+            dumpArchive(commandList, cliArchivePath(), temp, "-XX:+UseG1GC", "-Xmx128m");
             String link =
                     Runtime.version().feature() < MIN_AOT_LINKING_VERSION ? "-Xshare:dump" : "-XX:+AOTClassLinking";
-            dumpArchive(dataList, dataCommandArchive(), temp, "-XX:+UseG1GC", "-Xmx128m", link);
+            dumpArchive(dataList, keyCommandArchivePath(), temp, "-XX:+UseG1GC", "-Xmx128m", link);
         } finally {
             ClusterDir.deleteTree(temp);
         }
@@ -274,13 +276,13 @@ public final class CdsArchive {
 
     private static void awaitLeader(List<Process> processes, Endpoints.Node node) throws IOException {
         BooleanSupplier anyExited = () -> !processes.stream().allMatch(Process::isAlive);
-        if (!Poll.until(NODE_READY_TIMEOUT_MS, POLL_INTERVAL_MS, () -> isReady(node) || anyExited.getAsBoolean())
+        if (!Poll.until(NODE_READY_TIMEOUT_MS, POLL_INTERVAL_MS, () -> isNodeReady(node) || anyExited.getAsBoolean())
                 || anyExited.getAsBoolean()) {
             throw new IOException("a temporary node did not become ready");
         }
     }
 
-    private static boolean isReady(Endpoints.Node node) {
+    private static boolean isNodeReady(Endpoints.Node node) {
         try {
             NodeStatus status = StatusProbe.fetchStatus(Hello.ofClient("setup", "setup"), Credentials.NONE, node, 1_000)
                     .status();

@@ -81,7 +81,8 @@ public final class NodeLauncher {
             return List.of(
                     "/bin/sh",
                     "-c",
-                    ProgramCommand.of(dir, topology, node, Map.of()).line());
+                    ExternalProgramCommand.forNode(dir, topology, node, Map.of())
+                            .line());
         }
         List<String> args = jvmCommand(topology, node);
         args.addAll(List.of("-jar", jarPath().toString(), "node", "run"));
@@ -128,7 +129,7 @@ public final class NodeLauncher {
 
     /** Starts a node and records its process in the node's run file. */
     public StartedProcess start(Topology topology, Topology.Node node) throws IOException {
-        Path out = outFile(dir, node.name());
+        Path out = jvmOutputFile(dir, node.name());
         ClusterDir.createDirectories(out.getParent());
         ClusterDir.createDirectories(dir.dataDir(node.name()));
         if (!Files.exists(out)) {
@@ -191,7 +192,7 @@ public final class NodeLauncher {
     }
 
     /** Returns the file that receives a node's JVM output and anything that the node prints before its log is open. */
-    public static Path outFile(ClusterDir dir, String node) {
+    public static Path jvmOutputFile(ClusterDir dir, String node) {
         return dir.logDir(node).resolve("node.out");
     }
 

@@ -24,7 +24,7 @@ public record OutageImpact(List<String> groupsLosingLeader, List<String> groupsL
      * @param working all nodes that were available before the outage, including those in {@code lost}
      * @param staysDown true if the nodes do not come back automatically
      */
-    public static OutageImpact of(
+    public static OutageImpact compute(
             Topology topology, Survey before, Set<String> lost, Set<String> working, boolean staysDown) {
         List<String> groupsLosingLeader = new ArrayList<>();
         List<String> groupsLosingQuorum = new ArrayList<>();

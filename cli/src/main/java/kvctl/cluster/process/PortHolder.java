@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
-import kvctl.protocol.PortOwner;
+import kvctl.protocol.ListeningSocket;
 
 /**
  * The local process that listens on a port. It can be identified only on Linux, and only if it belongs to the current
@@ -42,7 +42,7 @@ public record PortHolder(long pid, String command) {
     }
 
     public static Optional<PortHolder> findByPort(int port) {
-        Set<String> sockets = PortOwner.findListeners(port).stream()
+        Set<String> sockets = ListeningSocket.findListeners(port).stream()
                 .map(listener -> "socket:[" + listener.inode() + "]")
                 .collect(Collectors.toSet());
         if (sockets.isEmpty()) {

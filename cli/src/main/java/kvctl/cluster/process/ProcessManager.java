@@ -52,7 +52,7 @@ public final class ProcessManager {
     public void kill(List<String> nodes) throws IOException {
         List<NodeRun> runs = recordState(nodes, State.KILLED);
         for (NodeRun run : runs) {
-            signalProgramGroup(run, "KILL");
+            signalProgramProcessGroup(run, "KILL");
             run.process().kill();
         }
         List<NodeRun> survivors = awaitExit(runs, SIGNAL_TIMEOUT_MS);
@@ -69,10 +69,10 @@ public final class ProcessManager {
     public List<String> stop(List<String> nodes, long waitMs) throws IOException {
         List<NodeRun> runs = recordState(nodes, State.STOPPED);
         for (NodeRun run : runs) {
-            if (!signalProgramGroup(run, "TERM")) {
+            if (!signalProgramProcessGroup(run, "TERM")) {
                 run.process().terminate();
             }
-            if (run.process().life() == ProcessRef.Life.PAUSED && !signalProgramGroup(run, "CONT")) {
+            if (run.process().life() == ProcessRef.Life.PAUSED && !signalProgramProcessGroup(run, "CONT")) {
                 run.process().resume();
             }
         }
@@ -88,7 +88,7 @@ public final class ProcessManager {
      *
      * @return false if the node does not run an external program, in which case no signal is sent
      */
-    private boolean signalProgramGroup(NodeRun run, String name) throws IOException {
+    private boolean signalProgramProcessGroup(NodeRun run, String name) throws IOException {
         if (ProgramHostDir.existsIn(dir)) {
             run.process().signalGroup(name);
         }
@@ -100,7 +100,7 @@ public final class ProcessManager {
      * running. The next node start launches a new host.
      */
     public void stopProgramHost() throws IOException {
-        Optional<ProcessRef> host = ProgramHostDir.of(dir).runningProcess();
+        Optional<ProcessRef> host = ProgramHostDir.forCluster(dir).runningProcess();
         if (host.isPresent()) {
             stopProcess(host.get(), SIGNAL_TIMEOUT_MS);
         }
@@ -112,7 +112,7 @@ public final class ProcessManager {
      *
      * @param running all node processes on this machine
      */
-    public List<ProcessRef> findUnrecordedProcesses(String node, List<OrphanProcess> running) {
+    public List<ProcessRef> findUnrecordedProcesses(String node, List<DiscoveredNodeProcess> running) {
         return running.stream()
                 .filter(found -> found.dataDir().equals(dir.dataDir(node)) && found.pid() != pid(node))
                 .flatMap(found -> ProcessRef.of(found.pid()).stream())

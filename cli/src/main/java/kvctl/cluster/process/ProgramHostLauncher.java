@@ -28,7 +28,7 @@ final class ProgramHostLauncher {
 
     ProgramHostLauncher(ClusterDir dir) {
         this.dir = dir;
-        this.hostDir = ProgramHostDir.of(dir);
+        this.hostDir = ProgramHostDir.forCluster(dir);
     }
 
     /**
@@ -40,33 +40,34 @@ final class ProgramHostLauncher {
         ClusterDir.createDirectories(hostDir.root());
         Optional<ProcessRef> running = hostDir.runningProcess();
         ProcessRef process = running.isPresent() ? running.get() : launchHost(jvmCommand);
-        Path startRequest = Files.write(hostDir.startFile(node), new byte[0]);
+        Path startRequest = Files.write(hostDir.startRequestFile(node), new byte[0]);
         Poll.until(
                 START_TIMEOUT_MS,
                 POLL_INTERVAL_MS,
                 () -> Files.notExists(startRequest) || process.life() == ProcessRef.Life.GONE);
         if (Files.deleteIfExists(startRequest)) {
-            List<String> lastLines = new LogTail(hostDir.outFile()).readLastLines(1);
+            List<String> lastLines = new LogTail(hostDir.jvmOutputFile()).readLastLines(1);
             String reason =
                     lastLines.isEmpty() ? "the process that runs the programs does not respond." : lastLines.get(0);
-            throw new UserException(ExitCode.CONFIG, node + " did not start: " + reason, "see " + hostDir.outFile());
+            throw new UserException(
+                    ExitCode.CONFIG, node + " did not start: " + reason, "see " + hostDir.jvmOutputFile());
         }
         return new HostedProcess(
-                dir.run(node).map(NodeRun::process).orElseThrow().pid(), hostDir.exitFile(node), process);
+                dir.run(node).map(NodeRun::process).orElseThrow().pid(), hostDir.exitCodeFile(node), process);
     }
 
     private ProcessRef launchHost(List<String> jvmCommand) throws IOException {
-        Files.write(hostDir.outFile(), new byte[0]);
+        Files.write(hostDir.jvmOutputFile(), new byte[0]);
         for (var node : dir.endpoints().nodes()) {
             // Delete start requests left by an interrupted command.
-            Files.deleteIfExists(hostDir.startFile(node.name()));
+            Files.deleteIfExists(hostDir.startRequestFile(node.name()));
         }
         List<String> main = List.of("-cp", NodeLauncher.jarPath().toString(), ProgramHostMain.class.getName());
         ProcessBuilder builder = new ProcessBuilder("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh");
         builder.command().addAll(jvmCommand);
         builder.command().addAll(main);
         builder.command().add(dir.root().toAbsolutePath().toString());
-        ProcessRef process = NodeLauncher.toProcessRef(NodeLauncher.start(builder, hostDir.outFile()));
+        ProcessRef process = NodeLauncher.toProcessRef(NodeLauncher.start(builder, hostDir.jvmOutputFile()));
         hostDir.writeProcess(process);
         return process;
     }

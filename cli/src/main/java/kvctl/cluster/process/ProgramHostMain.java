@@ -17,8 +17,8 @@ import kvctl.cluster.view.Poll;
 import kvctl.cluster.view.Time;
 import kvctl.node.NodeMain;
 import kvctl.node.auth.AccessPolicy;
-import kvctl.node.external.ProgramHost;
-import kvctl.node.external.tcp.ProgramPorts;
+import kvctl.node.external.ExternalProgramHost;
+import kvctl.node.external.tcp.ProgramPortAllocator;
 import kvctl.node.external.tcp.TcpProgramDriver;
 import kvctl.node.topology.Topology;
 
@@ -34,20 +34,20 @@ public final class ProgramHostMain {
 
     private final ClusterDir dir;
     private final Topology topology;
-    private final ProgramHost host;
+    private final ExternalProgramHost host;
 
     /** The programs' port assignments, or null unless the programs listen on their own ports. */
-    private final ProgramPorts ports;
+    private final ProgramPortAllocator ports;
 
-    private final Map<String, ProgramRun> runs = new ConcurrentHashMap<>();
+    private final Map<String, ExternalProgramSupervisor> runs = new ConcurrentHashMap<>();
     private long pollCount;
 
     private ProgramHostMain(ClusterDir dir) throws IOException {
         this.dir = dir;
         this.topology = StoredTopology.read(dir);
-        Path hostDir = ProgramHostDir.of(dir).root();
-        this.ports = topology.program().hasPort() ? new ProgramPorts(topology, hostDir) : null;
-        this.host = new ProgramHost(
+        Path hostDir = ProgramHostDir.forCluster(dir).root();
+        this.ports = topology.program().hasPort() ? new ProgramPortAllocator(topology, hostDir) : null;
+        this.host = new ExternalProgramHost(
                 topology,
                 AccessPolicy.read(dir.tokensDir()),
                 hostDir,
@@ -64,7 +64,7 @@ public final class ProgramHostMain {
         NodeMain.initProgramHostProcess();
         ProgramHostMain main = new ProgramHostMain(new ClusterDir(Path.of(args[0])));
         Runtime.getRuntime().addShutdownHook(new Thread(main::shutdown, "stage-exit"));
-        Poll.until(Time.FOREVER_MS, POLL_INTERVAL_MS, main::poll);
+        Poll.until(Time.FOREVER_MS, POLL_INTERVAL_MS, main::pollStartRequests);
         System.exit(0);
     }
 
@@ -73,13 +73,13 @@ public final class ProgramHostMain {
      *
      * @return true if the host should exit
      */
-    private boolean poll() throws IOException {
+    private boolean pollStartRequests() throws IOException {
         for (Topology.Node node : topology.nodes()) {
-            Path startRequest = ProgramHostDir.of(dir).startFile(node.name());
-            ProgramRun previous = runs.get(node.name());
+            Path startRequest = ProgramHostDir.forCluster(dir).startRequestFile(node.name());
+            ExternalProgramSupervisor previous = runs.get(node.name());
             if (startRequest.toFile().exists() && (previous == null || previous.isFinished())) {
                 Map<String, String> hostValues = ports == null ? Map.of() : ports.resolvePlaceholders(node.name());
-                runs.put(node.name(), ProgramRun.start(dir, topology, node, hostValues, host));
+                runs.put(node.name(), ExternalProgramSupervisor.start(dir, topology, node, hostValues, host));
                 Files.deleteIfExists(startRequest);
             }
         }
@@ -94,7 +94,8 @@ public final class ProgramHostMain {
     private boolean shouldKeepRunning() {
         Optional<Launch> launch = dir.launch();
         return launch.isEmpty()
-                ? ProgramHostDir.existsIn(dir) && !runs.values().stream().allMatch(ProgramRun::isFinished)
+                ? ProgramHostDir.existsIn(dir)
+                        && !runs.values().stream().allMatch(ExternalProgramSupervisor::isFinished)
                 : launch.get()
                         .launcher()
                         .filter(launcher -> launcher.life() == ProcessRef.Life.GONE)

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.Partitions;
+import kvctl.cluster.view.NetworkPartitions;
 import kvctl.cluster.view.Survey;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
@@ -31,24 +31,24 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
      * @param prefix the text before the group names, which states the problem
      * @param suffix the text after the group names, which gives the cause and starts with a separator
      */
-    private record Obstacle(String prefix, String suffix) {}
+    private record ElectionBlocker(String prefix, String suffix) {}
 
     /**
      * Returns the groups of the started nodes that have no leader, or whose leader a started node does not follow yet.
      */
-    public List<ShardMap.Group> pendingGroups() {
+    public List<ShardMap.Group> groupsNotYetReady() {
         return map.groups().stream()
-                .filter(group -> startedMembers(group).stream().anyMatch(node -> isPending(group, node)))
+                .filter(group -> startedMembers(group).stream().anyMatch(node -> isReplicaNotReady(group, node)))
                 .toList();
     }
 
-    private boolean isPending(ShardMap.Group group, String node) {
+    private boolean isReplicaNotReady(ShardMap.Group group, String node) {
         NodeStatus.Replica replica = survey.replica(node, group.name());
         boolean isRoleUnreported = replica != null && replica.is(Role.UNTOLD);
-        return !isRoleUnreported && (survey.leader(group.name()) == null || hasNotJoined(group, node));
+        return !isRoleUnreported && (survey.leader(group.name()) == null || isLeaderlessOrRecovering(group, node));
     }
 
-    private boolean hasNotJoined(ShardMap.Group group, String node) {
+    private boolean isLeaderlessOrRecovering(ShardMap.Group group, String node) {
         NodeStatus.Replica replica = survey.replica(node, group.name());
         return replica != null && (replica.leaderId() == 0 || isRecovering(replica));
     }
@@ -66,8 +66,8 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
     }
 
     /** Describes what the groups that are not ready yet still need, such as a leader, for the startup timeout error. */
-    public String describeMissing() {
-        List<String> leaderless = pendingGroups().stream()
+    public String describeUnmetConditions() {
+        List<String> leaderless = groupsNotYetReady().stream()
                 .map(ShardMap.Group::name)
                 .filter(group -> survey.leader(group) == null)
                 .toList();
@@ -88,10 +88,10 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
      * @param timedOut true if the wait has timed out, in which case faults that only slow things down also count as
      *     causes
      */
-    public List<String> findObstacles(List<FaultStatus> faults, boolean timedOut) {
-        Map<Obstacle, List<String>> groupsByObstacle = new LinkedHashMap<>();
-        for (ShardMap.Group group : pendingGroups()) {
-            Obstacle obstacle = findObstacle(group, faults, timedOut);
+    public List<String> findElectionBlockers(List<FaultStatus> faults, boolean timedOut) {
+        Map<ElectionBlocker, List<String>> groupsByObstacle = new LinkedHashMap<>();
+        for (ShardMap.Group group : groupsNotYetReady()) {
+            ElectionBlocker obstacle = findElectionBlocker(group, faults, timedOut);
             if (obstacle == null) {
                 return List.of();
             }
@@ -115,7 +115,7 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
                 .anyMatch(node -> !memberNames(group).contains(node) && survey.replica(node, group.name()) != null);
     }
 
-    private Obstacle findObstacle(ShardMap.Group group, List<FaultStatus> faults, boolean timedOut) {
+    private ElectionBlocker findElectionBlocker(ShardMap.Group group, List<FaultStatus> faults, boolean timedOut) {
         List<String> voters =
                 memberNames(group).stream().filter(node -> canVote(group, node)).toList();
         String leader = survey.leader(group.name());
@@ -123,12 +123,12 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
             return null;
         }
         if (leader == null && voters.size() < group.majority()) {
-            return new Obstacle("no leader in ", ": " + describeUnavailableMembers(group));
+            return new ElectionBlocker("no leader in ", ": " + describeUnavailableMembers(group));
         }
         List<String> waiting = startedMembers(group).stream()
-                .filter(node -> isPending(group, node))
+                .filter(node -> isReplicaNotReady(group, node))
                 .toList();
-        if (waiting.stream().anyMatch(node -> isAwaitingRecovery(group, node))) {
+        if (waiting.stream().anyMatch(node -> shouldWaitForRecovery(group, node))) {
             return null;
         }
         // The sets of nodes that need connectivity: a majority of the voters if there is no leader, otherwise each
@@ -139,18 +139,18 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
                         .map(node -> List.of(nodeId(node), nodeId(leader)))
                         .toList();
         int needed = leader == null ? group.majority() : 2;
-        List<Fault> rules = Partitions.blockingRules(faults, timedOut);
+        List<Fault> rules = NetworkPartitions.blockingRules(faults, timedOut);
         if (requiredSets.stream().anyMatch(nodeIds -> QuorumHealth.maxConnectedNodes(rules, nodeIds) >= needed)) {
             return null;
         }
         List<FaultStatus> blockingFaults = faults.stream()
                 .filter(fault -> requiredSets.stream()
-                        .anyMatch(nodeIds -> !Partitions.faultsBetween(List.of(fault), timedOut, nodeIds)
+                        .anyMatch(nodeIds -> !NetworkPartitions.faultsBetween(List.of(fault), timedOut, nodeIds)
                                 .isEmpty()))
                 .toList();
-        return new Obstacle(
+        return new ElectionBlocker(
                 "no leader can be reached by " + String.join(", ", waiting) + " in ",
-                "; " + Partitions.describeActiveFaults(blockingFaults));
+                "; " + NetworkPartitions.describeActiveFaults(blockingFaults));
     }
 
     /**
@@ -169,7 +169,7 @@ public record ReadinessTracker(Survey survey, ShardMap map, Set<String> started,
      * awaited even if it knows no leader, because the user who is repairing it expects confirmation that the recovery
      * is complete.
      */
-    private boolean isAwaitingRecovery(ShardMap.Group group, String node) {
+    private boolean shouldWaitForRecovery(ShardMap.Group group, String node) {
         NodeStatus.Replica replica = survey.replica(node, group.name());
         return replica != null
                 && isRecovering(replica)

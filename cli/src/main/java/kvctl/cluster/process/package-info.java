@@ -1,5 +1,5 @@
 /**
- * Manages the node processes on this machine. {@code NodeStartup} starts nodes and waits until they are ready,
+ * Manages the node processes on this machine. {@code NodeStartupCoordinator} starts nodes and waits until they are ready,
  * {@code ProcessManager} sends signals to nodes regardless of which command started them, and {@code NodeLauncher}
  * builds their command lines.
  */

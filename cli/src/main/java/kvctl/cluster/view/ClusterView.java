@@ -55,7 +55,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
          * Returns {@code GROUP:ROLE:TERM} for this node's replica if it does not follow the group's leader. Returns
          * null if it does, if the group has no leader, or if the node reported no such replica.
          */
-        public String describeIfNotFollowing(int groupId, int leaderId) {
+        public String describeReplicaNotFollowingLeader(int groupId, int leaderId) {
             NodeStatus.Replica replica = replica(groupId);
             return replica == null ? null : Survey.apart(replica, leaderId);
         }
@@ -111,7 +111,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
                                     node.isUp() && !node.status().faults().isEmpty())
                             .map(node -> node.info().nodeId())
                             .toList();
-                    return Partitions.fetchFaults(client, faulty, nodeTimeoutMs)
+                    return NetworkPartitions.fetchFaults(client, faulty, nodeTimeoutMs)
                             .thenApply(faults -> new ClusterView(map, view.nodes, faults));
                 });
     }
@@ -174,7 +174,7 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
 
     /** Returns the group's quorum health: whether it can commit writes, and how many more nodes it can lose. */
     public QuorumHealth quorumHealth(ShardMap.Group group) {
-        return QuorumHealth.of(group, replicas(group.groupId()), Partitions.blockingRules(activeFaults, false));
+        return QuorumHealth.of(group, replicas(group.groupId()), NetworkPartitions.blockingRules(activeFaults, false));
     }
 
     /** Returns the node id of the group's leader, or 0 if there is none. */
@@ -213,9 +213,9 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
                 .toList();
         return upNodeIds.size() >= group.majority()
                         && QuorumHealth.maxConnectedNodes(
-                                        Partitions.blockingRules(activeFaults, includeSlowdowns), upNodeIds)
+                                        NetworkPartitions.blockingRules(activeFaults, includeSlowdowns), upNodeIds)
                                 < group.majority()
-                ? Partitions.faultsBetween(activeFaults, includeSlowdowns, upNodeIds)
+                ? NetworkPartitions.faultsBetween(activeFaults, includeSlowdowns, upNodeIds)
                 : List.of();
     }
 
@@ -243,8 +243,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
     }
 
     /** Returns the groups that have no leader because too many of their replicas lost their data. */
-    public LostQuorums lostQuorums() {
-        return LostQuorums.of(this);
+    public QuorumLoss lostQuorums() {
+        return QuorumLoss.detect(this);
     }
 
     /**
@@ -288,7 +288,8 @@ public record ClusterView(ShardMap map, List<Node> nodes, List<FaultStatus> acti
                 int leaderId = leader.info().nodeId();
                 if (replica == null
                         || replica.leaderId() != leaderId
-                        || Partitions.isLinkBlocked(Partitions.blockingRules(activeFaults, false), leaderId, nodeId)) {
+                        || NetworkPartitions.isLinkBlocked(
+                                NetworkPartitions.blockingRules(activeFaults, false), leaderId, nodeId)) {
                     // A follower whose link from the leader is blocked will soon notice that it is cut off.
                     return (node == null ? "node " + nodeId : node.info().name()) + " does not follow "
                             + leader.info().name() + " in " + group.name();

@@ -48,7 +48,7 @@ final class CheckpointTest {
     }
 
     private Checkpoint saveCheckpoint(String name) throws IOException {
-        Checkpoint checkpoint = Checkpoint.of(dir, name);
+        Checkpoint checkpoint = Checkpoint.forName(dir, name);
         try (StagingDirectory staging = new StagingDirectory(dir, () -> {})) {
             staging.copyNodes(NODES);
             staging.commitAs(
@@ -93,7 +93,7 @@ final class CheckpointTest {
     void eachRestoreRaisesVersionFloorEvenIfClockWasSetBack() throws IOException {
         Checkpoint checkpoint = saveCheckpoint("a");
         long previous = 1L << 51;
-        Files.writeString(VersionFloor.file(dir.dataDir("n2")), previous + "\n");
+        Files.writeString(VersionFloor.filePath(dir.dataDir("n2")), previous + "\n");
         for (int round = 0; round < 2; round++) {
             try (CheckpointRestore restore = new CheckpointRestore(checkpoint, TOPOLOGY, () -> {})) {
                 restore.commit();
@@ -157,7 +157,7 @@ final class CheckpointTest {
         Arrays.fill(content, 1 << 20, 2 << 20, (byte) 7);
         Files.write(large, content);
         Files.setLastModifiedTime(large, FileTime.fromMillis(1_000_000));
-        Checkpoint checkpoint = Checkpoint.of(dir, "a");
+        Checkpoint checkpoint = Checkpoint.forName(dir, "a");
         try (StagingDirectory staging = new StagingDirectory(dir, () -> {})) {
             staging.copyNodes(NODES);
             assertThat(staging.sizeBytes()).as("holes use no disk space").isBetween(1L << 20, (1L << 20) + 1_000);
@@ -189,7 +189,7 @@ final class CheckpointTest {
         assertThatThrownBy(() -> Checkpoint.requireExisting(dir, "b"))
                 .isInstanceOf(UserException.class)
                 .hasMessage("Cluster 'demo' has no checkpoint 'b', only a.");
-        assertThatThrownBy(() -> Checkpoint.of(dir, "../a")).isInstanceOf(UserException.class);
+        assertThatThrownBy(() -> Checkpoint.forName(dir, "../a")).isInstanceOf(UserException.class);
         Path file = Checkpoint.manifestFile(checkpoint.directory());
         Files.write(file, "format=1".getBytes(UTF_8));
         assertThat(checkpoint.manifest().savedMs())

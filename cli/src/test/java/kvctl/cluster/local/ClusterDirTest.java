@@ -98,7 +98,7 @@ class ClusterDirTest {
         List<Path> files = List.of(
                 dir.endpointsFile(),
                 dir.runFile("n1"),
-                dir.launchFile(),
+                dir.launchOptionsFile(),
                 dir.tokensDir().resolve("admin.token"));
         for (int step = 0; step < 24; step++) {
             for (Path file : files) {

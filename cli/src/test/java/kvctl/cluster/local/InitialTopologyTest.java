@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 class InitialTopologyTest {
     private static final Topology THREE_NODES = Topology.defaults("t", 3, 2, 7101);
 
-    private static List<String> describe(Topology topology) {
+    private static List<String> summarizeTopology(Topology topology) {
         List<String> lines = new java.util.ArrayList<>();
         topology.nodes().forEach(node -> lines.add(node.id() + " " + node.name() + " " + node.port()));
         lines.add("controller " + topology.controller());
@@ -27,14 +27,14 @@ class InitialTopologyTest {
                 controller: [c, a]
                 groups: { g: [c, b], h: [b] }
                 """);
-        assertThat(InitialTopology.of(topology)).isEqualTo(topology);
-        assertThat(InitialTopology.of(topology, topology.shardMap())).isEqualTo(topology);
+        assertThat(InitialTopology.fromTopology(topology)).isEqualTo(topology);
+        assertThat(InitialTopology.fromShardMap(topology, topology.shardMap())).isEqualTo(topology);
     }
 
     @Test
     void addedNodesBecomeFoundingMembersAndReplaceRemovedNodes() {
         Topology grown = THREE_NODES.adding(4, "n4", "127.0.0.1", 7104);
-        assertThat(describe(InitialTopology.of(grown)))
+        assertThat(summarizeTopology(InitialTopology.fromTopology(grown)))
                 .containsExactly(
                         "1 n1 7101",
                         "2 n2 7102",
@@ -45,10 +45,10 @@ class InitialTopologyTest {
                         "2 g2 [1, 2, 3]");
         Topology other =
                 grown.adding(5, "n5", "127.0.0.1", 7105).removing(1).removing(2).adding(6, "n1", "127.0.0.1", 7106);
-        assertThat(InitialTopology.of(other).nodes())
+        assertThat(InitialTopology.fromTopology(other).nodes())
                 .noneMatch(Topology.Node::added)
                 .noneMatch(Topology.Node::removed);
-        assertThat(describe(InitialTopology.of(other)))
+        assertThat(summarizeTopology(InitialTopology.fromTopology(other)))
                 .containsExactly(
                         "1 n3 7103",
                         "2 n4 7104",
@@ -57,7 +57,7 @@ class InitialTopologyTest {
                         "controller [1, 2, 3]",
                         "1 g1 [1, 2, 3]",
                         "2 g2 [1, 2, 4]");
-        assertThat(describe(InitialTopology.of(THREE_NODES.removing(2))))
+        assertThat(summarizeTopology(InitialTopology.fromTopology(THREE_NODES.removing(2))))
                 .containsExactly("1 n1 7101", "2 n3 7103", "controller [1, 2]", "1 g1 [1, 2]", "2 g2 [1, 2]");
     }
 
@@ -79,7 +79,7 @@ class InitialTopologyTest {
                         new ShardMap.Node(1, "n1", "127.0.0.1", 7101),
                         new ShardMap.Node(3, "n3", "127.0.0.1", 7103)),
                 ShardMap.Steering.FREE);
-        assertThat(describe(InitialTopology.of(recorded, currentMap)))
+        assertThat(summarizeTopology(InitialTopology.fromShardMap(recorded, currentMap)))
                 .containsExactly(
                         "1 n1 7101", "2 n3 7103", "3 n4 7104", "controller [1, 2, 3]", "1 g1 [1, 2, 3]", "2 g3 [2, 3]");
     }

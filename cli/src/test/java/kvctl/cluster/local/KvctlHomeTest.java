@@ -93,11 +93,11 @@ class KvctlHomeTest {
         IOException full = new FileSystemException("/data/x", null, "No space left on device");
         for (Exception each : new Exception[] {full, new UncheckedIOException(full)}) {
             kv.errBytes.reset();
-            assertThat(shell.errors().report(each)).isEqualTo(8);
+            assertThat(shell.errorReporter().report(each)).isEqualTo(8);
             assertThat(kv.err()).isEqualTo("Cannot use /data/x: No space left on device.\n");
         }
         kv.errBytes.reset();
-        assertThat(shell.errors().report(new IOException("No space left on device")))
+        assertThat(shell.errorReporter().report(new IOException("No space left on device")))
                 .isEqualTo(8);
         assertThat(kv.err()).isEqualTo("No space left on device.\n");
     }

@@ -41,6 +41,6 @@ class ProgramHostDirTest {
     }
 
     private static ProgramHostDir hostDirIn(Path home) {
-        return ProgramHostDir.of(ClusterDir.of(home, "program"));
+        return ProgramHostDir.forCluster(ClusterDir.of(home, "program"));
     }
 }

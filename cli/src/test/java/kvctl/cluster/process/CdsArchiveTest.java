@@ -21,11 +21,11 @@ class CdsArchiveTest {
         CdsArchive archive =
                 new CdsArchive(Map.of("XDG_CACHE_HOME", temp.resolve("cache").toString()), jar);
         assertThat(archive.nodeJvmFlag()).isEmpty();
-        Files.createDirectories(archive.nodeArchive().getParent());
-        Files.writeString(archive.nodeArchive(), "archive");
+        Files.createDirectories(archive.nodeArchivePath().getParent());
+        Files.writeString(archive.nodeArchivePath(), "archive");
         Files.setLastModifiedTime(jar, FileTime.fromMillis(1_000));
-        assertThat(archive.nodeJvmFlag()).contains("-XX:SharedArchiveFile=" + archive.nodeArchive());
-        Files.setLastModifiedTime(archive.nodeArchive(), FileTime.fromMillis(500));
+        assertThat(archive.nodeJvmFlag()).contains("-XX:SharedArchiveFile=" + archive.nodeArchivePath());
+        Files.setLastModifiedTime(archive.nodeArchivePath(), FileTime.fromMillis(500));
         assertThat(archive.nodeJvmFlag()).isEmpty();
     }
 
@@ -50,7 +50,7 @@ class CdsArchiveTest {
     @Test
     void archivePathDependsOnJarAndJavaVersion() throws IOException {
         Map<String, String> env = Map.of("XDG_CACHE_HOME", temp.toString());
-        Path node = new CdsArchive(env, Path.of("/opt/a b/kvctl")).nodeArchive();
+        Path node = new CdsArchive(env, Path.of("/opt/a b/kvctl")).nodeArchivePath();
         assertThat(node.getParent()).isEqualTo(temp.resolve("kvctl/opt/a b/kvctl"));
         assertThat(node.getFileName().toString()).isEqualTo("node-" + System.getProperty("java.version") + ".jsa");
     }

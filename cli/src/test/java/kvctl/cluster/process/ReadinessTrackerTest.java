@@ -40,7 +40,7 @@ class ReadinessTrackerTest {
         return this;
     }
 
-    private ReadinessTracker trackerForStarted(String... nodes) {
+    private ReadinessTracker newTrackerForStartedNodes(String... nodes) {
         Map<String, NodeStatus> answers = new TreeMap<>();
         replicasByNode.forEach((node, replicas) -> answers.put(
                 node, new NodeStatus(nodeId(node), node, 1, 1, 1, 1, 1, FakeNode.STORE_STATUS, replicas, List.of())));
@@ -67,8 +67,8 @@ class ReadinessTrackerTest {
     void waitsOnlyForGroupsOfStartedNodes() {
         addReplica("n1", "g1", "follower", 2).addReplica("n2", "g1", "leader", 2);
         addReplica("n4", "g2", "candidate", 0).addReplica("n5", "g2", "candidate", 0);
-        assertThat(trackerForStarted("n1").pendingGroups()).isEmpty();
-        assertThat(trackerForStarted("n4").pendingGroups())
+        assertThat(newTrackerForStartedNodes("n1").groupsNotYetReady()).isEmpty();
+        assertThat(newTrackerForStartedNodes("n4").groupsNotYetReady())
                 .extracting(ShardMap.Group::name)
                 .contains("g2");
     }
@@ -76,15 +76,17 @@ class ReadinessTrackerTest {
     @Test
     void waitsForGroupThatCanElectLeader() {
         addReplica("n1", "g1", "follower", 0).addReplica("n2", "g1", "pre_candidate", 0);
-        assertThat(trackerForStarted("n1", "n2").findObstacles(List.of(), true)).isEmpty();
-        assertThat(trackerForStarted("n1", "n2").describeMissing()).isEqualTo("no leader in g1");
+        assertThat(newTrackerForStartedNodes("n1", "n2").findElectionBlockers(List.of(), true))
+                .isEmpty();
+        assertThat(newTrackerForStartedNodes("n1", "n2").describeUnmetConditions())
+                .isEqualTo("no leader in g1");
     }
 
     @Test
     void reportsGroupWithoutMajorityOfRunningNodesWithData() {
         addReplica("n1", "g1", "wiped", 0).addReplica("n3", "g1", "candidate", 0);
         addReplica("n3", "g2", "leader", 3).addReplica("n3", "controller", "leader", 3);
-        assertThat(trackerForStarted("n1", "n3").findObstacles(List.of(), false))
+        assertThat(newTrackerForStartedNodes("n1", "n3").findElectionBlockers(List.of(), false))
                 .containsExactly("no leader in g1: n2 down, n1 without its data");
     }
 
@@ -94,10 +96,10 @@ class ReadinessTrackerTest {
                 .addReplica("n2", "g1", "leader", 2)
                 .addReplica("n3", "g1", "follower", 2);
         FaultStatus elsewhere = createFault("cut n1-n3", new Fault.Cut(1, 3));
-        assertThat(trackerForStarted("n1").findObstacles(List.of(elsewhere), false))
+        assertThat(newTrackerForStartedNodes("n1").findElectionBlockers(List.of(elsewhere), false))
                 .isEmpty();
         FaultStatus between = createFault("isolate n1", new Fault.Cut(2, 1), new Fault.Cut(1, 2));
-        assertThat(trackerForStarted("n1").findObstacles(List.of(elsewhere, between), false))
+        assertThat(newTrackerForStartedNodes("n1").findElectionBlockers(List.of(elsewhere, between), false))
                 .containsExactly("no leader can be reached by n1 in g1; active fault: f1 (isolate n1). 'kvctl faults' "
                         + "lists it, 'kvctl heal' removes it");
     }
@@ -106,17 +108,21 @@ class ReadinessTrackerTest {
     void reportsCutLinkThatLeavesNoConnectedMajority() {
         addReplica("n1", "g1", "candidate", 0).addReplica("n2", "g1", "candidate", 0);
         FaultStatus cut = createFault("", new Fault.Cut(1, 2));
-        assertThat(trackerForStarted("n1").findObstacles(List.of(cut), false)).hasSize(1);
+        assertThat(newTrackerForStartedNodes("n1").findElectionBlockers(List.of(cut), false))
+                .hasSize(1);
         addReplica("n3", "g1", "candidate", 0);
-        assertThat(trackerForStarted("n1").findObstacles(List.of(cut), false)).isEmpty(); // n3 can win the election.
+        assertThat(newTrackerForStartedNodes("n1").findElectionBlockers(List.of(cut), false))
+                .isEmpty(); // n3 can win the election.
     }
 
     @Test
     void delayFaultIsReportedOnlyAfterTimeout() {
         addReplica("n1", "g1", "candidate", 0).addReplica("n2", "g1", "leader", 2);
         FaultStatus delay = createFault("delay n1-n2 5s", new Fault.Delay(2, 1, 5_000, 0));
-        assertThat(trackerForStarted("n1").findObstacles(List.of(delay), false)).isEmpty();
-        assertThat(trackerForStarted("n1").findObstacles(List.of(delay), true)).hasSize(1);
+        assertThat(newTrackerForStartedNodes("n1").findElectionBlockers(List.of(delay), false))
+                .isEmpty();
+        assertThat(newTrackerForStartedNodes("n1").findElectionBlockers(List.of(delay), true))
+                .hasSize(1);
     }
 
     /**
@@ -129,7 +135,8 @@ class ReadinessTrackerTest {
                 .addReplica("n2", "g1", "leader", 2)
                 .addReplica("n3", "g1", "follower", 2);
         FaultStatus cut = createFault("isolate n1", new Fault.Cut(2, 1));
-        assertThat(trackerForStarted("n1").pendingGroups()).hasSize(1);
-        assertThat(trackerForStarted("n1").findObstacles(List.of(cut), true)).isEmpty();
+        assertThat(newTrackerForStartedNodes("n1").groupsNotYetReady()).hasSize(1);
+        assertThat(newTrackerForStartedNodes("n1").findElectionBlockers(List.of(cut), true))
+                .isEmpty();
     }
 }

@@ -8,8 +8,8 @@ import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.util.List;
 import kvctl.protocol.Request;
+import kvctl.text.AccessTokenParser;
 import kvctl.text.TextDecoder;
-import kvctl.text.Tokens;
 
 /**
  * The token-based access control policy of a node. The data token allows reading and writing keys and inspecting the
@@ -17,7 +17,7 @@ import kvctl.text.Tokens;
  * class is immutable.
  */
 public final class AccessPolicy {
-    /** The names of the files that contain each role's {@link Tokens}. */
+    /** The names of the files that contain each role's {@link AccessTokenParser}. */
     public static final String ADMIN_TOKEN_FILE = "admin.token";
 
     public static final String DATA_TOKEN_FILE = "data.token";
@@ -42,8 +42,8 @@ public final class AccessPolicy {
     private final List<String> dataTokens;
 
     private AccessPolicy(String adminTokens, String dataTokens) {
-        this.adminTokens = Tokens.parseAll(adminTokens);
-        this.dataTokens = Tokens.parseAll(dataTokens);
+        this.adminTokens = AccessTokenParser.parseAll(adminTokens);
+        this.dataTokens = AccessTokenParser.parseAll(dataTokens);
     }
 
     /**
@@ -63,7 +63,7 @@ public final class AccessPolicy {
     }
 
     /** Creates a policy from the contents of the two token files. An empty string means that the role has no token. */
-    public static AccessPolicy of(String adminTokens, String dataTokens) {
+    public static AccessPolicy fromTokens(String adminTokens, String dataTokens) {
         return new AccessPolicy(adminTokens, dataTokens);
     }
 

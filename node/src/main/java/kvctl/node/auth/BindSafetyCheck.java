@@ -20,7 +20,7 @@ public final class BindSafetyCheck {
      */
     public static String findSecurityProblem(Topology topology, Topology.Node node) {
         return findSecurityProblem(
-                topology, node, readPolicyOrOpen(topology.service().tokens()));
+                topology, node, readPolicyOrAllowAll(topology.service().tokens()));
     }
 
     /**
@@ -96,7 +96,7 @@ public final class BindSafetyCheck {
         }
     }
 
-    private static AccessPolicy readPolicyOrOpen(String tokenDirectory) {
+    private static AccessPolicy readPolicyOrAllowAll(String tokenDirectory) {
         try {
             return tokenDirectory.isEmpty() ? AccessPolicy.OPEN : AccessPolicy.read(Path.of(tokenDirectory));
         } catch (IOException e) {

@@ -3,7 +3,7 @@ package kvctl.node.auth;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
-import kvctl.protocol.PortOwner;
+import kvctl.protocol.ListeningSocket;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.Tls;
 
@@ -43,7 +43,7 @@ public record NodeIdentity(
      */
     public Hello createHello(Topology.Node peer) {
         Hello hello = Hello.ofPeer(clusterId, node.id(), node.name(), incarnation);
-        boolean safe = tls != null || PortOwner.isTrustedEndpoint(peer.host(), peer.port());
+        boolean safe = tls != null || ListeningSocket.isTrustedEndpoint(peer.host(), peer.port());
         return access.peerToken().isEmpty() || !safe ? hello : hello.withToken(access.peerToken());
     }
 
@@ -154,7 +154,7 @@ public record NodeIdentity(
     }
 
     /** Returns whether a rejected peer has lost its disk and is eligible to be readmitted with its new one. */
-    public boolean canRejoinAfterDiskLoss(Hello hello, HelloReply.Refused rejection) {
+    public boolean canPeerRejoinAfterDiskLoss(Hello hello, HelloReply.Refused rejection) {
         return hello.late()
                 && rejection.code() == HelloReply.Code.WRONG_IDENTITY
                 && isKnownPeer(hello.nodeId(), hello.name());

@@ -30,7 +30,7 @@ public interface ControlSender {
      * Returns whether the given node is connected with a data directory whose identity differs from
      * {@code incarnation}.
      */
-    default boolean isConnectedWithOtherDisk(int nodeId, long incarnation) {
+    default boolean isConnectedWithOtherIncarnation(int nodeId, long incarnation) {
         return false;
     }
 }

@@ -108,7 +108,7 @@ public final class DiskWatermarks {
      * Updates the local level from the current free space. Called in every event-loop iteration. Reports the level to
      * the other nodes when it changes, and periodically while space is low.
      */
-    public void updateLocalLevel(long free, ShardMap map, long now) {
+    public void updateLocalSpaceLevel(long free, ShardMap map, long now) {
         nowMs = now;
         freeBytes = free;
         Level level = levelForFreeBytes(free);
@@ -146,11 +146,11 @@ public final class DiskWatermarks {
      * Records the free-space level that another node reported. A node without a recent report is assumed to have enough
      * space.
      */
-    public void recordPeerLevel(int from, ControlMessage.RoomLeft report) {
+    public void recordPeerSpaceLevel(int from, ControlMessage.RoomLeft report) {
         peerReports.put(from, new PeerReport(report.level(), nowMs + REPORT_TTL_MS));
     }
 
-    public Level levelOf(int otherId) {
+    public Level freeSpaceLevelOf(int otherId) {
         if (otherId == nodeId) {
             return localLevel;
         }
@@ -179,15 +179,15 @@ public final class DiskWatermarks {
         Level worstAllowed = isSmall ? Level.LITTLE : Level.ENOUGH;
         ShardMap.Group group = map.group(groupId);
         List<Integer> members = group.nodeIds();
-        int fullNodeId = levelOf(nodeId).compareTo(worstAllowed) > 0 ? nodeId : 0;
+        int fullNodeId = freeSpaceLevelOf(nodeId).compareTo(worstAllowed) > 0 ? nodeId : 0;
         for (int i = 0; i < members.size() && fullNodeId == 0; i++) {
-            fullNodeId = levelOf(members.get(i)).compareTo(worstAllowed) > 0 ? members.get(i) : 0;
+            fullNodeId = freeSpaceLevelOf(members.get(i)).compareTo(worstAllowed) > 0 ? members.get(i) : 0;
         }
         if (fullNodeId == 0) {
             return null;
         }
         long writableCount = members.stream()
-                .filter(id -> levelOf(id).compareTo(worstAllowed) <= 0 && isAlive.test(id))
+                .filter(id -> freeSpaceLevelOf(id).compareTo(worstAllowed) <= 0 && isAlive.test(id))
                 .count();
         return fullNodeId != nodeId && writableCount >= group.majority() ? null : map.nodeName(fullNodeId);
     }
@@ -197,7 +197,7 @@ public final class DiskWatermarks {
      * as lost. A limited amount is accepted even at {@link Level#NONE}, so that a new leader can commit its first entry
      * and the few entries before it.
      */
-    public boolean canAccept(Message message) {
+    public boolean hasSpaceForMessage(Message message) {
         if (message instanceof Message.AppendEntries append && localLevel == Level.NONE && !hasOnlyNoOps(append)) {
             acceptedBytes += APPEND_OVERHEAD_BYTES
                     + append.entries().stream().mapToLong(Entry::sizeBytes).sum();
@@ -218,8 +218,8 @@ public final class DiskWatermarks {
      * Returns whether to send a Raft message, given the recipient's reported free space. Log entries are still sent
      * occasionally to a full node, because it accepts a limited amount.
      */
-    public boolean shouldSend(int to, Message message) {
-        Level level = levelOf(to);
+    public boolean shouldSendRaftMessage(int to, Message message) {
+        Level level = freeSpaceLevelOf(to);
         if (level == Level.NONE && message instanceof Message.AppendEntries append && !hasOnlyNoOps(append)) {
             boolean isRetryDue =
                     nowMs >= lastAppendAttemptMs.getOrDefault(to, Long.MIN_VALUE / 2) + APPEND_RETRY_INTERVAL_MS;

@@ -91,7 +91,7 @@ public final class ShardMapCache {
     }
 
     /** Returns the latest shard map, without leader hints. */
-    public ShardMap map() {
+    public ShardMap shardMap() {
         return map;
     }
 
@@ -146,14 +146,14 @@ public final class ShardMapCache {
     }
 
     /** Polls another node for a newer shard map if a poll is due. */
-    public void tick(long nowMs) {
+    public void pollIfDue(long nowMs) {
         if (nowMs < nextDeadlineMs()) {
             return;
         }
         nextPollMs = nowMs + (map.moves() > 0 ? MIGRATION_POLL_INTERVAL_MS : POLL_INTERVAL_MS);
         pollCount++;
         boolean anyNode = pollCount % ANY_NODE_POLL_PERIOD == 0;
-        List<Integer> candidates = pollCandidates(anyNode);
+        List<Integer> candidates = nodeIdsToPoll(anyNode);
         if (!candidates.isEmpty()) {
             int next = anyNode
                     ? pollCount / ANY_NODE_POLL_PERIOD
@@ -162,13 +162,13 @@ public final class ShardMapCache {
         }
     }
 
-    private List<Integer> pollCandidates(boolean anyNode) {
+    private List<Integer> nodeIdsToPoll(boolean anyNode) {
         List<Integer> all =
                 anyNode ? map.nodes().stream().map(ShardMap.Node::nodeId).toList() : controllerNodeIds();
         return all.stream().filter(id -> id != nodeId).toList();
     }
 
-    /** Returns the time at which {@link #tick} must be called next. */
+    /** Returns the time at which {@link #pollIfDue} must be called next. */
     public long nextDeadlineMs() {
         return map.nodes().size() == 1 ? Long.MAX_VALUE : nextPollMs;
     }

@@ -28,26 +28,26 @@ final class ConfigurationStore {
     record StoredConfiguration(Configuration configuration, String explanation) {}
 
     void put(StoredConfiguration stored) {
-        byte[] key = ControllerRows.key(stored.configuration.number());
-        BytesWriter row = ControllerRows.newRow();
+        byte[] key = ControllerRows.encodeKey(stored.configuration.number());
+        BytesWriter row = ControllerRows.newRowWriter();
         ConfigurationCodec.write(row, stored.configuration);
         row.string(stored.explanation);
-        byNumber.put(key, ControllerRows.finishRow(key, row));
+        byNumber.put(key, ControllerRows.sealWithChecksum(key, row));
     }
 
-    void putRequest(ControllerCommand.RequestId id, long number) {
-        byte[] key = ControllerRows.key(id.ms(), id.random());
-        BytesWriter row = ControllerRows.newRow();
+    void indexByRequestId(ControllerCommand.RequestId id, long number) {
+        byte[] key = ControllerRows.encodeKey(id.ms(), id.random());
+        BytesWriter row = ControllerRows.newRowWriter();
         row.varint(number);
-        byRequest.put(key, ControllerRows.finishRow(key, row));
+        byRequest.put(key, ControllerRows.sealWithChecksum(key, row));
     }
 
     /** Returns the configuration with the given number, which must have been stored. */
     StoredConfiguration get(long number) {
-        byte[] key = ControllerRows.key(number);
+        byte[] key = ControllerRows.encodeKey(number);
         String description = "configuration " + number;
         try {
-            BytesReader row = ControllerRows.openRow(key, byNumber.get(key), description);
+            BytesReader row = ControllerRows.verifyAndOpenRow(key, byNumber.get(key), description);
             StoredConfiguration stored = new StoredConfiguration(ConfigurationCodec.read(row), row.string());
             row.end();
             return stored;
@@ -57,15 +57,15 @@ final class ConfigurationStore {
     }
 
     /** Returns the number of the configuration that the request created, or 0 if it created none. */
-    long findNumberByRequest(ControllerCommand.RequestId id) {
-        byte[] key = ControllerRows.key(id.ms(), id.random());
+    long findNumberByRequestId(ControllerCommand.RequestId id) {
+        byte[] key = ControllerRows.encodeKey(id.ms(), id.random());
         byte[] row = byRequest.get(key);
         if (row == null) {
             return 0;
         }
         String description = "a request row";
         try {
-            return ControllerRows.openRow(key, row, description).varint();
+            return ControllerRows.verifyAndOpenRow(key, row, description).varint();
         } catch (ProtocolException e) {
             throw new IllegalStateException(description + " has an unexpected format: " + e.getMessage(), e);
         }

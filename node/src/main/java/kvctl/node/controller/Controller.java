@@ -64,11 +64,11 @@ public final class Controller implements StateMachine {
         initialConfiguration = new Configuration(1, initialMap.shardGroups().clone(), List.copyOf(initialGroups));
         configurations = new ConfigurationStore(tables);
         stateTable = tables.table("state");
-        loadIfReplaced();
+        reloadIfSnapshotInstalled();
     }
 
     /**
-     * Encodes a reconfiguration request as a command to propose. Call {@link #plan} first to keep rejected changes out
+     * Encodes a reconfiguration request as a command to propose. Call {@link #dryRun} first to keep rejected changes out
      * of the log.
      *
      * @throws IllegalArgumentException with a user-facing message if the command exceeds 64 KiB or the request is only
@@ -92,18 +92,19 @@ public final class Controller implements StateMachine {
      * Encodes the idempotent command that records that a group has completed the membership change requested at log
      * index {@code requestIndex}.
      */
-    public static byte[] encodeReplicasPlaced(int groupId, long requestIndex) {
-        return ControllerCommand.encode(new ControllerCommand.ReplicasPlaced(groupId, requestIndex));
+    public static byte[] encodeMembershipChangeCompleted(int groupId, long requestIndex) {
+        return ControllerCommand.encode(new ControllerCommand.MembershipChangeCompleted(groupId, requestIndex));
     }
 
     /** Encodes the idempotent command that readmits a node that has lost its disk. */
-    public static byte[] encodeReadmit(int nodeId, long incarnation) {
-        return ControllerCommand.encode(new ControllerCommand.Readmit(nodeId, incarnation));
+    public static byte[] encodeReadmitNode(int nodeId, long incarnation) {
+        return ControllerCommand.encode(new ControllerCommand.ReadmitNode(nodeId, incarnation));
     }
 
     /** Encodes the command that pauses, resumes or throttles shard migrations. */
-    public static byte[] encodeMigrationControl(Request.SteerMoves request) {
-        return ControllerCommand.encode(new ControllerCommand.MigrationControl(request.paused(), request.bytesPerS()));
+    public static byte[] encodeMigrationSettings(Request.SteerMoves request) {
+        return ControllerCommand.encode(
+                new ControllerCommand.UpdateMigrationSettings(request.paused(), request.bytesPerS()));
     }
 
     /**
@@ -111,7 +112,7 @@ public final class Controller implements StateMachine {
      * such a change.
      */
     public static boolean isMembershipChange(Change change) {
-        return ReplicaPlacement.isMembershipChange(change);
+        return ReplicaPlacementPlanner.isMembershipChange(change);
     }
 
     private static ControllerCommand.Reconfigure toCommand(Request.Reconfigure request) {
@@ -120,7 +121,7 @@ public final class Controller implements StateMachine {
     }
 
     /** Reloads the in-memory state if a snapshot has replaced the tables. */
-    private void loadIfReplaced() {
+    private void reloadIfSnapshotInstalled() {
         if (loadedGeneration == tables.generation()) {
             return;
         }
@@ -129,25 +130,25 @@ public final class Controller implements StateMachine {
         lastApplied = tables.lastApplied();
         lastAppliedTerm = tables.lastAppliedTerm();
         state = lastApplied == 0
-                ? ControllerState.initial(initialConfiguration)
+                ? ControllerState.createInitial(initialConfiguration)
                 : ControllerState.read(stateTable, configurations);
     }
 
     @Override
     public long lastApplied() {
-        loadIfReplaced();
+        reloadIfSnapshotInstalled();
         return lastApplied;
     }
 
     @Override
     public long lastAppliedTerm() {
-        loadIfReplaced();
+        reloadIfSnapshotInstalled();
         return lastAppliedTerm;
     }
 
     @Override
     public List<Object> apply(List<Entry> entries) {
-        loadIfReplaced();
+        reloadIfSnapshotInstalled();
         if (entries.isEmpty()) {
             return List.of();
         }
@@ -174,32 +175,34 @@ public final class Controller implements StateMachine {
 
     private Response apply(long index, ControllerCommand command) {
         if (command instanceof ControllerCommand.Reconfigure reconfigure) {
-            Decision decision = evaluate(reconfigure, index);
+            ReconfigurationResult decision = evaluateReconfiguration(reconfigure, index);
             if (decision.response instanceof Response.Reconfigured reconfigured
-                    && reconfigured.after().number() > state.latest().number()) {
+                    && reconfigured.after().number()
+                            > state.latestConfiguration().number()) {
                 configurations.put(
                         new ConfigurationStore.StoredConfiguration(reconfigured.after(), reconfigured.why()));
-                configurations.putRequest(reconfigure.id(), reconfigured.after().number());
-                state.startConfiguration(reconfigured.after(), index);
+                configurations.indexByRequestId(
+                        reconfigure.id(), reconfigured.after().number());
+                state.beginNextConfiguration(reconfigured.after(), index);
                 state.setDesiredMembership(decision.desiredMembership, index);
             }
             return decision.response;
         }
-        if (command instanceof ControllerCommand.MigrationControl steer) {
+        if (command instanceof ControllerCommand.UpdateMigrationSettings steer) {
             state.updateMigrationSettings(steer, index);
         } else if (command instanceof ControllerCommand.ShardMoved moved
                 && state.isMigrationPending(moved.shardId(), moved.number())) {
             state.markShardMoved(moved.shardId(), index);
-        } else if (command instanceof ControllerCommand.ReplicasPlaced placed) {
+        } else if (command instanceof ControllerCommand.MembershipChangeCompleted placed) {
             state.setDesiredMembership(
                     state.desiredMembership().withChangeCompleted(placed.groupId(), placed.requestIndex()), index);
-        } else if (command instanceof ControllerCommand.Readmit readmit) {
-            applyReadmit(readmit, index);
+        } else if (command instanceof ControllerCommand.ReadmitNode readmit) {
+            applyReadmitNode(readmit, index);
         }
         return new Response.Ok();
     }
 
-    private void applyReadmit(ControllerCommand.Readmit readmit, long index) {
+    private void applyReadmitNode(ControllerCommand.ReadmitNode readmit, long index) {
         DesiredMembership desiredMembership = state.desiredMembership();
         Long knownIncarnation = desiredMembership.incarnations().get(readmit.nodeId());
         if (knownIncarnation == null || knownIncarnation != readmit.incarnation()) {
@@ -211,62 +214,63 @@ public final class Controller implements StateMachine {
     }
 
     /** The response to a reconfiguration request, and the desired membership that results if the request is applied. */
-    private record Decision(Response response, DesiredMembership desiredMembership) {}
+    private record ReconfigurationResult(Response response, DesiredMembership desiredMembership) {}
 
     /** Evaluates a reconfiguration request against the current state without modifying that state. */
-    private Decision evaluate(ControllerCommand.Reconfigure request, long index) {
-        long existingNumber = configurations.findNumberByRequest(request.id());
+    private ReconfigurationResult evaluateReconfiguration(ControllerCommand.Reconfigure request, long index) {
+        long existingNumber = configurations.findNumberByRequestId(request.id());
         if (existingNumber != 0) {
             ConfigurationStore.StoredConfiguration earlier = configurations.get(existingNumber);
             Configuration before = configurations.get(existingNumber - 1).configuration();
-            return responseOnlyDecision(
+            return decisionWithUnchangedMembership(
                     new Response.Reconfigured(before, earlier.configuration(), earlier.explanation()));
         }
-        Configuration latest = state.latest();
+        Configuration latest = state.latestConfiguration();
         long number = latest.number();
         if (request.expectedNumber() != 0 && request.expectedNumber() != number) {
             return conflictDecision("The newest configuration is " + number + ", not " + request.expectedNumber()
                     + "; look at it with kvctl query, then try again.");
         }
-        Decision decision;
+        ReconfigurationResult decision;
         try {
-            decision = ReplicaPlacement.isMembershipChange(request.change())
+            decision = ReplicaPlacementPlanner.isMembershipChange(request.change())
                     ? evaluateMembershipChange(request.change(), index)
                     : evaluateShardChange(request.change());
         } catch (InvalidChangeException e) {
-            return responseOnlyDecision(badRequest(e.getMessage()));
+            return decisionWithUnchangedMembership(badRequest(e.getMessage()));
         }
-        int remaining = state.remainingMoves();
+        int remaining = state.remainingMoveCount();
         if (remaining > 0) {
             return conflictDecision("Configuration " + number + " still has " + remaining + " of "
-                    + PlanExplanation.pluralize(state.totalMoves(), "move") + " to finish. Wait for "
+                    + ShardMoveExplainer.pluralize(state.totalMoveCount(), "move") + " to finish. Wait for "
                     + (remaining == 1 ? "it" : "them") + " with kvctl wait migrated, then try again.");
         }
         return decision;
     }
 
-    private Decision evaluateShardChange(Change change) throws InvalidChangeException {
-        Configuration latest = state.latest();
+    private ReconfigurationResult evaluateShardChange(Change change) throws InvalidChangeException {
+        Configuration latest = state.latestConfiguration();
         ShardMap currentMap = state.toShardMap(initialMap);
         Configuration after = new ShardingPlanner(latest, state.nextGroupId(), currentMap).applyChange(change);
-        return responseOnlyDecision(
-                new Response.Reconfigured(latest, after, PlanExplanation.explain(latest, after, change)));
+        return decisionWithUnchangedMembership(
+                new Response.Reconfigured(latest, after, ShardMoveExplainer.explain(latest, after, change)));
     }
 
     /**
      * Evaluates a change to nodes or replica placement. Such a change does not affect shard ownership, but it still
      * gets a new configuration number.
      */
-    private Decision evaluateMembershipChange(Change change, long index) throws InvalidChangeException {
-        Configuration latest = state.latest();
-        ReplicaPlacement placement =
-                new ReplicaPlacement(state.toShardMap(initialMap), initialMap.nodes(), state.desiredMembership());
+    private ReconfigurationResult evaluateMembershipChange(Change change, long index) throws InvalidChangeException {
+        Configuration latest = state.latestConfiguration();
+        ReplicaPlacementPlanner placement = new ReplicaPlacementPlanner(
+                state.toShardMap(initialMap), initialMap.nodes(), state.desiredMembership());
         DesiredMembership next = placement.applyChange(change, index);
         Configuration after = next.equals(state.desiredMembership())
                 ? latest
                 : new Configuration(
                         latest.number() + 1, latest.shardGroups(), withAssignedNodes(latest.groups(), next));
-        return new Decision(new Response.Reconfigured(latest, after, placement.describeChange(next)), next);
+        return new ReconfigurationResult(
+                new Response.Reconfigured(latest, after, placement.describeChange(next)), next);
     }
 
     private static List<Configuration.Group> withAssignedNodes(
@@ -280,12 +284,12 @@ public final class Controller implements StateMachine {
         return updated;
     }
 
-    private Decision responseOnlyDecision(Response response) {
-        return new Decision(response, state.desiredMembership());
+    private ReconfigurationResult decisionWithUnchangedMembership(Response response) {
+        return new ReconfigurationResult(response, state.desiredMembership());
     }
 
-    private Decision conflictDecision(String message) {
-        return responseOnlyDecision(new Response.Refused(Response.Code.CONFLICT, message, 0));
+    private ReconfigurationResult conflictDecision(String message) {
+        return decisionWithUnchangedMembership(new Response.Refused(Response.Code.CONFLICT, message, 0));
     }
 
     private static Response badRequest(String message) {
@@ -296,9 +300,9 @@ public final class Controller implements StateMachine {
      * Performs a dry run: returns the response that the request would get if it were the next log entry. The request's
      * {@code planOnly} flag is ignored.
      */
-    public Response plan(Request.Reconfigure request) {
-        loadIfReplaced();
-        return evaluate(toCommand(request), lastApplied + 1).response;
+    public Response dryRun(Request.Reconfigure request) {
+        reloadIfSnapshotInstalled();
+        return evaluateReconfiguration(toCommand(request), lastApplied + 1).response;
     }
 
     /**
@@ -309,12 +313,12 @@ public final class Controller implements StateMachine {
      * @return {@link Response.ConfigurationReply}, or {@link Response.Refused} if there is no such configuration
      */
     public Response configuration(long number) {
-        loadIfReplaced();
-        long latest = state.latest().number();
+        reloadIfSnapshotInstalled();
+        long latest = state.latestConfiguration().number();
         if (number == 0 || number == latest) {
             return new Response.ConfigurationReply(
-                    state.latest(),
-                    state.remainingMoves() + state.desiredMembership().changingGroupCount());
+                    state.latestConfiguration(),
+                    state.remainingMoveCount() + state.desiredMembership().changingGroupCount());
         }
         if (number < 0 || number > latest) {
             return badRequest("There is no configuration " + number + "; the newest is " + latest + ".");
@@ -324,8 +328,8 @@ public final class Controller implements StateMachine {
 
     /** Returns the latest configuration, whether or not its migrations have finished. */
     public Configuration latestConfiguration() {
-        loadIfReplaced();
-        return state.latest();
+        reloadIfSnapshotInstalled();
+        return state.latestConfiguration();
     }
 
     /**
@@ -333,8 +337,8 @@ public final class Controller implements StateMachine {
      * The same instance is returned until the state changes. A leaving group stays in the map until the configuration
      * that removes it is complete (HAZARDS G11).
      */
-    public ShardMap map() {
-        loadIfReplaced();
+    public ShardMap shardMap() {
+        reloadIfSnapshotInstalled();
         if (cachedMap == null) {
             cachedMap = state.toShardMap(initialMap);
         }
@@ -343,13 +347,13 @@ public final class Controller implements StateMachine {
 
     /** Returns the desired membership that accompanies the shard map. */
     public DesiredMembership desiredMembership() {
-        loadIfReplaced();
+        reloadIfSnapshotInstalled();
         return state.desiredMembership();
     }
 
     /** Returns whether {@code number} is the latest configuration and the shard has not finished migrating in it. */
     public boolean isMigrationPending(int shardId, long number) {
-        loadIfReplaced();
+        reloadIfSnapshotInstalled();
         return state.isMigrationPending(shardId, number);
     }
 

@@ -24,13 +24,13 @@ sealed interface ControllerCommand {
      * @param paused whether migrations are paused, or null to leave that unchanged
      * @param bytesPerS the rate limit; 0 means unlimited, and a negative value leaves the limit unchanged
      */
-    record MigrationControl(Boolean paused, long bytesPerS) implements ControllerCommand {}
+    record UpdateMigrationSettings(Boolean paused, long bytesPerS) implements ControllerCommand {}
 
     /** Records that a group has completed the membership change requested at log index {@code requestIndex}. */
-    record ReplicasPlaced(int groupId, long requestIndex) implements ControllerCommand {}
+    record MembershipChangeCompleted(int groupId, long requestIndex) implements ControllerCommand {}
 
     /** Readmits a node that has lost its disk to the cluster. {@code incarnation} identifies its new disk. */
-    record Readmit(int nodeId, long incarnation) implements ControllerCommand {}
+    record ReadmitNode(int nodeId, long incarnation) implements ControllerCommand {}
 
     /** The idempotency key of a request, by which a retry is recognized. */
     record RequestId(long ms, long random) {}
@@ -53,16 +53,16 @@ sealed interface ControllerCommand {
             out.u8(TypeCode.SHARD_MOVED);
             out.varint(moved.shardId());
             out.varint(moved.number());
-        } else if (command instanceof MigrationControl control) {
+        } else if (command instanceof UpdateMigrationSettings control) {
             out.u8(TypeCode.MIGRATION_CONTROL);
             out.bool(control.paused() != null);
             out.bool(Boolean.TRUE.equals(control.paused()));
             out.u64(control.bytesPerS());
-        } else if (command instanceof ReplicasPlaced placed) {
+        } else if (command instanceof MembershipChangeCompleted placed) {
             out.u8(TypeCode.REPLICAS_PLACED);
             out.varint(placed.groupId());
             out.varint(placed.requestIndex());
-        } else if (command instanceof Readmit readmit) {
+        } else if (command instanceof ReadmitNode readmit) {
             out.u8(TypeCode.READMIT);
             out.varint(readmit.nodeId());
             out.u64(readmit.incarnation());
@@ -111,13 +111,13 @@ sealed interface ControllerCommand {
             case TypeCode.MIGRATION_CONTROL -> {
                 boolean changesPaused = in.bool();
                 boolean paused = in.bool();
-                return new MigrationControl(changesPaused ? paused : null, in.u64());
+                return new UpdateMigrationSettings(changesPaused ? paused : null, in.u64());
             }
             case TypeCode.REPLICAS_PLACED -> {
-                return new ReplicasPlaced(in.varint(Integer.MAX_VALUE), in.varint());
+                return new MembershipChangeCompleted(in.varint(Integer.MAX_VALUE), in.varint());
             }
             case TypeCode.READMIT -> {
-                return new Readmit(in.varint(Integer.MAX_VALUE), in.u64());
+                return new ReadmitNode(in.varint(Integer.MAX_VALUE), in.u64());
             }
             default -> throw new ProtocolException("unknown kind " + kind);
         }

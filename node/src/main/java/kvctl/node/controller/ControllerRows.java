@@ -8,14 +8,14 @@ import kvctl.storage.RowChecksum;
 final class ControllerRows {
     private ControllerRows() {}
 
-    /** Returns a row writer with space reserved for the checksum, which {@link #finishRow} fills in. */
-    static BytesWriter newRow() {
+    /** Returns a row writer with space reserved for the checksum, which {@link #sealWithChecksum} fills in. */
+    static BytesWriter newRowWriter() {
         BytesWriter row = new BytesWriter();
         row.u32(0);
         return row;
     }
 
-    static byte[] finishRow(byte[] key, BytesWriter row) {
+    static byte[] sealWithChecksum(byte[] key, BytesWriter row) {
         return new RowChecksum().writeChecksum(key, row.toBytes());
     }
 
@@ -24,7 +24,7 @@ final class ControllerRows {
      *
      * @throws IllegalStateException if the row is missing or corrupt, which stops the node
      */
-    static BytesReader openRow(byte[] key, byte[] row, String description) {
+    static BytesReader verifyAndOpenRow(byte[] key, byte[] row, String description) {
         if (row == null) {
             throw new IllegalStateException(description + " is missing from the controller's tables");
         }
@@ -35,7 +35,7 @@ final class ControllerRows {
     }
 
     /** Encodes numbers as an unsigned big-endian key, so that rows sort in numeric order. */
-    static byte[] key(long... numbers) {
+    static byte[] encodeKey(long... numbers) {
         BytesWriter key = new BytesWriter(Long.BYTES * numbers.length);
         for (long number : numbers) {
             key.u64(number);

@@ -18,7 +18,7 @@ import kvctl.storage.GroupTables;
  * can change without a new configuration.
  */
 final class ControllerState {
-    private static final byte[] KEY = ControllerRows.key(0);
+    private static final byte[] KEY = ControllerRows.encodeKey(0);
 
     /** The configuration that precedes {@link #latest}, or null if the latest one is the first. */
     private Configuration previous;
@@ -38,7 +38,7 @@ final class ControllerState {
     private ControllerState() {}
 
     /** Returns the state before any log entry has been applied. */
-    static ControllerState initial(Configuration configuration) {
+    static ControllerState createInitial(Configuration configuration) {
         ControllerState state = new ControllerState();
         state.latest = configuration;
         state.migrationSettings = ShardMap.Steering.FREE;
@@ -49,7 +49,7 @@ final class ControllerState {
 
     static ControllerState read(GroupTables.Table table, ConfigurationStore configurations) {
         String description = "the state";
-        BytesReader row = ControllerRows.openRow(KEY, table.get(KEY), description);
+        BytesReader row = ControllerRows.verifyAndOpenRow(KEY, table.get(KEY), description);
         try {
             ControllerState state = new ControllerState();
             long number = row.varint();
@@ -70,7 +70,7 @@ final class ControllerState {
     }
 
     void write(GroupTables.Table table) {
-        BytesWriter row = ControllerRows.newRow();
+        BytesWriter row = ControllerRows.newRowWriter();
         row.varint(latest.number());
         row.varint(nextGroupId);
         row.varint(revision);
@@ -79,14 +79,14 @@ final class ControllerState {
         row.varint(pendingShards.cardinality());
         pendingShards.stream().forEach(row::varint);
         desiredMembership.write(row);
-        table.put(KEY, ControllerRows.finishRow(KEY, row));
+        table.put(KEY, ControllerRows.sealWithChecksum(KEY, row));
     }
 
-    Configuration previous() {
+    Configuration previousConfiguration() {
         return previous;
     }
 
-    Configuration latest() {
+    Configuration latestConfiguration() {
         return latest;
     }
 
@@ -102,12 +102,12 @@ final class ControllerState {
         return desiredMembership;
     }
 
-    int remainingMoves() {
+    int remainingMoveCount() {
         return pendingShards.cardinality();
     }
 
     /** Returns the total number of shard moves in the latest configuration, including finished ones. */
-    int totalMoves() {
+    int totalMoveCount() {
         return previous == null ? 0 : previous.movesTo(latest).size();
     }
 
@@ -119,7 +119,7 @@ final class ControllerState {
      * Makes {@code next} the latest configuration and marks its shard moves as pending. The preceding configuration
      * must be complete.
      */
-    void startConfiguration(Configuration next, long index) {
+    void beginNextConfiguration(Configuration next, long index) {
         previous = latest;
         latest = next;
         previous.movesTo(latest).forEach(move -> pendingShards.set(move.shardId()));
@@ -153,7 +153,7 @@ final class ControllerState {
     }
 
     /** Updates the pause flag and rate limit for migrations. The revision advances only if one of them changes. */
-    void updateMigrationSettings(ControllerCommand.MigrationControl control, long index) {
+    void updateMigrationSettings(ControllerCommand.UpdateMigrationSettings control, long index) {
         ShardMap.Steering updated = new ShardMap.Steering(
                 control.paused() == null ? migrationSettings.paused() : control.paused(),
                 control.bytesPerS() < 0 ? migrationSettings.bytesPerS() : control.bytesPerS());

@@ -55,7 +55,7 @@ public record DesiredMembership(
      */
     public ReplicaAssignment assignmentOf(ShardMap.Group group) {
         ReplicaAssignment changed = assignments.get(group.groupId());
-        return changed == null ? ReplicaAssignment.initial(group.nodeIds()) : changed;
+        return changed == null ? ReplicaAssignment.createInitial(group.nodeIds()) : changed;
     }
 
     /**

@@ -32,7 +32,7 @@ public record ReplicaAssignment(
     }
 
     /** Returns the assignment of a group whose membership has never changed. */
-    static ReplicaAssignment initial(List<Integer> nodeIds) {
+    static ReplicaAssignment createInitial(List<Integer> nodeIds) {
         List<Member> members = nodeIds.stream().map(id -> new Member(id, 0)).toList();
         return new ReplicaAssignment(nodeIds, members, List.of(), 0, true);
     }

@@ -64,7 +64,7 @@ public final class ShardBalancer {
             current.merge(groupId, 1, Integer::sum);
         }
         List<IdealShare> shares = groups.stream()
-                .map(group -> IdealShare.of(group, current.getOrDefault(group.groupId(), 0), shards, totalWeight))
+                .map(group -> IdealShare.forGroup(group, current.getOrDefault(group.groupId(), 0), shards, totalWeight))
                 .toList();
         SortedMap<Integer, Integer> counts = new TreeMap<>();
         shares.forEach(share -> counts.put(share.groupId, share.floor));
@@ -94,7 +94,7 @@ public final class ShardBalancer {
                 .thenComparing(IdealShare::isUnchangedIfRoundedDown)
                 .thenComparing(IdealShare::groupId);
 
-        static IdealShare of(Configuration.Group group, int current, int shards, long totalWeight) {
+        static IdealShare forGroup(Configuration.Group group, int current, int shards, long totalWeight) {
             long ideal = (long) shards * group.weight();
             return new IdealShare(group.groupId(), current, (int) (ideal / totalWeight), ideal % totalWeight);
         }

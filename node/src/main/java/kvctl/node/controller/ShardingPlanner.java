@@ -117,7 +117,7 @@ final class ShardingPlanner {
         }
         InvalidChangeException.throwUnless(
                 !groups.isEmpty() || owned == 0,
-                "No group is left to take " + PlanExplanation.pluralize(owned, "shard") + " from "
+                "No group is left to take " + ShardMoveExplainer.pluralize(owned, "shard") + " from "
                         + formatGroupNames(latest.groups()) + "; join another group first.");
         return rebalance(groups);
     }

@@ -4,7 +4,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.IntPredicate;
-import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardClocks;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
@@ -74,13 +74,14 @@ final class ExpiryScheduler {
      * Proposes the log entries that are due to advance shard clocks and expire keys. Called at the end of each
      * event-loop iteration.
      */
-    void proposeDueTicks(long nowMs) {
+    void proposeDueClockTicks(long nowMs) {
         nextCheckMs = Long.MAX_VALUE;
-        for (Map.Entry<Integer, KvMachine> each : replicaManager.machines().entrySet()) {
-            ShardClocks clocks = each.getValue().clocks();
+        for (Map.Entry<Integer, KvStateMachine> each :
+                replicaManager.stateMachinesByGroup().entrySet()) {
+            ShardClocks clocks = each.getValue().shardClocks();
             long dueMs = clocks.nextTickMs();
-            if (dueMs != Long.MAX_VALUE && canProposeTick(each.getKey())) {
-                nextCheckMs = Math.min(nextCheckMs, startRoundIfDue(each.getKey(), clocks, dueMs, nowMs));
+            if (dueMs != Long.MAX_VALUE && canProposeClockTick(each.getKey())) {
+                nextCheckMs = Math.min(nextCheckMs, startExpiryRoundIfDue(each.getKey(), clocks, dueMs, nowMs));
             }
         }
         nextCheckMs = hasProposed ? nowMs : nextCheckMs;
@@ -91,8 +92,8 @@ final class ExpiryScheduler {
      * Proposes a round of key expiry entries in the group if one is due, and returns the time at which to check the
      * group again.
      */
-    private long startRoundIfDue(int groupId, ShardClocks clocks, long dueMs, long nowMs) {
-        ExpiryRound round = roundFor(groupId);
+    private long startExpiryRoundIfDue(int groupId, ShardClocks clocks, long dueMs, long nowMs) {
+        ExpiryRound round = expiryRoundOf(groupId);
         if (round.inFlight > 0) {
             return Long.MAX_VALUE;
         }
@@ -103,12 +104,12 @@ final class ExpiryScheduler {
         List<Integer> dueShards = clocks.shardsDueForTick();
         round.inFlight = dueShards.size();
         round.startMs = nowMs;
-        dueShards.forEach(
-                shardId -> proposeTick(groupId, shardId, Math.max(1, MAX_ROWS_PER_ROUND / dueShards.size()), round));
+        dueShards.forEach(shardId ->
+                proposeClockTick(groupId, shardId, Math.max(1, MAX_ROWS_PER_ROUND / dueShards.size()), round));
         return Long.MAX_VALUE;
     }
 
-    private ExpiryRound roundFor(int groupId) {
+    private ExpiryRound expiryRoundOf(int groupId) {
         return rounds.computeIfAbsent(groupId, id -> new ExpiryRound());
     }
 
@@ -123,9 +124,9 @@ final class ExpiryScheduler {
      * @return false if no tick was proposed, in which case the callback is never invoked
      */
     boolean expireBeforeRead(int groupId, int shardId, byte[] key, CompletionCallback callback) {
-        boolean isNeeded = isOverdue(groupId, shardId, key);
+        boolean isNeeded = shouldProposeKeyExpiry(groupId, shardId, key);
         if (isNeeded) {
-            proposeTick(groupId, shardId, 1, callback);
+            proposeClockTick(groupId, shardId, 1, callback);
         }
         return isNeeded;
     }
@@ -135,15 +136,15 @@ final class ExpiryScheduler {
      * before proposing a write that has no timestamp of its own, so that the tick precedes the write in the log.
      */
     void expireBeforeWrite(int groupId, int shardId, byte[] key) {
-        if (isOverdue(groupId, shardId, key)) {
-            ExpiryRound round = roundFor(groupId);
+        if (shouldProposeKeyExpiry(groupId, shardId, key)) {
+            ExpiryRound round = expiryRoundOf(groupId);
             round.startMs = round.inFlight++ == 0 ? replicaManager.nowMs() : round.startMs;
-            proposeTick(groupId, shardId, 1, round);
+            proposeClockTick(groupId, shardId, 1, round);
         }
     }
 
-    private boolean isOverdue(int groupId, int shardId, byte[] key) {
-        return clocks(groupId).isExpiryOverdue(shardId, key) && canProposeTick(groupId);
+    private boolean shouldProposeKeyExpiry(int groupId, int shardId, byte[] key) {
+        return shardClocksOf(groupId).isKeyExpiryOverdue(shardId, key) && canProposeClockTick(groupId);
     }
 
     /**
@@ -153,25 +154,25 @@ final class ExpiryScheduler {
      * @return false if no entry was proposed, in which case the callback is never invoked
      */
     boolean startShardClock(int groupId, int shardId, CompletionCallback callback) {
-        boolean isNeeded = !clocks(groupId).usesClock(shardId)
-                && replicaManager.machines().get(groupId).serves(shardId)
-                && canProposeTick(groupId);
+        boolean isNeeded = !shardClocksOf(groupId).hasUsedTimestampsOrTtls(shardId)
+                && replicaManager.stateMachinesByGroup().get(groupId).serves(shardId)
+                && canProposeClockTick(groupId);
         if (isNeeded) {
-            proposeTick(groupId, shardId, 1, callback);
+            proposeClockTick(groupId, shardId, 1, callback);
         }
         return isNeeded;
     }
 
-    private boolean canProposeTick(int groupId) {
+    private boolean canProposeClockTick(int groupId) {
         return raft.isLeaderReady(groupId) && hasDiskSpace.test(groupId);
     }
 
-    private ShardClocks clocks(int groupId) {
-        return replicaManager.machines().get(groupId).clocks();
+    private ShardClocks shardClocksOf(int groupId) {
+        return replicaManager.stateMachinesByGroup().get(groupId).shardClocks();
     }
 
-    private void proposeTick(int groupId, int shardId, int maxRows, CompletionCallback callback) {
+    private void proposeClockTick(int groupId, int shardId, int maxRows, CompletionCallback callback) {
         hasProposed = true;
-        raft.propose(groupId, clocks(groupId).encodeTick(shardId, maxRows), callback);
+        raft.propose(groupId, shardClocksOf(groupId).encodeClockTick(shardId, maxRows), callback);
     }
 }

@@ -15,7 +15,7 @@ import kvctl.raft.RaftStatus;
 
 /**
  * Tracks the leader of each group as far as this node knows it, and selects followers for leadership transfers. Only
- * the node's event loop thread uses this class, except that any thread may call {@link #map} and {@link #hasLed}.
+ * the node's event loop thread uses this class, except that any thread may call {@link #map} and {@link #hasLedSinceStartup}.
  */
 final class LeaderTracker {
     /**
@@ -44,18 +44,18 @@ final class LeaderTracker {
         this.map = latestMap.get();
     }
 
-    /** Returns the shard map with the leaders as of the last {@link #refreshMap}. */
-    ShardMap map() {
+    /** Returns the shard map with the leaders as of the last {@link #refreshLeaderHints}. */
+    ShardMap shardMap() {
         return map;
     }
 
     /** Returns whether this node leads the group or has led it since the node started. */
-    boolean hasLed(int groupId) {
+    boolean hasLedSinceStartup(int groupId) {
         return everLedGroups.contains(groupId);
     }
 
     /** Rebuilds the shard map that clients receive from the latest map and the currently known leaders. */
-    void refreshMap() {
+    void refreshLeaderHints() {
         Map<Integer, Integer> leaders = new TreeMap<>();
         raft.groupIds().forEach(groupId -> leaders.put(groupId, raft.leaderId(groupId)));
         List<Integer> leading = raft.groupIds().stream().filter(this::isLeader).toList();
@@ -106,9 +106,9 @@ final class LeaderTracker {
             RaftStatus status, DiskWatermarks.Level requiredLevel, int preferred, long replicaMs) {
         RaftStatus.Peer best = null;
         for (RaftStatus.Peer peer : status.peers()) {
-            boolean isEligible = isAlive(peer, replicaMs)
+            boolean isEligible = isFollowerResponsive(peer, replicaMs)
                     && status.lastLogIndex() - peer.matchIndex() <= MAX_TRANSFER_LAG_ENTRIES
-                    && watermarks.levelOf(peer.nodeId()).compareTo(requiredLevel) <= 0;
+                    && watermarks.freeSpaceLevelOf(peer.nodeId()).compareTo(requiredLevel) <= 0;
             if (isEligible && peer.nodeId() == preferred) {
                 return peer;
             }
@@ -118,7 +118,7 @@ final class LeaderTracker {
     }
 
     /** Returns whether the follower has responded within the maximum election timeout. */
-    boolean isAlive(RaftStatus.Peer peer, long replicaMs) {
+    boolean isFollowerResponsive(RaftStatus.Peer peer, long replicaMs) {
         return peer.nodeId() != self.id()
                 && replicaMs - peer.lastContactMs() < self.settings().electionMaxMs();
     }

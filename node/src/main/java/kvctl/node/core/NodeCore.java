@@ -11,7 +11,7 @@ import kvctl.node.control.DiskWatermarks;
 import kvctl.node.control.ShardMapCache;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.DesiredMembership;
-import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.KvStateMachine;
 import kvctl.node.migration.MembershipReconciler;
 import kvctl.node.migration.MigrationLimits;
 import kvctl.node.migration.ShardMigrator;
@@ -29,8 +29,8 @@ import kvctl.storage.Storage;
  * The deterministic core of a node: its replicas, request handling, the shard map and shard migrations. It has no
  * threads, clocks, random source or sockets of its own, so it runs identically in a real process and in the simulator.
  *
- * <p>The caller drives the same loop as for {@link MultiRaft}: pass in all pending input, then call {@link #prepare},
- * {@link #save} and {@link #finish}. Not thread-safe, except for {@link #map} and {@link #hasLed}.
+ * <p>The caller drives the same loop as for {@link MultiRaft}: pass in all pending input, then call {@link #beginIteration},
+ * {@link #persistState} and {@link #finishIteration}. Not thread-safe, except for {@link #shardMap} and {@link #hasLedSinceStartup}.
  */
 public final class NodeCore {
     private final int nodeId;
@@ -43,7 +43,7 @@ public final class NodeCore {
     private final ShardMigrator migrator;
     private final MembershipReconciler membership;
     private final LeaderTracker leaders;
-    private final ShardViewRegistry views;
+    private final ShardSnapshotRegistry views;
     private final NodeStatusReporter reporter;
     private final RequestRouter router;
     private Outbox messageObserver = (groupId, to, message) -> {};
@@ -130,28 +130,33 @@ public final class NodeCore {
         if (storage.metadata().get(ShardMapCache.METADATA_KEY) == null
                 && storage.groupIds().stream().anyMatch(groupId -> storage.replicaId(groupId) != 0)) {
             // Without the stored map, the node would delete these replicas and start them again empty (HAZARDS D11).
-            throw storage.lostFileException(ShardMapCache.METADATA_KEY);
+            throw storage.newLostFileException(ShardMapCache.METADATA_KEY);
         }
         this.transport = dependencies.transport();
         Topology.Node self = topology.node(nodeId);
         this.watermarks = topology.isInMemory()
                 ? new DiskWatermarks(nodeId, self.settings().memoryBytes() / 8, true, dependencies.transport())
                 : new DiskWatermarks(nodeId, dependencies.transport());
-        this.raft = new MultiRaft(nodeId, storage, this::send);
+        this.raft = new MultiRaft(nodeId, storage, this::sendRaftMessage);
         this.replicaManager = new ReplicaManager(topology, self, raft, storage, watermarks, dependencies.random());
         this.mapCache =
                 new ShardMapCache(nodeId, topology.shardMap(), storage.metadata(), dependencies.transport(), nowMs);
         this.migrator = new ShardMigrator(
-                nodeId, migrationLimits, raft, replicaManager, mapCache::map, dependencies.transport());
+                nodeId, migrationLimits, raft, replicaManager, mapCache::shardMap, dependencies.transport());
         this.membership = new MembershipReconciler(
-                raft, nodeId, replicaManager, mapCache::map, mapCache::desiredMembership, dependencies.transport());
-        this.leaders = new LeaderTracker(self, raft, watermarks, mapCache::map);
+                raft,
+                nodeId,
+                replicaManager,
+                mapCache::shardMap,
+                mapCache::desiredMembership,
+                dependencies.transport());
+        this.leaders = new LeaderTracker(self, raft, watermarks, mapCache::shardMap);
         this.reporter = new NodeStatusReporter(dependencies, raft, replicaManager, migrator, leaders);
-        this.views = new ShardViewRegistry(dependencies.random());
-        this.router = new RequestRouter(raft, replicaManager, leaders, reporter, views, mapCache::map);
+        this.views = new ShardSnapshotRegistry(dependencies.random());
+        this.router = new RequestRouter(raft, replicaManager, leaders, reporter, views, mapCache::shardMap);
         router.setNowMs(nowMs);
-        replicaManager.tryBootstrap(mapCache.map(), transport::hasHandshakedWith);
-        reconcileWithMap(nowMs);
+        replicaManager.tryBootstrap(mapCache.shardMap(), transport::hasHandshakedWith);
+        reconcileWithShardMap(nowMs);
         syncMapFromController(nowMs);
     }
 
@@ -159,8 +164,8 @@ public final class NodeCore {
      * Sends a Raft message unless the recipient has no disk space for it. Raft treats such a drop like any other
      * message loss (HAZARDS D12).
      */
-    private void send(int groupId, int to, Message message) {
-        if (watermarks.shouldSend(to, message)) {
+    private void sendRaftMessage(int groupId, int to, Message message) {
+        if (watermarks.shouldSendRaftMessage(to, message)) {
             messageObserver.send(groupId, to, message);
             transport.send(groupId, to, message);
         }
@@ -171,7 +176,7 @@ public final class NodeCore {
      * during a process pause. Call it before passing in the event-loop iteration's input.
      */
     public void reportSkippedTime(long ms) {
-        raft.addSkippedTime(ms);
+        raft.addProcessPauseTime(ms);
     }
 
     /**
@@ -179,14 +184,14 @@ public final class NodeCore {
      * the first request.
      */
     public void setVersionFloor(long floor) {
-        router.versionFloor().setFloor(floor);
+        router.versionFloorEnforcer().setFloor(floor);
     }
 
     // --- Input ---
 
     /** Processes a Raft message from another node's replica. */
     public void receive(int groupId, int from, Message message, long nowMs) {
-        if (watermarks.canAccept(message)) {
+        if (watermarks.hasSpaceForMessage(message)) {
             raft.receive(groupId, from, message, nowMs);
         }
     }
@@ -196,9 +201,9 @@ public final class NodeCore {
         if (message instanceof ControlMessage.MapWanted mapRequest) {
             mapCache.handleMapRequest(from, mapRequest);
         } else if (message instanceof ControlMessage.MapNews update) {
-            updateMap(update.map(), update.roster(), nowMs);
+            updateShardMap(update.map(), update.roster(), nowMs);
         } else if (message instanceof ControlMessage.RoomLeft diskReport) {
-            watermarks.recordPeerLevel(from, diskReport);
+            watermarks.recordPeerSpaceLevel(from, diskReport);
         } else if (message instanceof ControlMessage.Placed || message instanceof ControlMessage.Lost) {
             membership.receive(from, message, nowMs);
         } else {
@@ -223,11 +228,11 @@ public final class NodeCore {
     // --- Event-loop iteration ---
 
     /** Fires due timers and sends the messages that do not depend on unsaved state. */
-    public void prepare(long nowMs) {
+    public void beginIteration(long nowMs) {
         router.setNowMs(nowMs);
-        watermarks.updateLocalLevel(storage.freeBytes(), mapCache.map(), nowMs);
-        router.versionFloor().proposeWhereNeeded();
-        raft.prepare(nowMs);
+        watermarks.updateLocalSpaceLevel(storage.freeBytes(), mapCache.shardMap(), nowMs);
+        router.versionFloorEnforcer().proposeFloorWhereNeeded();
+        raft.prepareIteration(nowMs);
     }
 
     /**
@@ -239,36 +244,37 @@ public final class NodeCore {
     }
 
     /**
-     * Makes the local leaders announce their new commit indexes in this iteration. Call it before {@link #prepare}. See
+     * Makes the local leaders announce their new commit indexes in this iteration. Call it before {@link #beginIteration}. See
      * {@link MultiRaft#announceCommits}.
      */
     public void announceCommits(long nowMs) {
         raft.announceCommits(nowMs);
     }
 
-    /** Returns whether {@link #save} has anything to write. */
+    /** Returns whether {@link #persistState} has anything to write. */
     public boolean hasUnsavedState() {
         return raft.hasUnsavedState();
     }
 
     /** Persists all state that the rest of this event-loop iteration depends on. */
-    public void save() {
+    public void persistState() {
         raft.save();
     }
 
     /**
-     * Sends the messages that had to wait for {@link #save}, applies committed entries, responds to clients, and
+     * Sends the messages that had to wait for {@link #persistState}, applies committed entries, responds to clients, and
      * advances shard migrations and membership changes.
      */
-    public void finish(long nowMs) {
+    public void finishIteration(long nowMs) {
         router.setNowMs(nowMs);
-        raft.finish(nowMs);
-        if (!replicaManager.isAdmitted() && replicaManager.tryBootstrap(mapCache.map(), transport::hasHandshakedWith)) {
-            reconcileWithMap(nowMs);
+        raft.finishIteration(nowMs);
+        if (!replicaManager.isNodeAdmitted()
+                && replicaManager.tryBootstrap(mapCache.shardMap(), transport::hasHandshakedWith)) {
+            reconcileWithShardMap(nowMs);
         }
         syncMapFromController(nowMs);
         broadcastMapIfLeader();
-        mapCache.tick(nowMs);
+        mapCache.pollIfDue(nowMs);
         router.tick();
         migrator.tick(nowMs);
         membership.tick(nowMs);
@@ -276,27 +282,27 @@ public final class NodeCore {
 
     private void syncMapFromController(long nowMs) {
         if (replicaManager.controller() != null) {
-            updateMap(
-                    replicaManager.controller().map(),
+            updateShardMap(
+                    replicaManager.controller().shardMap(),
                     replicaManager.controller().desiredMembership(),
                     nowMs);
         }
     }
 
-    private void updateMap(ShardMap newMap, DesiredMembership desiredMembership, long nowMs) {
+    private void updateShardMap(ShardMap newMap, DesiredMembership desiredMembership, long nowMs) {
         if (mapCache.updateIfNewer(newMap, desiredMembership)) {
-            reconcileWithMap(nowMs);
+            reconcileWithShardMap(nowMs);
         }
     }
 
     /** Brings the local replicas and peer links in line with the current shard map and desired membership. */
-    private void reconcileWithMap(long nowMs) {
-        replicaManager.reconcile(mapCache.map(), mapCache.desiredMembership(), nowMs);
+    private void reconcileWithShardMap(long nowMs) {
+        replicaManager.reconcile(mapCache.shardMap(), mapCache.desiredMembership(), nowMs);
         transport.updatePeers(
-                replicaManager.peerNodes(mapCache.map()),
+                replicaManager.peerNodes(mapCache.shardMap()),
                 mapCache.desiredMembership().incarnations(),
-                !replicaManager.isAdmitted());
-        leaders.refreshMap();
+                !replicaManager.isNodeAdmitted());
+        leaders.refreshLeaderHints();
     }
 
     /**
@@ -305,8 +311,8 @@ public final class NodeCore {
      */
     private void broadcastMapIfLeader() {
         boolean isLeader = replicaManager.controller() != null && raft.leaderId(ShardMap.CONTROLLER) == nodeId;
-        if (isLeader && (!wasControllerLeader || mapCache.map().revision() != broadcastRevision)) {
-            broadcastRevision = mapCache.map().revision();
+        if (isLeader && (!wasControllerLeader || mapCache.shardMap().revision() != broadcastRevision)) {
+            broadcastRevision = mapCache.shardMap().revision();
             mapCache.broadcastMap();
         }
         wasControllerLeader = isLeader;
@@ -315,15 +321,15 @@ public final class NodeCore {
     /** Returns the time at which the next event-loop iteration must run if no input arrives. It may be in the past. */
     public long nextDeadlineMs() {
         long migrationMs = Math.min(migrator.nextDeadlineMs(), membership.nextDeadlineMs());
-        return Math.min(nextTimerMs(), Math.min(migrationMs, router.nextDeadlineMs()));
+        return Math.min(nextCoarseDeadlineMs(), Math.min(migrationMs, router.nextDeadlineMs()));
     }
 
     /**
      * Returns the earliest deadline of the timers that may fire slightly late. Unlike {@link #nextDeadlineMs}, it
      * ignores migrations, membership changes and key expiry.
      */
-    public long nextTimerMs() {
-        return Math.min(raft.nextDeadlineMs(), Math.min(mapCache.nextDeadlineMs(), router.nextTimerMs()));
+    public long nextCoarseDeadlineMs() {
+        return Math.min(raft.nextDeadlineMs(), Math.min(mapCache.nextDeadlineMs(), router.nextCoarseDeadlineMs()));
     }
 
     /** Performs periodic housekeeping. Call it about once a second. */
@@ -332,11 +338,11 @@ public final class NodeCore {
             // A partial snapshot may fill the disk. Its remaining chunks may need the very space that it occupies.
             raft.abortIncomingSnapshots();
         }
-        views.closeIdleViews(nowMs);
+        views.closeIdleSnapshots(nowMs);
         storage.runMaintenance(nowMs);
-        if (watermarks.levelOf(nodeId) != DiskWatermarks.Level.ENOUGH) {
-            DiskWatermarks.Level requiredLevel =
-                    DiskWatermarks.Level.values()[watermarks.levelOf(nodeId).ordinal() - 1];
+        if (watermarks.freeSpaceLevelOf(nodeId) != DiskWatermarks.Level.ENOUGH) {
+            DiskWatermarks.Level requiredLevel = DiskWatermarks.Level.values()[
+                    watermarks.freeSpaceLevelOf(nodeId).ordinal() - 1];
             transferLeaderships(requiredLevel, nowMs);
         }
     }
@@ -351,20 +357,20 @@ public final class NodeCore {
     // --- Queries for status output and for the event loop ---
 
     /** Returns the latest shard map, including the leaders that this node knows. May be called from any thread. */
-    public ShardMap map() {
-        return leaders.map();
+    public ShardMap shardMap() {
+        return leaders.shardMap();
     }
 
     /**
      * Returns whether this node leads the group or has led it since the node started. May be called from any thread.
      */
-    public boolean hasLed(int groupId) {
-        return leaders.hasLed(groupId);
+    public boolean hasLedSinceStartup(int groupId) {
+        return leaders.hasLedSinceStartup(groupId);
     }
 
     /** Copies the currently known leaders into the published shard map. Call it whenever a leader has changed. */
-    public void refreshMap() {
-        leaders.refreshMap();
+    public void refreshLeaderHints() {
+        leaders.refreshLeaderHints();
     }
 
     public int nodeId() {
@@ -399,7 +405,7 @@ public final class NodeCore {
     }
 
     /** Returns the ids of the groups that have a replica on this node, in ascending order. */
-    public List<Integer> groups() {
+    public List<Integer> localGroupIds() {
         return raft.groupIds();
     }
 
@@ -419,8 +425,8 @@ public final class NodeCore {
     }
 
     /** Returns the state machine of the group's local replica, or null if there is none. */
-    public KvMachine machine(int groupId) {
-        return replicaManager.machines().get(groupId);
+    public KvStateMachine stateMachine(int groupId) {
+        return replicaManager.stateMachinesByGroup().get(groupId);
     }
 
     /** Returns the state machine of the local controller replica, or null if there is none. */
@@ -429,8 +435,8 @@ public final class NodeCore {
     }
 
     /** Returns the free-space level of this node's disk. */
-    public DiskWatermarks.Level diskLevel() {
-        return watermarks.levelOf(nodeId);
+    public DiskWatermarks.Level freeSpaceLevel() {
+        return watermarks.freeSpaceLevelOf(nodeId);
     }
 
     /**
@@ -450,7 +456,7 @@ public final class NodeCore {
             if (target != null) {
                 raft.transferLeadership(groupId, target.nodeId(), nowMs);
                 transferring.add(groupId);
-                previousTarget = replicaManager.prefersSingleLeader() ? target.nodeId() : 0;
+                previousTarget = replicaManager.prefersColocatedLeaders() ? target.nodeId() : 0;
             }
         }
         return transferring;

@@ -4,9 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
-import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
-import kvctl.node.kv.command.CommandText;
+import kvctl.node.kv.command.LogCommandFormatter;
 import kvctl.node.migration.ShardMigrator;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.NodeSight;
@@ -51,28 +51,28 @@ final class NodeStatusReporter {
     NodeStatus status(long nowMs) {
         List<NodeStatus.Replica> replicas = new ArrayList<>();
         for (int groupId : raft.groupIds()) {
-            KvMachine machine = replicaManager.machines().get(groupId);
+            KvStateMachine machine = replicaManager.stateMachinesByGroup().get(groupId);
             replicas.add(replicaStatus(raft.status(groupId), machine == null ? 0 : machine.keyCount(), nowMs));
         }
-        if (!replicaManager.isAdmitted()) {
+        if (!replicaManager.isNodeAdmitted()) {
             Role role = hasLostDisk() ? Role.WIPED : Role.NEW;
-            leaders.map().groups().stream()
+            leaders.shardMap().groups().stream()
                     .filter(group ->
-                            group.nodeIds().contains(replicaManager.self().id()))
+                            group.nodeIds().contains(replicaManager.localNode().id()))
                     .map(group -> placeholderReplicaStatus(group, role))
                     .forEach(replicas::add);
         }
         NodeCore.ProcessDetails process = dependencies.processInfo().get();
         DiskUsage usage = dependencies.storage().usage();
         return new NodeStatus(
-                replicaManager.self().id(),
-                replicaManager.self().name(),
+                replicaManager.localNode().id(),
+                replicaManager.localNode().name(),
                 process.pid(),
                 process.uptimeMs(),
                 dependencies.storage().incarnation(),
                 process.otherBytes() + (usage.durable() ? usage.bytes() : 0),
                 process.rssBytes(),
-                storeStatus(usage),
+                storageStatus(usage),
                 replicas,
                 process.faults());
     }
@@ -89,26 +89,27 @@ final class NodeStatusReporter {
     }
 
     private NodeSight.Replica replicaDiagnostics(RaftStatus status, long nowMs) {
-        KvMachine machine = replicaManager.machines().get(status.groupId());
+        KvStateMachine machine = replicaManager.stateMachinesByGroup().get(status.groupId());
         List<ShardState> shards = machine == null ? List.of() : machine.shardStates();
-        return ReplicaDiagnostics.of(
+        return ReplicaDiagnostics.forReplica(
                 raft,
                 status,
                 nowMs,
                 shards.stream().mapToLong(ShardState::reads).sum(),
                 shards.stream().mapToLong(ShardState::writes).sum(),
-                peer -> leaders.isAlive(peer, nowMs));
+                peer -> leaders.isFollowerResponsive(peer, nowMs));
     }
 
     /** Returns readable descriptions of the last {@code count} entries of each local Raft log. */
-    List<EntryText> describeLastEntries(int count) {
+    List<EntryText> describeLastLogEntries(int count) {
         List<EntryText> texts = new ArrayList<>();
         for (int groupId : raft.groupIds()) {
             for (Entry entry : raft.lastEntries(groupId, count)) {
                 String text = switch (entry.kind()) {
                     case NOOP -> "no-op";
                     case MEMBERS -> "members";
-                    case COMMAND -> groupId == ShardMap.CONTROLLER ? "map" : CommandText.summarize(entry.command());
+                    case COMMAND ->
+                        groupId == ShardMap.CONTROLLER ? "map" : LogCommandFormatter.summarize(entry.command());
                 };
                 texts.add(new EntryText(groupId, entry.index(), entry.term(), text));
             }
@@ -121,17 +122,17 @@ final class NodeStatusReporter {
      * with the current one.
      */
     boolean hasLostDisk() {
-        return !replicaManager.isAdmitted() && dependencies.transport().isRejectedByPeer();
+        return !replicaManager.isNodeAdmitted() && dependencies.transport().isRejectedByPeer();
     }
 
     /** Returns a message that explains why this node, which has not been admitted to the cluster yet, holds no data. */
     String notAdmittedMessage() {
-        String name = replicaManager.self().name();
+        String name = replicaManager.localNode().name();
         if (hasLostDisk()) {
             return name + " has lost its disk, and the other nodes have not accepted it with a new one yet.";
         }
-        String absent = replicaManager.peerNodes(leaders.map()).stream()
-                .filter(node -> node.nodeId() != replicaManager.self().id()
+        String absent = replicaManager.peerNodes(leaders.shardMap()).stream()
+                .filter(node -> node.nodeId() != replicaManager.localNode().id()
                         && !dependencies.transport().hasHandshakedWith(node.nodeId()))
                 .map(ShardMap.Node::name)
                 .collect(Collectors.joining(", "));
@@ -165,7 +166,7 @@ final class NodeStatusReporter {
         return dependencies.storage().usage().storageMedium();
     }
 
-    private NodeStatus.Store storeStatus(DiskUsage usage) {
+    private NodeStatus.Store storageStatus(DiskUsage usage) {
         return new NodeStatus.Store(
                 usage.durable(),
                 usage.bytes(),
@@ -178,7 +179,7 @@ final class NodeStatusReporter {
     private NodeStatus.Replica replicaStatus(RaftStatus status, long keys, long nowMs) {
         List<NodeStatus.Peer> peers = new ArrayList<>();
         for (RaftStatus.Peer peer : status.peers()) {
-            peers.add(new NodeStatus.Peer(peer.nodeId(), peer.matchIndex(), leaders.isAlive(peer, nowMs)));
+            peers.add(new NodeStatus.Peer(peer.nodeId(), peer.matchIndex(), leaders.isFollowerResponsive(peer, nowMs)));
         }
         return new NodeStatus.Replica(
                 status.groupId(),
@@ -206,7 +207,7 @@ final class NodeStatusReporter {
     /** Returns the status of the shards of all local replicas, as of each replica's last applied entry. */
     List<ShardStatus> shardStatuses() {
         List<ShardStatus> shards = new ArrayList<>();
-        replicaManager.machines().forEach((groupId, machine) -> {
+        replicaManager.stateMachinesByGroup().forEach((groupId, machine) -> {
             for (ShardState state : machine.shardStates()) {
                 boolean receiving = state.status() == ShardState.Status.RECEIVING;
                 shards.add(new ShardStatus(

@@ -44,7 +44,7 @@ public final class ReplicaClock {
      * @param realMs the monotonic time of the process
      * @param sleptMs how much of the time since the last call was intentional sleep
      */
-    public long read(long realMs, long sleptMs) {
+    public long advanceAndGetMs(long realMs, long sleptMs) {
         long skewedMs = skew.applyAsLong(realMs);
         long stepMs = skewedMs - lastRealMs;
         // The clock never goes backwards, because that would delay all pending timers by the same amount.
@@ -68,7 +68,7 @@ public final class ReplicaClock {
     }
 
     /**
-     * Returns the time that has passed, or may have passed, since the last call without being counted by {@link #read},
+     * Returns the time that has passed, or may have passed, since the last call without being counted by {@link #advanceAndGetMs},
      * and resets that amount to zero.
      */
     public long takeSkippedMs() {

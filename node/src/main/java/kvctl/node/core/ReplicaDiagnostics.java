@@ -17,7 +17,7 @@ public final class ReplicaDiagnostics {
      * @param nowMs the current time on the replica clock
      * @param isAlive tests whether a follower has responded recently
      */
-    public static NodeSight.Replica of(
+    public static NodeSight.Replica forReplica(
             MultiRaft raft,
             RaftStatus status,
             long nowMs,
@@ -54,7 +54,7 @@ public final class ReplicaDiagnostics {
         } else if (status.divergentLeaderId() != 0) {
             return Role.DIVERGED;
         }
-        return status.members().hasVoterOn(status.nodeId())
+        return status.members().hasVoterOnNode(status.nodeId())
                 ? Role.valueOf(status.role().name())
                 : Role.LEARNER;
     }

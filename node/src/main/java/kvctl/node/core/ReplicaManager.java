@@ -14,14 +14,14 @@ import kvctl.node.control.ShardMapCache;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.controller.ReplicaAssignment;
-import kvctl.node.kv.KvMachine;
-import kvctl.node.kv.RecentEvents;
+import kvctl.node.kv.KvStateMachine;
+import kvctl.node.kv.WatchEventBuffer;
 import kvctl.node.migration.ShardMigrator;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Hello;
 import kvctl.protocol.ShardMap;
-import kvctl.raft.ElectionJitter;
+import kvctl.raft.ElectionTimeoutSource;
 import kvctl.raft.Members.Member;
 import kvctl.raft.MultiRaft;
 import kvctl.raft.RaftConfig;
@@ -33,7 +33,7 @@ import kvctl.storage.Storage;
  * replica that is assigned to this node, and stops and deletes a replica that its group no longer needs (HAZARDS G11).
  * Group ids and replica ids are never reused, so a deleted replica is never needed again.
  */
-final class ReplicaManager implements ShardMigrator.LocalGroups {
+final class ReplicaManager implements ShardMigrator.LocalReplicas {
     /**
      * Until the first watch is started on this node, the buffer of recent key change events may use the heap size
      * divided by this number.
@@ -61,14 +61,14 @@ final class ReplicaManager implements ShardMigrator.LocalGroups {
      * The election timeout jitter that all local replicas share, so that groups tend to elect the same node. Null if
      * the nodes run on separate machines, where it is better to spread the leaders.
      */
-    private final ElectionJitter sharedJitter;
+    private final ElectionTimeoutSource sharedJitter;
 
-    private final TreeMap<Integer, KvMachine> machines = new TreeMap<>();
+    private final TreeMap<Integer, KvStateMachine> machines = new TreeMap<>();
     private Controller controller;
     private DesiredMembership desiredMembership = DesiredMembership.INITIAL;
     private boolean isBootstrapMember;
     private int bootstrapVersion;
-    private final RecentEvents events;
+    private final WatchEventBuffer events;
     private long nowMs;
 
     ReplicaManager(
@@ -81,12 +81,13 @@ final class ReplicaManager implements ShardMigrator.LocalGroups {
         this.topology = topology;
         this.self = self;
         this.initialMap = topology.shardMap();
-        this.events = new RecentEvents(self.settings().heapBytes() / EVENT_BUFFER_HEAP_DIVISOR);
+        this.events = new WatchEventBuffer(self.settings().heapBytes() / EVENT_BUFFER_HEAP_DIVISOR);
         this.raft = raft;
         this.storage = storage;
         this.watermarks = watermarks;
         this.random = random;
-        this.sharedJitter = topology.isOnOneMachine() ? ElectionJitter.shared(random.split()) : null;
+        this.sharedJitter =
+                topology.isOnOneMachine() ? ElectionTimeoutSource.createSharedByReplicas(random.split()) : null;
         boolean isEmpty = storage.groupIds().isEmpty() && storage.metadata().get(ShardMapCache.METADATA_KEY) == null;
         if (isEmpty
                 && storage.metadata().get(BOOTSTRAPPED_KEY) == null
@@ -100,21 +101,21 @@ final class ReplicaManager implements ShardMigrator.LocalGroups {
     }
 
     /** Returns whether one node should lead all groups where possible. */
-    boolean prefersSingleLeader() {
+    boolean prefersColocatedLeaders() {
         return sharedJitter != null;
     }
 
-    Topology.Node self() {
+    Topology.Node localNode() {
         return self;
     }
 
-    Topology.Service service() {
+    Topology.Service serviceSettings() {
         return topology.service();
     }
 
     /** Returns a live view of the state machines of the local data groups, by group id. */
     @Override
-    public SortedMap<Integer, KvMachine> machines() {
+    public SortedMap<Integer, KvStateMachine> stateMachinesByGroup() {
         return machines;
     }
 
@@ -148,7 +149,7 @@ final class ReplicaManager implements ShardMigrator.LocalGroups {
             }
         }
         for (ShardMap.Group group : map.groups()) {
-            if (!raft.groupIds().contains(group.groupId()) && isAdmitted()) {
+            if (!raft.groupIds().contains(group.groupId()) && isNodeAdmitted()) {
                 startReplica(group, desiredMembership.assignmentOf(group), map, nowMs);
             }
         }
@@ -190,7 +191,8 @@ final class ReplicaManager implements ShardMigrator.LocalGroups {
             controller = new Controller(storage.tables(groupId), initialMap, initialGroups());
             machine = controller;
         } else {
-            KvMachine kv = new KvMachine(groupId, storage.tables(groupId), initialShards(groupId), events, this::nowMs);
+            KvStateMachine kv =
+                    new KvStateMachine(groupId, storage.tables(groupId), initialShards(groupId), events, this::nowMs);
             machines.put(groupId, kv);
             machine = kv;
         }
@@ -229,7 +231,7 @@ final class ReplicaManager implements ShardMigrator.LocalGroups {
      * Returns whether this node has been admitted to the cluster with its current disk. If not, the node takes no part
      * in the cluster and holds none of its data (HAZARDS D11, D19).
      */
-    boolean isAdmitted() {
+    boolean isNodeAdmitted() {
         Long admittedIncarnation = desiredMembership.incarnations().get(self.id());
         if (admittedIncarnation != null) {
             return admittedIncarnation == storage.incarnation();
@@ -260,7 +262,7 @@ final class ReplicaManager implements ShardMigrator.LocalGroups {
     }
 
     /** Returns whether this node took part in creating the cluster, and ran at least this protocol version then. */
-    boolean wasBootstrappedWith(int version) {
+    boolean wasBootstrappedWithVersion(int version) {
         return bootstrapVersion >= version;
     }
 
@@ -270,7 +272,7 @@ final class ReplicaManager implements ShardMigrator.LocalGroups {
      */
     List<ShardMap.Node> peerNodes(ShardMap map) {
         List<ShardMap.Node> all = new ArrayList<>(map.nodes());
-        if (!isAdmitted()) {
+        if (!isNodeAdmitted()) {
             topology.present().stream()
                     .filter(node -> all.stream().noneMatch(each -> each.nodeId() == node.id()))
                     .map(node -> new ShardMap.Node(node.id(), node.name(), node.host(), node.port()))

@@ -12,7 +12,7 @@ import kvctl.raft.CompletionCallback;
  */
 record RequestCallback(RequestRouter router, PendingRequest pending, int groupId, Freshness.Level relaxedLevel)
         implements CompletionCallback {
-    RequestCallback withRelaxedLevel(Freshness.Level level) {
+    RequestCallback withRelaxedConsistency(Freshness.Level level) {
         return new RequestCallback(router, pending, groupId, level);
     }
 

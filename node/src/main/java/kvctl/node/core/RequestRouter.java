@@ -4,7 +4,7 @@ import java.util.Map;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import kvctl.node.controller.Controller;
-import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.command.RestoreCommand;
 import kvctl.node.kv.command.TxnCommand;
 import kvctl.node.topology.Topology;
@@ -33,11 +33,11 @@ final class RequestRouter {
     private final ReplicaManager replicaManager;
     private final LeaderTracker leaders;
     private final NodeStatusReporter reporter;
-    private final ShardViewRegistry views;
+    private final ShardSnapshotRegistry views;
     private final ExpiryScheduler expiryScheduler;
     private final WatchManager watches;
-    private final ConsistencyHandler consistency;
-    private final UpgradePolicy upgrades;
+    private final ConsistencyLevelHandler consistency;
+    private final ShardUpgradePolicy upgrades;
     private final VersionFloorEnforcer versionFloor;
     private final Supplier<ShardMap> latestMap;
     private long nowMs;
@@ -54,9 +54,9 @@ final class RequestRouter {
             ReplicaManager replicaManager,
             LeaderTracker leaders,
             NodeStatusReporter reporter,
-            ShardViewRegistry views,
+            ShardSnapshotRegistry views,
             Supplier<ShardMap> latestMap) {
-        this.self = replicaManager.self();
+        this.self = replicaManager.localNode();
         this.raft = raft;
         this.replicaManager = replicaManager;
         this.leaders = leaders;
@@ -65,13 +65,13 @@ final class RequestRouter {
         this.expiryScheduler =
                 new ExpiryScheduler(raft, replicaManager, groupId -> checkDiskSpace(groupId, true) == null);
         this.watches = new WatchManager(replicaManager);
-        this.consistency = new ConsistencyHandler(raft, replicaManager, leaders);
-        this.upgrades = new UpgradePolicy(replicaManager, reporter);
+        this.consistency = new ConsistencyLevelHandler(raft, replicaManager, leaders);
+        this.upgrades = new ShardUpgradePolicy(replicaManager, reporter);
         this.versionFloor = new VersionFloorEnforcer(raft, replicaManager);
         this.latestMap = latestMap;
     }
 
-    VersionFloorEnforcer versionFloor() {
+    VersionFloorEnforcer versionFloorEnforcer() {
         return versionFloor;
     }
 
@@ -106,7 +106,7 @@ final class RequestRouter {
         } else if (request instanceof Request.Scan scan) {
             handleScan(pending, scan);
         } else if (request instanceof Request.ReadView view) {
-            handleReadView(pending, view);
+            handleSnapshotRead(pending, view);
         } else if (request instanceof Request.Restore restore) {
             handleRestore(pending, restore);
         } else {
@@ -119,7 +119,7 @@ final class RequestRouter {
             pending.respond(
                     reporter.hasLostDisk()
                             ? newRejection(Code.BUSY, reporter.notAdmittedMessage(), 0)
-                            : new Response.MapReply(leaders.map()));
+                            : new Response.MapReply(leaders.shardMap()));
         } else if (request instanceof Request.GetStatus) {
             pending.respond(new Response.StatusReply(reporter.status(nowMs)));
         } else if (request instanceof Request.GetVersion) {
@@ -127,12 +127,12 @@ final class RequestRouter {
         } else if (request instanceof Request.TransferLeadership transfer) {
             pending.respond(handleLeadershipTransfer(transfer));
         } else if (request instanceof Request.Campaign campaign) {
-            pending.respond(handleCampaign(campaign.groupId()));
+            pending.respond(handleStartElection(campaign.groupId()));
         } else if (request instanceof Request.GetEntryTexts get) {
             pending.respond(
                     pending.isSinkFull()
                             ? PendingRequest.SLOW_CLIENT_REJECTION
-                            : new Response.EntryTextsReply(reporter.describeLastEntries(get.count())));
+                            : new Response.EntryTextsReply(reporter.describeLastLogEntries(get.count())));
         } else if (request instanceof Request.GetShards) {
             pending.respond(new Response.ShardsReply(reporter.shardStatuses()));
         } else if (request instanceof Request.OfFaults) {
@@ -150,11 +150,11 @@ final class RequestRouter {
      */
     void tick() {
         watches.respondToReadyWatches(nowMs);
-        expiryScheduler.proposeDueTicks(nowMs);
+        expiryScheduler.proposeDueClockTicks(nowMs);
     }
 
     /** Returns the time at which the next pending watch times out. This timer may fire slightly late. */
-    long nextTimerMs() {
+    long nextCoarseDeadlineMs() {
         return watches.nextDeadlineMs();
     }
 
@@ -176,7 +176,7 @@ final class RequestRouter {
         } else if (request instanceof Request.SteerMoves steer) {
             raft.propose(
                     ShardMap.CONTROLLER,
-                    Controller.encodeMigrationControl(steer),
+                    Controller.encodeMigrationSettings(steer),
                     newCallback(pending, ShardMap.CONTROLLER));
         } else if (request instanceof Request.Reconfigure change && !change.planOnly()) {
             handleReconfigure(pending, change);
@@ -236,7 +236,8 @@ final class RequestRouter {
         }
         byte[] command;
         try {
-            command = upgrades.wrapIfUpgradeDue(groupId, shardId, KvMachine.encodeWrite(write, shardId), false);
+            command = upgrades.wrapCommandIfUpgradeDue(
+                    groupId, shardId, KvStateMachine.encodeWrite(write, shardId), false);
         } catch (IllegalArgumentException e) {
             pending.respond(newRejection(Code.BAD_REQUEST, e.getMessage(), 0));
             return;
@@ -244,9 +245,9 @@ final class RequestRouter {
         if (write.op() != Op.PUT) {
             expiryScheduler.expireBeforeWrite(groupId, shardId, write.key());
         }
-        if (consistency.isLeaderOnlyAck(
-                pending, write, replicaManager.machines().get(groupId), shardId)) {
-            raft.proposeWithLeaderAck(groupId, command, newCallback(pending, groupId));
+        if (consistency.canAckWithoutQuorum(
+                pending, write, replicaManager.stateMachinesByGroup().get(groupId), shardId)) {
+            raft.proposeWithLeaderOnlyAck(groupId, command, newCallback(pending, groupId));
         } else {
             raft.propose(groupId, command, newCallback(pending, groupId));
         }
@@ -257,7 +258,7 @@ final class RequestRouter {
      * write on a follower passes this check, because {@link MultiRaft} rejects it.
      */
     private Refused checkWritable(int groupId, int shardId, boolean isSmall) {
-        KvMachine machine = replicaManager.machines().get(groupId);
+        KvStateMachine machine = replicaManager.stateMachinesByGroup().get(groupId);
         if (machine == null) {
             return noReplicaRejection(groupId);
         }
@@ -265,10 +266,10 @@ final class RequestRouter {
             return null;
         }
         if (versionFloor.isFloorPending(groupId, shardId)) {
-            return restoringRejection(shardId);
+            return restoreInProgressRejection(shardId);
         }
         // Reject without proposing, because clients keep retrying until the shard has reached its new group.
-        return machine.serves(shardId) ? checkDiskSpace(groupId, isSmall) : notServedRejection(groupId, shardId);
+        return machine.serves(shardId) ? checkDiskSpace(groupId, isSmall) : shardNotServedRejection(groupId, shardId);
     }
 
     private void handleRestore(PendingRequest pending, Request.Restore restore) {
@@ -308,7 +309,7 @@ final class RequestRouter {
                     pending,
                     groupId,
                     shardId,
-                    stampMs -> upgrades.wrapIfUpgradeDue(
+                    stampMs -> upgrades.wrapCommandIfUpgradeDue(
                             groupId, shardId, new TxnCommand(shardId, transact.tag(), stampMs, txn).encode(), true));
         } else {
             pending.respond(rejection);
@@ -325,8 +326,11 @@ final class RequestRouter {
             propose(
                     pending,
                     groupId,
-                    () -> command.apply(
-                            replicaManager.machines().get(groupId).clocks().issueTimestamp(shardId)));
+                    () -> command.apply(replicaManager
+                            .stateMachinesByGroup()
+                            .get(groupId)
+                            .shardClocks()
+                            .issueTimestamp(shardId)));
         } else if (raft.leaderId(groupId) == self.id()) {
             pending.respond(newRejection(
                     Code.BUSY,
@@ -360,7 +364,7 @@ final class RequestRouter {
      */
     private void handleWatch(PendingRequest pending, Request.Watch watch) {
         int groupId = watch.shardId() < shardCount() ? groupOf(watch.shardId()) : ShardMap.NO_GROUP;
-        Refused rejection = replicaManager.machines().containsKey(groupId)
+        Refused rejection = replicaManager.stateMachinesByGroup().containsKey(groupId)
                 ? checkNodeVersions(Hello.KEEPS_TIME, false)
                 : noReplicaRejection(groupId);
         if (watch.watched().length > Limits.MAX_KEY_BYTES) {
@@ -376,7 +380,7 @@ final class RequestRouter {
      * Opens a snapshot view of a shard or reads its next page. Followers serve this request too, so that replicas can
      * be compared.
      */
-    private void handleReadView(PendingRequest pending, Request.ReadView view) {
+    private void handleSnapshotRead(PendingRequest pending, Request.ReadView view) {
         if (view.viewId() != 0) {
             pending.respond(
                     pending.isSinkFull()
@@ -385,7 +389,7 @@ final class RequestRouter {
             return;
         }
         int groupId = view.shardId() < shardCount() ? groupOf(view.shardId()) : ShardMap.NO_GROUP;
-        boolean isLocal = replicaManager.machines().containsKey(groupId);
+        boolean isLocal = replicaManager.stateMachinesByGroup().containsKey(groupId);
         if (isLocal && pending.freshness() != null && pending.freshness().level() == Freshness.Level.STALE) {
             // A stale read does not involve the leader, because a group that has lost most of its disks cannot elect
             // one.
@@ -399,7 +403,7 @@ final class RequestRouter {
 
     private void startRead(PendingRequest pending, int shardId) {
         int groupId = groupOf(shardId);
-        if (!replicaManager.machines().containsKey(groupId)) {
+        if (!replicaManager.stateMachinesByGroup().containsKey(groupId)) {
             pending.respond(noReplicaRejection(groupId));
         } else if (consistency.isLinearizableLeaderRead(pending)) {
             raft.read(groupId, newCallback(pending, groupId));
@@ -419,17 +423,18 @@ final class RequestRouter {
      */
     private int groupOf(int shardId) {
         int owner = latestMap.get().shardGroups()[shardId];
-        KvMachine ownerMachine = replicaManager.machines().get(owner);
+        KvStateMachine ownerMachine = replicaManager.stateMachinesByGroup().get(owner);
         if (ownerMachine != null && ownerMachine.serves(shardId)) {
             return owner;
         }
-        for (Map.Entry<Integer, KvMachine> each : replicaManager.machines().entrySet()) {
+        for (Map.Entry<Integer, KvStateMachine> each :
+                replicaManager.stateMachinesByGroup().entrySet()) {
             if (each.getValue().serves(shardId)) {
                 return each.getKey();
             }
         }
         int target = latestMap.get().movingTo()[shardId];
-        return ownerMachine != null || !replicaManager.machines().containsKey(target) ? owner : target;
+        return ownerMachine != null || !replicaManager.stateMachinesByGroup().containsKey(target) ? owner : target;
     }
 
     int groupOf(byte[] key) {
@@ -459,7 +464,7 @@ final class RequestRouter {
     }
 
     private int shardCount() {
-        return leaders.map().shardGroups().length;
+        return leaders.shardMap().shardGroups().length;
     }
 
     /**
@@ -469,12 +474,12 @@ final class RequestRouter {
     void onCompleted(RequestCallback callback, long index, Object reply) {
         PendingRequest pending = callback.pending();
         Request request = pending.request();
-        KvMachine machine = replicaManager.machines().get(callback.groupId());
+        KvStateMachine machine = replicaManager.stateMachinesByGroup().get(callback.groupId());
         if (!isMutation(request) && pending.isSinkFull()) {
             pending.respond(PendingRequest.SLOW_CLIENT_REJECTION);
         } else if (callback.relaxedLevel() != Freshness.Level.STALE
-                && versionFloor.isFloorPending(callback.groupId(), shardReadBy(request))) {
-            pending.respond(restoringRejection(shardReadBy(request)));
+                && versionFloor.isFloorPending(callback.groupId(), shardIdOfRead(request))) {
+            pending.respond(restoreInProgressRejection(shardIdOfRead(request)));
         } else if (request instanceof Request.Get get) {
             // A read waits for at most one log entry that expires keys.
             boolean mayWait = reply == null && callback.relaxedLevel() != Freshness.Level.STALE;
@@ -483,13 +488,13 @@ final class RequestRouter {
             watches.add(pending, watch, callback.groupId(), nowMs);
         } else if (request instanceof Request.Scan scan) {
             Response result = scan.limit() == Request.Scan.COUNT ? machine.countKeys(scan) : machine.scan(scan);
-            pending.respond(consistency.applyReadGuarantee(callback, scan.shardId(), result, nowMs));
+            pending.respond(consistency.finishRelaxedRead(callback, scan.shardId(), result, nowMs));
         } else if (request instanceof Request.ReadView view) {
             pending.respond(views.open(machine, view.shardId(), nowMs));
         } else if (request instanceof Request.GetConfiguration get) {
             pending.respond(replicaManager.controller().configuration(get.number()));
         } else if (request instanceof Request.Reconfigure change && change.planOnly()) {
-            pending.respond(replicaManager.controller().plan(change));
+            pending.respond(replicaManager.controller().dryRun(change));
         } else {
             pending.respond(
                     reply instanceof Response response
@@ -499,7 +504,7 @@ final class RequestRouter {
     }
 
     /** Returns the shard that a get, scan or watch reads, or -1 for any other request. */
-    private int shardReadBy(Request request) {
+    private int shardIdOfRead(Request request) {
         if (request instanceof Request.Get get) {
             return Shards.forKey(get.key(), shardCount());
         } else if (request instanceof Request.Scan scan) {
@@ -508,7 +513,7 @@ final class RequestRouter {
         return request instanceof Request.Watch watch ? watch.shardId() : -1;
     }
 
-    private static Refused restoringRejection(int shardId) {
+    private static Refused restoreInProgressRejection(int shardId) {
         return newRejection(Code.BUSY, "Shard " + shardId + " is still being restored from a checkpoint.", 0);
     }
 
@@ -521,15 +526,15 @@ final class RequestRouter {
     private void serveGet(RequestCallback callback, Request.Get get, boolean mayWait) {
         int groupId = callback.groupId();
         int shardId = Shards.forKey(get.key(), shardCount());
-        KvMachine machine = replicaManager.machines().get(groupId);
+        KvStateMachine machine = replicaManager.stateMachinesByGroup().get(groupId);
         if (mayWait && expiryScheduler.expireBeforeRead(groupId, shardId, get.key(), callback)) {
             return;
         }
         boolean isOverdue =
-                mayWait && leaders.isLeader(groupId) && machine.clocks().isExpiryOverdue(shardId, get.key());
+                mayWait && leaders.isLeader(groupId) && machine.shardClocks().isKeyExpiryOverdue(shardId, get.key());
         Response response = isOverdue ? checkDiskSpace(groupId, true) : null;
         if (response == null) {
-            response = consistency.applyReadGuarantee(callback, shardId, machine.get(shardId, get), nowMs);
+            response = consistency.finishRelaxedRead(callback, shardId, machine.get(shardId, get), nowMs);
         }
         callback.pending().respond(response);
     }
@@ -541,7 +546,7 @@ final class RequestRouter {
         Response response = switch (reason) {
             case NOT_LEADER ->
                 isWrite ? leaders.notLeaderRejection(groupId) : consistency.notLeaderRejection(callback, nowMs);
-            case TOO_OLD -> consistency.tooOldRejection(callback, nowMs);
+            case TOO_OLD -> consistency.replicaTooStaleRejection(callback, nowMs);
             case TOO_BUSY -> newRejection(Code.BUSY, leaders.groupName(groupId) + " has too many pending requests.", 0);
             case LOST_LEADERSHIP ->
                 isWrite
@@ -576,7 +581,7 @@ final class RequestRouter {
                 || request instanceof Request.Reconfigure reconfigure && !reconfigure.planOnly();
     }
 
-    private Refused notServedRejection(int groupId, int shardId) {
+    private Refused shardNotServedRejection(int groupId, int shardId) {
         return newRejection(
                 Code.WRONG_GROUP,
                 "%s does not serve shard %d at the moment.".formatted(leaders.groupName(groupId), shardId),
@@ -584,7 +589,7 @@ final class RequestRouter {
     }
 
     private Refused noReplicaRejection(int groupId) {
-        if (!replicaManager.isAdmitted()) {
+        if (!replicaManager.isNodeAdmitted()) {
             return newRejection(Code.WRONG_GROUP, reporter.notAdmittedMessage(), 0);
         }
         int member = replicaManager.findRemoteMember(groupId);
@@ -604,7 +609,7 @@ final class RequestRouter {
     private Refused checkDiskSpace(int groupId, boolean isSmall) {
         String fullNode = replicaManager
                 .diskWatermarks()
-                .findFullNode(latestMap.get(), groupId, isSmall, id -> isAlive(groupId, id));
+                .findFullNode(latestMap.get(), groupId, isSmall, id -> isMemberResponsive(groupId, id));
         return fullNode == null
                 ? null
                 : newRejection(
@@ -614,10 +619,10 @@ final class RequestRouter {
                         0);
     }
 
-    private boolean isAlive(int groupId, int nodeId) {
+    private boolean isMemberResponsive(int groupId, int nodeId) {
         return nodeId == self.id()
                 || raft.status(groupId).peers().stream()
-                        .anyMatch(peer -> peer.nodeId() == nodeId && leaders.isAlive(peer, nowMs));
+                        .anyMatch(peer -> peer.nodeId() == nodeId && leaders.isFollowerResponsive(peer, nowMs));
     }
 
     private Response handleLeadershipTransfer(Request.TransferLeadership transfer) {
@@ -634,14 +639,14 @@ final class RequestRouter {
         if (!leaders.isLeader(groupId)) {
             return leaders.notLeaderRejection(groupId);
         }
-        if (isAlive(groupId, transfer.toNodeId())) {
+        if (isMemberResponsive(groupId, transfer.toNodeId())) {
             // Skip an unresponsive target, because writes are blocked until the target has caught up.
             raft.transferLeadership(groupId, transfer.toNodeId(), nowMs);
         }
         return new Response.Ok();
     }
 
-    private Response handleCampaign(int groupId) {
+    private Response handleStartElection(int groupId) {
         if (!self.settings().faults()) {
             return NodeCore.faultsDisabledRejection(self.name());
         } else if (!raft.groupIds().contains(groupId)) {

@@ -2,8 +2,8 @@ package kvctl.node.core;
 
 import java.util.HashSet;
 import java.util.Set;
-import kvctl.node.kv.KvMachine;
-import kvctl.node.kv.command.VersionFloorCommand;
+import kvctl.node.kv.KvStateMachine;
+import kvctl.node.kv.command.RaiseKeyVersionsCommand;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
 
@@ -35,27 +35,30 @@ final class VersionFloorEnforcer {
      * after a restore.
      */
     boolean isFloorPending(int groupId, int shardId) {
-        KvMachine machine = floor == 0 ? null : replicaManager.machines().get(groupId);
-        return machine != null && machine.needsVersionFloor(shardId, floor);
+        KvStateMachine machine =
+                floor == 0 ? null : replicaManager.stateMachinesByGroup().get(groupId);
+        return machine != null && machine.needsKeyVersionsRaised(shardId, floor);
     }
 
     /**
      * Proposes the version floor (the minimum key version after a restore) in each group that this node leads and in
      * which a shard has not applied it yet.
      */
-    void proposeWhereNeeded() {
+    void proposeFloorWhereNeeded() {
         if (floor == 0) {
             return;
         }
-        replicaManager.machines().forEach((groupId, machine) -> {
-            if (raft.isLeaderReady(groupId) && machine.needsVersionFloor(floor) && groupsWithProposal.add(groupId)) {
-                propose(groupId);
+        replicaManager.stateMachinesByGroup().forEach((groupId, machine) -> {
+            if (raft.isLeaderReady(groupId)
+                    && machine.needsKeyVersionsRaised(floor)
+                    && groupsWithProposal.add(groupId)) {
+                proposeFloor(groupId);
             }
         });
     }
 
-    private void propose(int groupId) {
-        raft.propose(groupId, new VersionFloorCommand(floor).encode(), new CompletionCallback() {
+    private void proposeFloor(int groupId) {
+        raft.propose(groupId, new RaiseKeyVersionsCommand(floor).encode(), new CompletionCallback() {
             @Override
             public void onSuccess(long index, Object reply) {
                 groupsWithProposal.remove(groupId);

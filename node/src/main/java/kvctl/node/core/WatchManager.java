@@ -3,7 +3,7 @@ package kvctl.node.core;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
-import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.KvStateMachine;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 
@@ -53,7 +53,7 @@ final class WatchManager {
             pendingWatches.add(new PendingWatch(pending, watch, groupId, nowMs + waitMs));
         } else {
             String message = "%s already has %d pending shard watches."
-                    .formatted(replicaManager.self().name(), MAX_PENDING_WATCHES);
+                    .formatted(replicaManager.localNode().name(), MAX_PENDING_WATCHES);
             pending.respond(new Response.Refused(Response.Code.BUSY, message, 0));
         }
     }
@@ -85,7 +85,7 @@ final class WatchManager {
     }
 
     private Response readEvents(PendingWatch watcher) {
-        KvMachine machine = replicaManager.machines().get(watcher.groupId);
+        KvStateMachine machine = replicaManager.stateMachinesByGroup().get(watcher.groupId);
         return machine == null
                 ? new Response.Refused(Response.Code.WRONG_GROUP, "The watched replica was removed from this node.", 0)
                 : machine.readEvents(watcher.watch, watcher.afterVersion);

@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.nio.charset.StandardCharsets;
 import java.util.regex.Pattern;
-import kvctl.node.external.ProgramDriver.ProgramResponses;
+import kvctl.node.external.ExternalProgramDriver.ProgramResponseFactory;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Response.Code;
@@ -89,27 +89,27 @@ final class LinKvCodec {
         } else if (!reply.type().equals(requestType + "_ok")) {
             return null;
         } else if (!(request instanceof Request.Get)) {
-            return ProgramResponses.written(0);
+            return ProgramResponseFactory.writtenResponse(0);
         }
         JsonNode value = body.get("value");
         if (value == null) {
             return null;
         }
         return value.isNull()
-                ? ProgramResponses.NOT_FOUND
+                ? ProgramResponseFactory.NOT_FOUND
                 : valueResponse(value.isTextual() ? value.asText() : value.toString());
     }
 
     private static Response valueResponse(String text) {
-        return ProgramResponses.value(text.getBytes(StandardCharsets.UTF_8));
+        return ProgramResponseFactory.valueResponse(text.getBytes(StandardCharsets.UTF_8));
     }
 
     private static Response decodeError(Request request, JsonNode body) {
         int code = body.path("code").isInt() ? body.get("code").asInt() : -1;
         if (code == NO_SUCH_KEY && request instanceof Request.Get) {
-            return ProgramResponses.NOT_FOUND;
+            return ProgramResponseFactory.NOT_FOUND;
         } else if (request instanceof Request.CasValue && (code == NO_SUCH_KEY || code == PRECONDITION_FAILED)) {
-            return ProgramResponses.unchanged(code == PRECONDITION_FAILED);
+            return ProgramResponseFactory.unchangedResponse(code == PRECONDITION_FAILED);
         }
         String errorText = body.path("text").asText();
         String text = (code < 0 ? "an error without a code" : "error " + code)
@@ -120,6 +120,6 @@ final class LinKvCodec {
             case NOT_SUPPORTED, MALFORMED, NO_SUCH_KEY, KEY_EXISTS, PRECONDITION_FAILED -> Code.BAD_REQUEST;
             default -> Code.LOST_LEADERSHIP; // The outcome is unknown: the operation may have taken effect.
         };
-        return ProgramResponses.rejected(responseCode, text);
+        return ProgramResponseFactory.errorResponse(responseCode, text);
     }
 }

@@ -12,8 +12,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import kvctl.node.external.ExternalProgramDiagnostic.Kind;
 import kvctl.node.external.LoggedMessage.Outcome;
-import kvctl.node.external.ProgramDiagnostic.Kind;
 import kvctl.node.loop.RealClock;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Request;
@@ -24,7 +24,7 @@ import kvctl.text.Durations;
  * Drives external programs that use the Maelstrom protocol on standard input and output. The driver parses every line
  * that a program writes and routes it to a node, a client or a service.
  */
-final class MaelstromDriver implements ProgramDriver {
+final class MaelstromDriver implements ExternalProgramDriver {
     /** The Maelstrom destination name to which an external program sends reports of its Raft state. */
     private static final String STATE_REPORT_DEST = "kvctl";
 
@@ -40,12 +40,12 @@ final class MaelstromDriver implements ProgramDriver {
     /** The time within which all nodes launched by one command are expected to have started. */
     private static final long STARTUP_WINDOW_MS = 5_000;
 
-    private final ProgramHost host;
-    private final MessageLog log;
+    private final ExternalProgramHost host;
+    private final MaelstromMessageLog log;
     private final MaelstromClients clients = new MaelstromClients();
     private final MaelstromServices services = new MaelstromServices();
     private final Map<String, Integer> nodeIdsByName = new HashMap<>();
-    private final Map<ProgramNode, ProcessState> running = new ConcurrentHashMap<>();
+    private final Map<ExternalProgramNode, ProcessState> running = new ConcurrentHashMap<>();
 
     /**
      * The pipes of nodes that have not been started yet. They buffer early messages, so that the first nodes to start
@@ -57,7 +57,7 @@ final class MaelstromDriver implements ProgramDriver {
     private static final class ProcessState {
         private final ProcessPipes pipes = new ProcessPipes();
         private final CompletableFuture<String> initResult = new CompletableFuture<>();
-        private OutboundLinks network;
+        private ProgramOutboundLinks network;
         private long initId;
         private long lineCount;
         private boolean isOutputCheckScheduled;
@@ -72,18 +72,18 @@ final class MaelstromDriver implements ProgramDriver {
         private boolean isErrorInMessage;
     }
 
-    MaelstromDriver(ProgramHost host, Path directory) throws IOException {
+    MaelstromDriver(ExternalProgramHost host, Path directory) throws IOException {
         this.host = host;
-        this.log = new MessageLog(directory);
+        this.log = new MaelstromMessageLog(directory);
         for (Topology.Node node : host.topology().nodes()) {
             nodeIdsByName.put(node.name(), node.id());
         }
         clients.ignoreRepliesUpTo(log.lastSequenceNumber());
         host.topology().nodes().forEach(node -> notYetStarted.put(node.name(), createProcessState(node.name())));
-        host.eventLoop().schedule(this::endStartupWindow, STARTUP_WINDOW_MS, TimeUnit.MILLISECONDS);
+        host.eventLoop().schedule(this::discardUnstartedNodes, STARTUP_WINDOW_MS, TimeUnit.MILLISECONDS);
     }
 
-    private void endStartupWindow() {
+    private void discardUnstartedNodes() {
         notYetStarted.values().forEach(state -> clients.abandonRequest(state.initId));
         notYetStarted.clear();
     }
@@ -101,15 +101,15 @@ final class MaelstromDriver implements ProgramDriver {
                     isOk ? null : node + " replied to init with " + quote(reply.body()) + ", not init_ok.");
         });
         state.initId = id;
-        deliverDirectly(state, id, message);
+        deliverBypassingFaults(state, id, message);
         return state;
     }
 
     @Override
-    public void onProcessStarted(ProgramNode programNode) {
+    public void onProcessStarted(ExternalProgramNode programNode) {
         ProcessState prepared = notYetStarted.remove(programNode.name());
         ProcessState state = prepared == null ? createProcessState(programNode.name()) : prepared;
-        state.network = new OutboundLinks(programNode, log, host.eventLoop(), this::deliverToNode);
+        state.network = new ProgramOutboundLinks(programNode, log, host.eventLoop(), this::deliverToNode);
         running.put(programNode, state);
         state.pipes.start(
                 programNode.name(),
@@ -120,7 +120,7 @@ final class MaelstromDriver implements ProgramDriver {
     }
 
     @Override
-    public String awaitReady(ProgramNode programNode, long timeoutMs) throws InterruptedException {
+    public String awaitReady(ExternalProgramNode programNode, long timeoutMs) throws InterruptedException {
         ProcessState state = running.get(programNode);
         try {
             return state.initResult.get(timeoutMs, TimeUnit.MILLISECONDS);
@@ -136,8 +136,9 @@ final class MaelstromDriver implements ProgramDriver {
      * buffers.
      */
     private static String explainMissingInitOk(String summary, ProcessState state) throws InterruptedException {
-        if (!state.pipes.partialLine().isBlank()) {
-            return summary + ": its output " + quote(state.pipes.partialLine()) + " does not end with a newline.";
+        if (!state.pipes.incompleteOutputLine().isBlank()) {
+            return summary + ": its output " + quote(state.pipes.incompleteOutputLine())
+                    + " does not end with a newline.";
         } else if (state.firstError != null) {
             return summary + ". " + state.firstError;
         } else if (state.lastLine != null) {
@@ -151,7 +152,7 @@ final class MaelstromDriver implements ProgramDriver {
     }
 
     @Override
-    public void onProcessExited(ProgramNode programNode) {
+    public void onProcessExited(ExternalProgramNode programNode) {
         ProcessState state = running.remove(programNode);
         state.pipes.closeInput();
         state.network.close();
@@ -159,7 +160,7 @@ final class MaelstromDriver implements ProgramDriver {
     }
 
     @Override
-    public void onFaultsChanged(ProgramNode programNode) {
+    public void onFaultsChanged(ExternalProgramNode programNode) {
         ProcessState state = running.get(programNode);
         if (state != null) {
             state.network.onFaultsChanged();
@@ -174,7 +175,7 @@ final class MaelstromDriver implements ProgramDriver {
 
     // --- output of external programs ---
 
-    private void handleOutputLine(ProgramNode programNode, ProcessState state, ProcessPipes.Line output) {
+    private void handleOutputLine(ExternalProgramNode programNode, ProcessState state, ProcessPipes.Line output) {
         String line = output.text();
         state.lineCount++;
         state.lastLine = line;
@@ -222,10 +223,10 @@ final class MaelstromDriver implements ProgramDriver {
         }
     }
 
-    private Outcome deliverToNode(OutboundLinks.InFlightMessage inFlight) {
-        ProgramNode receiver = host.findRunningNode(inFlight.message.dest());
-        if (receiver != null && receiver.faults().isCutFrom(inFlight.fromId)) {
-            receiver.faults().inboundRulesFrom(inFlight.fromId).recordCutHit();
+    private Outcome deliverToNode(ProgramOutboundLinks.InFlightMessage inFlight) {
+        ExternalProgramNode receiver = host.findRunningNode(inFlight.message.dest());
+        if (receiver != null && receiver.faults().isLinkCutFrom(inFlight.fromId)) {
+            receiver.faults().inboundRulesFrom(inFlight.fromId).recordBlockedByCut();
             return Outcome.CUT;
         }
         ProcessState state = receiver == null ? notYetStarted.get(inFlight.message.dest()) : running.get(receiver);
@@ -235,7 +236,7 @@ final class MaelstromDriver implements ProgramDriver {
         return state.pipes.offerInput(inFlight.message.encodeLine(inFlight.number)) ? Outcome.ARRIVED : Outcome.DROPPED;
     }
 
-    private void handleStateReport(ProgramNode programNode, MaelstromMessage message) {
+    private void handleStateReport(ExternalProgramNode programNode, MaelstromMessage message) {
         try {
             if (!message.type().equals("state")) {
                 throw new MaelstromMessage.MalformedMessageException("\"type\" must be state", null);
@@ -255,19 +256,19 @@ final class MaelstromDriver implements ProgramDriver {
         boolean isClient = LoggedMessage.isClient(message.dest());
         log.append(
                 log.nextSequenceNumber(),
-                MessageLog.nowUs(),
+                MaelstromMessageLog.nowUs(),
                 node,
                 message,
                 isService || isClient ? Outcome.ARRIVED : Outcome.UNHEARD);
         String replyError = isClient ? clients.handleReply(message) : null;
         if (isService) {
-            deliverDirectly(
+            deliverBypassingFaults(
                     state,
                     log.nextSequenceNumber(),
                     MaelstromMessage.of(
                             message.dest(), node, services.handleRequest(message.dest(), message.bodyAsJson())));
         } else if (replyError != null) {
-            reportOutputError(node, state, Kind.REPLY, describeSend(node, message) + " " + replyError + ".");
+            reportOutputError(node, state, Kind.REPLY, describeSentMessage(node, message) + " " + replyError + ".");
         } else if (!isClient) {
             String nodeNames =
                     String.join(", ", nodeIdsByName.keySet().stream().sorted().toList());
@@ -275,11 +276,12 @@ final class MaelstromDriver implements ProgramDriver {
                     node,
                     state,
                     Kind.DEST,
-                    describeSend(node, message) + ", but there is no such node; the nodes are " + nodeNames + ".");
+                    describeSentMessage(node, message) + ", but there is no such node; the nodes are " + nodeNames
+                            + ".");
         }
     }
 
-    private static String describeSend(String node, MaelstromMessage message) {
+    private static String describeSentMessage(String node, MaelstromMessage message) {
         return node + " sent " + quote(message.type()) + " to " + quote(message.dest());
     }
 
@@ -291,15 +293,16 @@ final class MaelstromDriver implements ProgramDriver {
      * Delivers a message from a client or a Maelstrom service to an external program. Injected faults do not apply to
      * these messages.
      */
-    private void deliverDirectly(ProcessState state, long number, MaelstromMessage message) {
+    private void deliverBypassingFaults(ProcessState state, long number, MaelstromMessage message) {
         Outcome outcome = state.pipes.offerInput(message.encodeLine(number)) ? Outcome.ARRIVED : Outcome.DROPPED;
-        log.append(number, MessageLog.nowUs(), message.src(), message, outcome);
+        log.append(number, MaelstromMessageLog.nowUs(), message.src(), message, outcome);
     }
 
     // --- client requests ---
 
     @Override
-    public void sendRequest(ProgramNode programNode, Request request, long deadlineMs, Consumer<Response> callback) {
+    public void sendRequest(
+            ExternalProgramNode programNode, Request request, long deadlineMs, Consumer<Response> callback) {
         ObjectNode body;
         try {
             body = LinKvCodec.encodeRequest(request);
@@ -310,7 +313,7 @@ final class MaelstromDriver implements ProgramDriver {
         ProcessState state = running.get(programNode);
         String type = body.path("type").asText();
         long id = log.nextSequenceNumber();
-        deliverDirectly(
+        deliverBypassingFaults(
                 state,
                 id,
                 clients.createRequest(id, programNode.name(), body, deadlineMs + REPLY_GRACE_MS, (reply, replyBody) -> {
@@ -326,7 +329,9 @@ final class MaelstromDriver implements ProgramDriver {
                     callback.accept(
                             response != null
                                     ? response
-                                    : reply == null ? ProgramResponses.NO_REPLY : ProgramResponses.INVALID_REPLY);
+                                    : reply == null
+                                            ? ProgramResponseFactory.NO_REPLY
+                                            : ProgramResponseFactory.INVALID_REPLY);
                 }));
         scheduleNoOutputCheck(programNode, state, type);
     }
@@ -335,7 +340,7 @@ final class MaelstromDriver implements ProgramDriver {
      * Schedules a warning for the case that the program has still written nothing since {@code init_ok}. A program that
      * ignores a request cannot be distinguished from one that has not flushed its reply.
      */
-    private void scheduleNoOutputCheck(ProgramNode programNode, ProcessState state, String type) {
+    private void scheduleNoOutputCheck(ExternalProgramNode programNode, ProcessState state, String type) {
         long lineCountBefore = state.lineCount;
         if (state.isOutputCheckScheduled) {
             return;

@@ -91,7 +91,7 @@ final class ProcessPipes {
     }
 
     /** Returns the output that the program has written after its last newline. */
-    String partialLine() {
+    String incompleteOutputLine() {
         return partialLineBuffer.toString(StandardCharsets.UTF_8);
     }
 
@@ -132,14 +132,14 @@ final class ProcessPipes {
         for (int i = 0; i < length; i++) {
             if (chunk[i] == '\n') {
                 partialLineBuffer.write(chunk, from, i - from);
-                completeLines.add(new Line(partialLine().strip(), false));
+                completeLines.add(new Line(incompleteOutputLine().strip(), false));
                 partialLineBuffer.reset();
                 from = i + 1;
             }
         }
         partialLineBuffer.write(chunk, from, length - from);
         if (partialLineBuffer.size() > MAX_LINE_BYTES) {
-            completeLines.add(new Line(partialLine(), true));
+            completeLines.add(new Line(incompleteOutputLine(), true));
             partialLineBuffer.reset();
         }
         completeLines.removeIf(line -> line.text().isEmpty());

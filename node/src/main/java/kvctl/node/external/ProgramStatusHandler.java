@@ -13,7 +13,7 @@ import kvctl.protocol.Response;
 /**
  * Handles status and metadata requests on behalf of an external program, using the state that the program has reported.
  */
-record ProgramStatusHandler(ProgramHost host, ProgramNode programNode) {
+record ProgramStatusHandler(ExternalProgramHost host, ExternalProgramNode programNode) {
     private static final int MAX_ENTRY_TEXT_CHARS = 40;
 
     /**
@@ -49,7 +49,7 @@ record ProgramStatusHandler(ProgramHost host, ProgramNode programNode) {
     private NodeStatus buildStatus() {
         ReportedRaftState state = programNode.reportedState();
         NodeStatus.Replica replica = new NodeStatus.Replica(
-                ProgramHost.GROUP_ID,
+                ExternalProgramHost.GROUP_ID,
                 Program.GROUP,
                 state.role().word(),
                 state.term(),
@@ -102,7 +102,7 @@ record ProgramStatusHandler(ProgramHost host, ProgramNode programNode) {
             }
         }
         return new NodeSight.Replica(
-                ProgramHost.GROUP_ID,
+                ExternalProgramHost.GROUP_ID,
                 state.role().word(),
                 state.term(),
                 host.nodeIdOf(state.vote()),
@@ -124,7 +124,7 @@ record ProgramStatusHandler(ProgramHost host, ProgramNode programNode) {
         for (long index = Math.max(firstIndex(), lastIndex() - count + 1); index <= lastIndex(); index++) {
             ReportedRaftState.LogEntry entry = programNode.reportedState().entryAt(index);
             String text = LoggedMessage.toPrintable(entry.text(), MAX_ENTRY_TEXT_CHARS);
-            texts.add(new EntryText(ProgramHost.GROUP_ID, index, entry.term(), text));
+            texts.add(new EntryText(ExternalProgramHost.GROUP_ID, index, entry.term(), text));
         }
         return texts;
     }

@@ -49,7 +49,7 @@ final class ActiveFault {
         overflowCount.incrementAndGet();
     }
 
-    SplittableRandom randomFor(TrafficType traffic) {
+    SplittableRandom randomSourceFor(TrafficType traffic) {
         return traffic == TrafficType.MESSAGES ? messageRandom : clientRandom;
     }
 }

@@ -38,7 +38,7 @@ public final class DelayedMessageQueue<T> {
      * @param faults the node's faults; all queues created with the same instance share one memory budget
      */
     public DelayedMessageQueue(FaultRegistry faults) {
-        this.totalBytes = faults.delayedBytes();
+        this.totalBytes = faults.delayedBytesCounter();
     }
 
     public boolean isEmpty() {
@@ -55,7 +55,7 @@ public final class DelayedMessageQueue<T> {
      */
     public void enqueue(LinkFaultRules rules, T message, int size, long nowMs) {
         if (rules.isCut()) {
-            rules.recordCutHit();
+            rules.recordBlockedByCut();
             return;
         }
         if (rules.shouldDrop()) {
@@ -77,7 +77,7 @@ public final class DelayedMessageQueue<T> {
             return;
         }
         if (rules.isClogged()) {
-            rules.recordClogHit();
+            rules.recordBlockedByClog();
         }
         bytes += item.bytes;
         totalBytes.addAndGet(item.bytes);

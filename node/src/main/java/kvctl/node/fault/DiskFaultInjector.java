@@ -5,14 +5,14 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import kvctl.protocol.Fault;
-import kvctl.storage.DiskFaults;
+import kvctl.storage.DiskFaultHook;
 
 /**
  * Injects faults into a node's disk operations. With a slow-disk fault, the writing thread blocks here as it would on a
  * slow disk, but no longer than the fault is active. An interrupt does not shorten the wait, and the interrupt status
  * is preserved (HAZARDS D3). This class is thread-safe.
  */
-final class DiskFaultInjector implements DiskFaults {
+final class DiskFaultInjector implements DiskFaultHook {
     private static final Set<String> SYNC_OPERATIONS = Set.of("syncJournal", "sync", "syncPromises");
 
     /** The active fault rules. They are read without locking, so a disk without faults incurs no overhead. */
@@ -41,7 +41,7 @@ final class DiskFaultInjector implements DiskFaults {
      * avoid still use its reserved space (HAZARDS D12).
      */
     @Override
-    public long freeBytes(long bytes) {
+    public long reportedFreeBytes(long bytes) {
         for (ActiveFault rule : rules) {
             if (rule.fault() instanceof Fault.FullDisk) {
                 rule.recordHit();

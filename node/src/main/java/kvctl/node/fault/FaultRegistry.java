@@ -15,7 +15,7 @@ import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
-import kvctl.storage.DiskFaults;
+import kvctl.storage.DiskFaultHook;
 
 /**
  * The registry of a node's active injected faults (HAZARDS A10). Faults are changed only on the event loop that serves
@@ -104,7 +104,7 @@ public final class FaultRegistry {
     }
 
     /** Returns a registry for a node with fault injection disabled. It never contains any faults. */
-    public static FaultRegistry disabled() {
+    public static FaultRegistry createDisabled() {
         return new FaultRegistry(0, 0, false);
     }
 
@@ -112,15 +112,15 @@ public final class FaultRegistry {
      * Creates a registry that supports only link faults. It is used for external programs, whose disk and clock kvctl
      * cannot control.
      */
-    public static FaultRegistry forMessageLinks(int selfId, int maxNodeId) {
+    public static FaultRegistry withLinkFaultsOnly(int selfId, int maxNodeId) {
         FaultRegistry faults = new FaultRegistry(selfId, maxNodeId, true);
         faults.supportsOnlyLinkFaults = true;
         return faults;
     }
 
     /** Creates a registry for an external program whose links carry byte streams without message boundaries. */
-    public static FaultRegistry forByteStreams(int selfId, int maxNodeId) {
-        FaultRegistry faults = forMessageLinks(selfId, maxNodeId);
+    public static FaultRegistry forByteStreamLinks(int selfId, int maxNodeId) {
+        FaultRegistry faults = withLinkFaultsOnly(selfId, maxNodeId);
         faults.usesByteStreams = true;
         return faults;
     }
@@ -162,7 +162,7 @@ public final class FaultRegistry {
      * use their random sources.
      */
     public LinkFaultRules messageRulesTo(int nodeId) {
-        return rulesAt(active.messages, nodeId);
+        return rulesForNode(active.messages, nodeId);
     }
 
     /**
@@ -170,7 +170,7 @@ public final class FaultRegistry {
      * and to the requests of clients co-located with it. Only the network event loop may use their random sources.
      */
     public LinkFaultRules inboundRulesFrom(int nodeId) {
-        return rulesAt(active.inbound, nodeId);
+        return rulesForNode(active.inbound, nodeId);
     }
 
     /**
@@ -179,22 +179,22 @@ public final class FaultRegistry {
      * sources.
      */
     public LinkFaultRules outboundRulesTo(int nodeId) {
-        return rulesAt(active.outbound, nodeId);
+        return rulesForNode(active.outbound, nodeId);
     }
 
     /** Returns true if the link to the given node is cut. */
-    public boolean isCutTo(int nodeId) {
+    public boolean isLinkCutTo(int nodeId) {
         LinkFaultRules rules = outboundRulesTo(nodeId);
         return rules != null && rules.isCut();
     }
 
     /** Returns true if the link from the given node is cut. */
-    public boolean isCutFrom(int nodeId) {
+    public boolean isLinkCutFrom(int nodeId) {
         LinkFaultRules rules = inboundRulesFrom(nodeId);
         return rules != null && rules.isCut();
     }
 
-    private static LinkFaultRules rulesAt(LinkFaultRules[] rules, int nodeId) {
+    private static LinkFaultRules rulesForNode(LinkFaultRules[] rules, int nodeId) {
         return nodeId < rules.length ? rules[nodeId] : null;
     }
 
@@ -204,7 +204,7 @@ public final class FaultRegistry {
     }
 
     /** Returns one string per active fault, in injection order, consisting of its id, a space and its description. */
-    public Collection<String> descriptions() {
+    public Collection<String> activeFaultDescriptions() {
         return active.descriptions.values();
     }
 
@@ -215,7 +215,7 @@ public final class FaultRegistry {
         return skew.toSkewedMs(realMs);
     }
 
-    public DiskFaults diskFaults() {
+    public DiskFaultHook diskFaults() {
         return disk;
     }
 
@@ -228,7 +228,7 @@ public final class FaultRegistry {
         return disk;
     }
 
-    AtomicLong delayedBytes() {
+    AtomicLong delayedBytesCounter() {
         return delayedBytes;
     }
 
@@ -242,7 +242,7 @@ public final class FaultRegistry {
         return maxNodeId;
     }
 
-    ReceivedProbes probes() {
+    ReceivedProbes receivedProbes() {
         return probes;
     }
 
@@ -254,7 +254,7 @@ public final class FaultRegistry {
      * Returns the number of active rules, excluding those of the fault with the given id. Returns -1 if that fault is
      * new and the limit on faults has been reached.
      */
-    int countRulesExcluding(String id) {
+    int countRulesOfOtherFaults(String id) {
         if (injected.size() >= Limits.MAX_ACTIVE_FAULTS && !injected.containsKey(id)) {
             return -1;
         }
@@ -275,7 +275,7 @@ public final class FaultRegistry {
         long expiresAtMs = request.forMs() == 0 ? Long.MAX_VALUE : nowMs + request.forMs();
         injected.remove(request.id());
         injected.put(request.id(), new InjectedFault(request, nowMs, expiresAtMs, rules));
-        applyChanges();
+        refreshActiveRules();
         if (request.forMs() > 0) {
             timer.schedule(request.forMs(), this::removeExpired);
         }
@@ -294,7 +294,7 @@ public final class FaultRegistry {
     /** Removes the fault with the given id, or all faults if the id is empty. */
     void heal(String id) {
         if (injected.keySet().removeIf(each -> id.isEmpty() || each.equals(id))) {
-            applyChanges();
+            refreshActiveRules();
         }
     }
 
@@ -305,7 +305,7 @@ public final class FaultRegistry {
     private void removeExpired() {
         long nowMs = nowMs();
         if (injected.values().removeIf(each -> each.expiresAtMs <= nowMs)) {
-            applyChanges();
+            refreshActiveRules();
         }
     }
 
@@ -326,7 +326,7 @@ public final class FaultRegistry {
         return statuses;
     }
 
-    private void applyChanges() {
+    private void refreshActiveRules() {
         List<ActiveFault> rules = new ArrayList<>();
         Map<String, String> descriptions = new LinkedHashMap<>();
         injected.forEach((id, each) -> {

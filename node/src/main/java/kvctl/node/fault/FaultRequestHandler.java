@@ -60,7 +60,7 @@ public final class FaultRequestHandler {
         } else if (request instanceof Request.SendProbe probe) {
             return handleProbe(probe);
         } else if (request instanceof Request.GetProbes) {
-            return new Response.ProbesReply(faults.probes().list(faults.nowMs()));
+            return new Response.ProbesReply(faults.receivedProbes().list(faults.nowMs()));
         }
         return new Response.FaultsReply(faults.listStatuses());
     }
@@ -85,7 +85,7 @@ public final class FaultRequestHandler {
         if (inject.forMs() < 0 || inject.forMs() > Integer.MAX_VALUE) {
             return "The duration of a fault must be 0 (until it is healed) to %d ms.".formatted(Integer.MAX_VALUE);
         }
-        int otherRules = faults.countRulesExcluding(inject.id());
+        int otherRules = faults.countRulesOfOtherFaults(inject.id());
         if (otherRules < 0 || otherRules + inject.rules().size() > Limits.MAX_FAULT_RULES) {
             return "%s allows at most %d faults with %d rules; heal some first."
                     .formatted(nodeName, Limits.MAX_ACTIVE_FAULTS, Limits.MAX_FAULT_RULES);

@@ -31,8 +31,8 @@ public final class LinkFaultRules {
     }
 
     /** Records that traffic was blocked because the link is cut. */
-    public void recordCutHit() {
-        recordHit(Fault.Cut.class);
+    public void recordBlockedByCut() {
+        recordHitOnRulesOfType(Fault.Cut.class);
     }
 
     /** Records that a message was dropped because the queue of delayed messages was full. */
@@ -44,12 +44,12 @@ public final class LinkFaultRules {
         return fault instanceof Fault.Clog || fault instanceof Fault.Delay || fault instanceof Fault.Reorder;
     }
 
-    public void recordClogHit() {
-        recordHit(Fault.Clog.class);
+    public void recordBlockedByClog() {
+        recordHitOnRulesOfType(Fault.Clog.class);
     }
 
-    public void recordThrottleHit() {
-        recordHit(Fault.Throttle.class);
+    public void recordThrottledTraffic() {
+        recordHitOnRulesOfType(Fault.Throttle.class);
     }
 
     /** Returns the rate of the strictest throttle, or {@code Integer.MAX_VALUE} if the link is not throttled. */
@@ -63,7 +63,7 @@ public final class LinkFaultRules {
         return minRate;
     }
 
-    private void recordHit(Class<? extends Fault> kind) {
+    private void recordHitOnRulesOfType(Class<? extends Fault> kind) {
         for (ActiveFault rule : rules) {
             if (kind.isInstance(rule.fault())) {
                 rule.recordHit();
@@ -74,7 +74,7 @@ public final class LinkFaultRules {
     /** Decides at random whether one message is dropped. */
     boolean shouldDrop() {
         for (ActiveFault rule : rules) {
-            if (rule.fault() instanceof Fault.Drop drop && triggers(rule, drop.chance())) {
+            if (rule.fault() instanceof Fault.Drop drop && shouldApplyRule(rule, drop.chance())) {
                 return true;
             }
         }
@@ -85,7 +85,7 @@ public final class LinkFaultRules {
     int sampleDuplicateCount() {
         int copies = 0;
         for (ActiveFault rule : rules) {
-            if (rule.fault() instanceof Fault.Duplicate duplicate && triggers(rule, duplicate.chance())) {
+            if (rule.fault() instanceof Fault.Duplicate duplicate && shouldApplyRule(rule, duplicate.chance())) {
                 copies++;
             }
         }
@@ -99,7 +99,8 @@ public final class LinkFaultRules {
             if (rule.fault() instanceof Fault.Delay delay) {
                 rule.recordHit();
                 int jitter = delay.jitterMs();
-                sum += delay.delayMs() + (jitter == 0 ? 0 : randomFor(rule).nextInt(-jitter, jitter + 1));
+                sum += delay.delayMs()
+                        + (jitter == 0 ? 0 : randomSourceFor(rule).nextInt(-jitter, jitter + 1));
             }
         }
         return sum;
@@ -112,22 +113,22 @@ public final class LinkFaultRules {
     long sampleReorderDelayMs() {
         long sum = 0;
         for (ActiveFault rule : rules) {
-            if (rule.fault() instanceof Fault.Reorder reorder && triggers(rule, reorder.chance())) {
-                sum += 1 + randomFor(rule).nextInt(reorder.withinMs());
+            if (rule.fault() instanceof Fault.Reorder reorder && shouldApplyRule(rule, reorder.chance())) {
+                sum += 1 + randomSourceFor(rule).nextInt(reorder.withinMs());
             }
         }
         return sum;
     }
 
-    private boolean triggers(ActiveFault rule, int probability) {
-        boolean triggered = randomFor(rule).nextInt(Fault.CERTAIN) < probability;
+    private boolean shouldApplyRule(ActiveFault rule, int probability) {
+        boolean triggered = randomSourceFor(rule).nextInt(Fault.CERTAIN) < probability;
         if (triggered) {
             rule.recordHit();
         }
         return triggered;
     }
 
-    private SplittableRandom randomFor(ActiveFault rule) {
-        return rule.randomFor(traffic);
+    private SplittableRandom randomSourceFor(ActiveFault rule) {
+        return rule.randomSourceFor(traffic);
     }
 }

@@ -44,12 +44,12 @@ public final class PartitionFilter extends ChannelDuplexHandler {
     }
 
     /** Creates the filter for an outbound connection, which carries this node's messages to a peer. */
-    public static PartitionFilter forOutbound(FaultRegistry faults, int peerId) {
+    public static PartitionFilter forOutboundConnection(FaultRegistry faults, int peerId) {
         return new PartitionFilter(faults, true, peerId);
     }
 
     /** Creates the filter for an accepted connection, whose remote side is unknown until its hello message is read. */
-    public static PartitionFilter forInbound(FaultRegistry faults) {
+    public static PartitionFilter forInboundConnection(FaultRegistry faults) {
         return new PartitionFilter(faults, false, 0);
     }
 
@@ -61,14 +61,14 @@ public final class PartitionFilter extends ChannelDuplexHandler {
      * @param onChange runs whenever the active faults change
      * @return false if the link is cut and the hello must be treated as not received
      */
-    public boolean identifyRemote(int nodeId, boolean isPeer, Runnable onChange) {
+    public boolean setRemoteNode(int nodeId, boolean isPeer, Runnable onChange) {
         remoteNodeId = nodeId;
         remoteIsPeer = isPeer;
         changeListener = onChange;
-        if (!faults.isCutFrom(remoteNodeId)) {
+        if (!faults.isLinkCutFrom(remoteNodeId)) {
             return true;
         }
-        faults.inboundRulesFrom(remoteNodeId).recordCutHit();
+        faults.inboundRulesFrom(remoteNodeId).recordBlockedByCut();
         hasLostBytes = true;
         if (remoteIsPeer) {
             resetConnection();
@@ -78,8 +78,8 @@ public final class PartitionFilter extends ChannelDuplexHandler {
 
     /** Resets the connection if the changed faults require it. Must be called on the event loop. */
     void onFaultsChanged() {
-        boolean isInboundCut = faults.isCutFrom(remoteNodeId);
-        boolean isOutboundCut = faults.isCutTo(remoteNodeId);
+        boolean isInboundCut = faults.isLinkCutFrom(remoteNodeId);
+        boolean isOutboundCut = faults.isLinkCutTo(remoteNodeId);
         boolean carriesInbound = remoteIsPeer && !isOutbound;
         boolean carriesOutbound = remoteIsPeer && isOutbound || hasPendingWrites();
         if (isInboundCut && carriesInbound
@@ -122,7 +122,7 @@ public final class PartitionFilter extends ChannelDuplexHandler {
     public void channelRead(ChannelHandlerContext ctx, Object bytes) {
         LinkFaultRules rules = faults.inboundRulesFrom(remoteNodeId);
         if (rules != null && rules.isCut()) {
-            rules.recordCutHit();
+            rules.recordBlockedByCut();
             hasLostBytes = true;
             ReferenceCountUtil.release(bytes);
         } else {
@@ -134,7 +134,7 @@ public final class PartitionFilter extends ChannelDuplexHandler {
     public void write(ChannelHandlerContext ctx, Object bytes, ChannelPromise promise) {
         LinkFaultRules rules = faults.outboundRulesTo(remoteNodeId);
         if (rules != null && rules.isCut()) {
-            rules.recordCutHit();
+            rules.recordBlockedByCut();
             hasLostBytes = true;
             ReferenceCountUtil.release(bytes);
             promise.tryFailure(LINK_CUT_EXCEPTION);

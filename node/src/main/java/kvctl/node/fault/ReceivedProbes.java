@@ -8,20 +8,20 @@ import kvctl.protocol.Response;
 
 /** Records the most recent connectivity probes received from other nodes. This class is thread-safe. */
 public final class ReceivedProbes {
-    private record Arrival(int from, long number, long atMs) {}
+    private record ProbeArrival(int from, long number, long atMs) {}
 
-    private final ArrayDeque<Arrival> arrivals = new ArrayDeque<>();
+    private final ArrayDeque<ProbeArrival> arrivals = new ArrayDeque<>();
 
     public synchronized void recordArrival(int from, long number, long nowMs) {
         if (arrivals.size() == Limits.MAX_RETAINED_PROBES) {
             arrivals.poll();
         }
-        arrivals.add(new Arrival(from, number, nowMs));
+        arrivals.add(new ProbeArrival(from, number, nowMs));
     }
 
     synchronized List<Response.Probe> list(long nowMs) {
         List<Response.Probe> list = new ArrayList<>();
-        for (Arrival each : arrivals) {
+        for (ProbeArrival each : arrivals) {
             list.add(new Response.Probe(each.from, each.number, Math.max(0, nowMs - each.atMs)));
         }
         return list;

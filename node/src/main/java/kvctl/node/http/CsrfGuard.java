@@ -55,7 +55,7 @@ final class CsrfGuard {
         }
         String site = headers.get(FETCH_SITE_HEADER);
         boolean sameSite = site == null || site.equals("same-origin") || site.equals("none");
-        if (!sameSite && (isWrite || !isFollowedLink(request))) {
+        if (!sameSite && (isWrite || !isLinkNavigation(request))) {
             throw forbidden("Pages of other sites may not use this node (" + FETCH_SITE_HEADER + ": " + site + ").");
         }
         String origin = headers.get(HttpHeaderNames.ORIGIN);
@@ -82,7 +82,7 @@ final class CsrfGuard {
      * Returns whether the user followed a link from another page. The user then sees the response, but that page cannot
      * read it.
      */
-    private static boolean isFollowedLink(HttpRequest request) {
+    private static boolean isLinkNavigation(HttpRequest request) {
         return request.method().equals(HttpMethod.GET)
                 && request.headers().get("Sec-Fetch-Mode", "").equals("navigate")
                 && request.headers().get("Sec-Fetch-Dest", "").equals("document");

@@ -177,9 +177,9 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
             CsrfGuard.check(
                     head,
                     isTls(),
-                    host -> hasToken || isNodeHost(host),
+                    host -> hasToken || isClusterHostName(host),
                     isTxn || keyRequest != null && keyRequest.isWrite());
-            checkLimitAndToken(head);
+            checkConnectionLimitAndToken(head);
             gateway.connections().markAuthenticated(ctx.channel());
             if (AdminRoutes.isStatusStream(head) || AdminRoutes.isWatchRequest(head)) {
                 startEventStream(head);
@@ -277,13 +277,13 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
         return ctx.pipeline().get(SslHandler.class) != null;
     }
 
-    private boolean isNodeHost(String host) {
+    private boolean isClusterHostName(String host) {
         return gateway.cluster().topology().service().names().contains(host)
                 || gateway.cluster().shardMap().nodes().stream()
                         .anyMatch(each -> each.host().equalsIgnoreCase(host));
     }
 
-    private void checkLimitAndToken(HttpRequest head) throws HttpException {
+    private void checkConnectionLimitAndToken(HttpRequest head) throws HttpException {
         if (gateway.connections().isOverLimit()) {
             throw HttpException.serviceUnavailable(gateway.cluster().localNode().name() + " has too many connections.")
                     .withHeader(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE);
@@ -449,7 +449,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
 
     private void respond(HttpReply reply) {
         if (reply.status().equals(HttpResponseStatus.SERVICE_UNAVAILABLE) && isEventSource()) {
-            writeResponse(ServerSentEvents.toRetryResponse(reply), true);
+            writeResponse(ServerSentEvents.toReconnectResponse(reply), true);
             return;
         }
         // A client that expects "100 Continue" may or may not send its body after a different response. The body cannot
@@ -499,7 +499,7 @@ final class HttpConnectionHandler extends ChannelInboundHandlerAdapter {
      *
      * @param largeBody the body to stream, or null if the response already contains its whole body
      */
-    private ChannelFuture send(FullHttpResponse response, LargeJson largeBody) {
+    private ChannelFuture send(FullHttpResponse response, StreamedJsonDocument largeBody) {
         if (largeBody == null) {
             return ctx.writeAndFlush(response);
         }

@@ -19,7 +19,7 @@ import java.util.Map;
  *
  * @param largeBody if not null, it is sent instead of {@code body}, which is then empty
  */
-record HttpReply(HttpResponseStatus status, HttpHeaders headers, byte[] body, LargeJson largeBody) {
+record HttpReply(HttpResponseStatus status, HttpHeaders headers, byte[] body, StreamedJsonDocument largeBody) {
     static final String TEXT_CONTENT_TYPE = "text/plain; charset=utf-8";
     static final String JSON_CONTENT_TYPE = "application/json";
 
@@ -35,7 +35,7 @@ record HttpReply(HttpResponseStatus status, HttpHeaders headers, byte[] body, La
 
     /** Returns a response with a JSON object whose field {@code value} may be large. */
     static HttpReply json(HttpResponseStatus status, Map<String, Object> fields) {
-        LargeJson large = Json.toLargeJsonOrNull(fields);
+        StreamedJsonDocument large = Json.toStreamedJsonIfLarge(fields);
         HttpHeaders headers = new DefaultHttpHeaders().set(HttpHeaderNames.CONTENT_TYPE, JSON_CONTENT_TYPE);
         return new HttpReply(status, headers, large == null ? Json.encode(fields) : new byte[0], large);
     }

@@ -44,8 +44,8 @@ final class Json {
         return bytes.toByteArray();
     }
 
-    /** Returns the object as a {@link LargeJson} if its field {@code value} is large; otherwise null. */
-    static LargeJson toLargeJsonOrNull(Map<String, Object> fields) {
+    /** Returns the object as a {@link StreamedJsonDocument} if its field {@code value} is large; otherwise null. */
+    static StreamedJsonDocument toStreamedJsonIfLarge(Map<String, Object> fields) {
         if (!(fields.get("value") instanceof byte[] value) || value.length <= MAX_INLINE_VALUE_BYTES) {
             return null;
         }
@@ -63,7 +63,7 @@ final class Json {
         byte[] document = encode(all);
         // Split the document between the quotes of the empty string that stands in for the large value.
         int split = encode(head).length - "\"}\n".length();
-        return new LargeJson(
+        return new StreamedJsonDocument(
                 Arrays.copyOf(document, split), value, isText, Arrays.copyOfRange(document, split, document.length));
     }
 

@@ -58,7 +58,7 @@ final class KeyHandler {
         KvClient writer = client;
         return client.with(Reads.LINEARIZABLE)
                 .getAsync(request.key())
-                .thenCompose(found -> writeWithAnyVersion(request, writer, found.version()));
+                .thenCompose(found -> writeIfAnyVersionMatches(request, writer, found.version()));
     }
 
     /**
@@ -66,7 +66,8 @@ final class KeyHandler {
      * rejected as a different write unless it picks the same version as its first attempt, so after such a rejection
      * the other versions are tried.
      */
-    private static CompletableFuture<Result> writeWithAnyVersion(KeyRequest request, KvClient client, long current) {
+    private static CompletableFuture<Result> writeIfAnyVersionMatches(
+            KeyRequest request, KvClient client, long current) {
         long first = request.expectedVersions().contains(current)
                 ? current
                 : request.expectedVersions().get(0);

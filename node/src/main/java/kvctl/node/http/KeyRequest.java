@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 import kvctl.client.Reads;
 import kvctl.client.RequestId;
 import kvctl.protocol.Ack;
-import kvctl.protocol.DurationText;
+import kvctl.protocol.DurationFormat;
 import kvctl.protocol.Txn;
 
 /**
@@ -326,7 +326,7 @@ record KeyRequest(
 
     /** Returns the requested TTL in milliseconds, or 0 if none was given. */
     long ttlMs() {
-        return parameters.containsKey("ttl") ? DurationText.parseMsDefaultSeconds(parameters.get("ttl")) : 0;
+        return parameters.containsKey("ttl") ? DurationFormat.parseMsDefaultingToSeconds(parameters.get("ttl")) : 0;
     }
 
     /** Returns the amount that an increment adds, or null if the {@code by} parameter is not an integer. */

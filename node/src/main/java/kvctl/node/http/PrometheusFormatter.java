@@ -160,17 +160,17 @@ final class PrometheusFormatter {
                 "kvctl_leader_changes_total",
                 COUNTER,
                 "Times that a group on this node gained or lost a leader.",
-                metrics.count(NodeMetrics.Event.LEADER_CHANGED));
+                metrics.eventCount(NodeMetrics.CountedEvent.LEADER_CHANGED));
         writeMetric(
                 "kvctl_log_cuts_total",
                 COUNTER,
                 "Log compactions after a snapshot.",
-                metrics.count(NodeMetrics.Event.LOG_COMPACTED));
+                metrics.eventCount(NodeMetrics.CountedEvent.LOG_COMPACTED));
         writeMetric(
                 "kvctl_snapshots_received_total",
                 COUNTER,
                 "Snapshots received from other nodes.",
-                metrics.count(NodeMetrics.Event.SNAPSHOT_RECEIVED));
+                metrics.eventCount(NodeMetrics.CountedEvent.SNAPSHOT_RECEIVED));
     }
 
     /**

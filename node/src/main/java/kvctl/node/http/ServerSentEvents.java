@@ -41,7 +41,7 @@ final class ServerSentEvents {
      * Converts a 503 response to an empty event stream that carries the error message as an SSE comment. A browser's
      * EventSource reconnects when a stream ends, but stops permanently after any status other than 200.
      */
-    static HttpReply toRetryResponse(HttpReply unavailable) {
+    static HttpReply toReconnectResponse(HttpReply unavailable) {
         String reason = new String(unavailable.body(), UTF_8).strip().replaceAll("[\r\n]+", " ");
         String stream = "retry: " + RETRY_MS + "\n: " + reason + "\n";
         return HttpReply.of(HttpResponseStatus.OK, CONTENT_TYPE, stream.getBytes(UTF_8));
@@ -60,7 +60,7 @@ final class ServerSentEvents {
     /** Sends an event whose field {@code value} may be large. */
     static ChannelFuture sendChangeEvent(
             ChannelHandlerContext ctx, String kind, String id, Map<String, Object> fields) {
-        LargeJson large = Json.toLargeJsonOrNull(fields);
+        StreamedJsonDocument large = Json.toStreamedJsonIfLarge(fields);
         return large == null
                 ? sendEvent(ctx, kind, id, fields)
                 : ctx.writeAndFlush(large.appendTo(new ChunkedContent().add(encodeEventPrefix(kind, id)))

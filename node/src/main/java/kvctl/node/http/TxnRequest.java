@@ -16,7 +16,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import kvctl.client.RequestId;
 import kvctl.client.Result;
-import kvctl.protocol.DurationText;
+import kvctl.protocol.DurationFormat;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
@@ -38,7 +38,7 @@ record TxnRequest(Txn txn, RequestId id) {
      * The JSON fields of one condition or write. Reading a field removes it, so that leftover fields can be reported as
      * errors.
      */
-    private record StepFields(String location, Map<String, String> remaining) {
+    private record TxnStepFields(String location, Map<String, String> remaining) {
         String takeString(String name) throws HttpException {
             String text = remaining.remove(name);
             if (text == null) {
@@ -70,7 +70,7 @@ record TxnRequest(Txn txn, RequestId id) {
         }
 
         long takeTtlMs() throws HttpException {
-            long ttlMs = DurationText.parseMsDefaultSeconds(takeString("ttl"));
+            long ttlMs = DurationFormat.parseMsDefaultingToSeconds(takeString("ttl"));
             if (ttlMs < 1) {
                 throw invalidTxn("The ttl of " + location + " is not a time such as 500ms, 30s or 2h");
             }
@@ -79,7 +79,7 @@ record TxnRequest(Txn txn, RequestId id) {
     }
 
     private interface StepParser<T> {
-        T parse(StepFields fields) throws HttpException;
+        T parse(TxnStepFields fields) throws HttpException;
     }
 
     /**
@@ -105,7 +105,7 @@ record TxnRequest(Txn txn, RequestId id) {
     private static Txn readTxn(JsonParser in) throws IOException, HttpException {
         List<Txn.Condition> conditions = new ArrayList<>();
         List<Txn.Write> writes = new ArrayList<>();
-        expect(in.nextToken() == JsonToken.START_OBJECT, "The body is not an object");
+        checkValid(in.nextToken() == JsonToken.START_OBJECT, "The body is not an object");
         for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
             switch (name) {
                 case "if" -> readSteps(in, name, TxnRequest::parseCondition, conditions);
@@ -113,36 +113,36 @@ record TxnRequest(Txn txn, RequestId id) {
                 default -> throw invalidTxn("A transaction has no field '" + name + "'");
             }
         }
-        expect(in.nextToken() == null, "The body has extra content after the transaction");
+        checkValid(in.nextToken() == null, "The body has extra content after the transaction");
         return new Txn(conditions, writes);
     }
 
     private static <T> void readSteps(JsonParser in, String arrayName, StepParser<T> parser, List<T> steps)
             throws IOException, HttpException {
-        expect(in.nextToken() == JsonToken.START_ARRAY, "'" + arrayName + "' is not an array");
+        checkValid(in.nextToken() == JsonToken.START_ARRAY, "'" + arrayName + "' is not an array");
         while (in.nextToken() != JsonToken.END_ARRAY) {
-            StepFields fields = new StepFields(arrayName + "[" + steps.size() + "]", new TreeMap<>());
-            expect(in.currentToken() == JsonToken.START_OBJECT, fields.location + " is not an object");
-            expect(
+            TxnStepFields fields = new TxnStepFields(arrayName + "[" + steps.size() + "]", new TreeMap<>());
+            checkValid(in.currentToken() == JsonToken.START_OBJECT, fields.location + " is not an object");
+            checkValid(
                     steps.size() < Limits.MAX_TXN_STEPS,
                     "'" + arrayName + "' has more than " + Limits.MAX_TXN_STEPS + " items");
             for (String name = in.nextFieldName(); name != null; name = in.nextFieldName()) {
                 JsonToken token = in.nextToken();
-                expect(
+                checkValid(
                         token.isScalarValue() && token != JsonToken.VALUE_NULL,
                         "The " + name + " of " + fields.location + " is not a string or a number");
-                expect(
+                checkValid(
                         fields.remaining.put(name, in.getText()) == null,
                         fields.location + " has the field " + name + " twice");
             }
             steps.add(parser.parse(fields));
-            expect(
+            checkValid(
                     fields.remaining.isEmpty(),
                     fields.location + " can't have " + String.join(", ", fields.remaining.keySet()) + " here");
         }
     }
 
-    private static Txn.Condition parseCondition(StepFields fields) throws HttpException {
+    private static Txn.Condition parseCondition(TxnStepFields fields) throws HttpException {
         byte[] key = fields.takeBytes("key");
         if (fields.has("version")) {
             return Txn.Condition.version(key, fields.takeLong("version"));
@@ -156,7 +156,7 @@ record TxnRequest(Txn txn, RequestId id) {
         };
     }
 
-    private static Txn.Write parseWrite(StepFields fields) throws HttpException {
+    private static Txn.Write parseWrite(TxnStepFields fields) throws HttpException {
         String op = fields.takeString("op");
         byte[] key = fields.takeBytes("key");
         return switch (op) {
@@ -172,7 +172,7 @@ record TxnRequest(Txn txn, RequestId id) {
         };
     }
 
-    private static void expect(boolean isValid, String problem) throws HttpException {
+    private static void checkValid(boolean isValid, String problem) throws HttpException {
         if (!isValid) {
             throw invalidTxn(problem);
         }

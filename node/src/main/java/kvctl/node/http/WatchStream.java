@@ -16,7 +16,7 @@ import java.util.function.Consumer;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
 import kvctl.client.Watch;
-import kvctl.node.net.EventBudget;
+import kvctl.node.net.EventMemoryBudget;
 import kvctl.node.net.Gateway;
 import kvctl.protocol.KeyEvent;
 
@@ -35,7 +35,7 @@ final class WatchStream {
 
     private final ChannelHandlerContext ctx;
     private final Watch watch;
-    private final EventBudget.Account account;
+    private final EventMemoryBudget.ClientAccount account;
 
     /** The events that were taken from the watch but are not completely written yet. They all have the same version. */
     private final ArrayDeque<KeyEvent> pendingEvents = new ArrayDeque<>();

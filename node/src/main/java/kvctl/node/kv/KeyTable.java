@@ -32,7 +32,7 @@ final class KeyTable {
     private final GroupTables.Table expiryIndex;
     private final KvRowCodec rows;
     private final MigrationChangeLog changeLog;
-    private final RecentEvents events;
+    private final WatchEventBuffer events;
 
     /**
      * The total size of all rows read so far. It is used to limit batches, because a small log entry that reads a large
@@ -40,7 +40,7 @@ final class KeyTable {
      */
     long totalBytesRead;
 
-    KeyTable(GroupTables tables, KvRowCodec rows, MigrationChangeLog changeLog, RecentEvents events) {
+    KeyTable(GroupTables tables, KvRowCodec rows, MigrationChangeLog changeLog, WatchEventBuffer events) {
         this.kv = tables.table("kv");
         this.expiryIndex = tables.table("ends");
         this.rows = rows;
@@ -127,12 +127,12 @@ final class KeyTable {
      * Restores those keys from a backup that do not exist in the shard. Each is written like a put: it gets a new
      * version and produces a watch event.
      */
-    CachedResult restore(Shard shard, RestoreCommand restore, long index) {
+    CachedWriteResult restore(Shard shard, RestoreCommand restore, long index) {
         if (restore.version() > shard.version) {
-            shard.jumpToVersion(restore.version());
+            shard.skipAheadToVersion(restore.version());
         }
         if (restore.rows().isEmpty() && shard.keyCount > 0) {
-            return new CachedResult(CachedResult.UNCHANGED, shard.keyCount, index, shard.version);
+            return new CachedWriteResult(CachedWriteResult.UNCHANGED, shard.keyCount, index, shard.version);
         }
         int added = 0;
         for (Response.Row saved : restore.rows()) {
@@ -147,7 +147,7 @@ final class KeyTable {
                 added++;
             }
         }
-        return new CachedResult(CachedResult.WRITTEN, shard.version, index, added);
+        return new CachedWriteResult(CachedWriteResult.WRITTEN, shard.version, index, added);
     }
 
     /** Restores a key as older releases did, so that their log entries replay to the same state. */
@@ -239,30 +239,30 @@ final class KeyTable {
             }
             rows.verify(indexKey, row);
             earliest.add(indexKey);
-            return earliest.size() <= maxRows && expiryOfIndexKey(indexKey) <= shard.timeMs;
+            return earliest.size() <= maxRows && expiryMsFromIndexKey(indexKey) <= shard.timeMs;
         });
         shard.nextExpiryMs = KvRowCodec.NO_EXPIRY;
         long bytes = 0;
         for (int i = 0; i < earliest.size(); i++) {
             byte[] indexKey = earliest.get(i);
-            if (i == maxRows || bytes >= MAX_SWEEP_BYTES || expiryOfIndexKey(indexKey) > shard.timeMs) {
-                shard.nextExpiryMs = expiryOfIndexKey(indexKey);
+            if (i == maxRows || bytes >= MAX_SWEEP_BYTES || expiryMsFromIndexKey(indexKey) > shard.timeMs) {
+                shard.nextExpiryMs = expiryMsFromIndexKey(indexKey);
                 shard.nextExpiryKey = indexKey;
                 return;
             }
             byte[] key = Shard.rowKey(shard.id, Arrays.copyOfRange(indexKey, KEY_OFFSET, indexKey.length));
             byte[] row = readStoredRow(key);
             Invariant.check(
-                    KvRowCodec.expiryMs(row) == expiryOfIndexKey(indexKey),
+                    KvRowCodec.expiryMs(row) == expiryMsFromIndexKey(indexKey),
                     "the expiry index matches the key's row",
                     shard.id,
-                    expiryOfIndexKey(indexKey));
+                    expiryMsFromIndexKey(indexKey));
             deleteExpired(shard, key, row);
             bytes += row.length;
         }
     }
 
-    private static long expiryOfIndexKey(byte[] indexKey) {
+    private static long expiryMsFromIndexKey(byte[] indexKey) {
         return ByteBuffer.wrap(indexKey).getLong(EXPIRY_OFFSET);
     }
 
@@ -270,7 +270,7 @@ final class KeyTable {
         shard.version++;
         delete(shard, key, row, KeyEvent.Kind.EXPIRE);
         if (shard.status == ShardState.Status.COPYING) {
-            changeLog.recordKey(shard, Arrays.copyOfRange(key, Shard.PREFIX_BYTES, key.length));
+            changeLog.recordKeyChange(shard, Arrays.copyOfRange(key, Shard.PREFIX_BYTES, key.length));
         }
     }
 }

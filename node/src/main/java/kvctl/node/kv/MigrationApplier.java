@@ -74,7 +74,7 @@ final class MigrationApplier {
         }
         boolean isDuplicate =
                 isInState(shard, ShardState.Status.COPYING, copy) && shard.peerGroupId == copy.peerGroupId();
-        return isDuplicate ? OK : conflict(shard, copy);
+        return isDuplicate ? OK : conflictResponse(shard, copy);
     }
 
     private Response applyFreeze(Shard shard, MigrationCommand freeze) {
@@ -83,7 +83,7 @@ final class MigrationApplier {
             shards.markDirty(shard);
             return OK;
         }
-        return isInState(shard, ShardState.Status.FROZEN, freeze) ? OK : conflict(shard, freeze);
+        return isInState(shard, ShardState.Status.FROZEN, freeze) ? OK : conflictResponse(shard, freeze);
     }
 
     private Response applyInstall(Shard shard, MigrationCommand install, long nowMs) {
@@ -94,7 +94,7 @@ final class MigrationApplier {
         boolean isNextChunk = isInState(shard, ShardState.Status.RECEIVING, install)
                 && Arrays.equals(shard.cursor, chunk.startCursor());
         if (!isFirstChunk && !isNextChunk) {
-            return isInState(shard, ShardState.Status.SERVING, install) ? OK : conflict(shard, install);
+            return isInState(shard, ShardState.Status.SERVING, install) ? OK : conflictResponse(shard, install);
         }
         if (isFirstChunk) {
             shard.transitionTo(ShardState.Status.RECEIVING, chunk.configNumber());
@@ -116,7 +116,7 @@ final class MigrationApplier {
     private void installChunk(Shard shard, ShardChunk chunk) {
         boolean[] hasCounters = {false};
         try {
-            ChunkCodec.read(chunk.rows(), new ChunkCodec.RecordVisitor() {
+            MigrationChunkCodec.read(chunk.rows(), new MigrationChunkCodec.ChunkRecordVisitor() {
                 @Override
                 public void visitKey(byte[] plainKey, byte[] row) {
                     keys.installRow(shard, Shard.rowKey(shard.id, plainKey), row);
@@ -130,19 +130,19 @@ final class MigrationApplier {
                 @Override
                 public void visitCounters(BytesReader counters) throws ProtocolException {
                     shard.readCounters(counters);
-                    shard.events = new RecentEvents.ShardEvents(shard.version);
+                    shard.events = new WatchEventBuffer.ShardEventBuffer(shard.version);
                     hasCounters[0] = true;
                 }
 
                 @Override
-                public void visitTime(long timeMs, RecentEvents.Tail events) {
+                public void visitClockAndEvents(long timeMs, WatchEventBuffer.RecentEventBatch events) {
                     shard.timeMs = timeMs;
-                    shard.events = new RecentEvents.ShardEvents(events.completeAfter());
+                    shard.events = new WatchEventBuffer.ShardEventBuffer(events.completeAfter());
                     events.events().forEach(event -> keys.publishEvent(shard, event));
                 }
 
                 @Override
-                public void visitVersionFloor(long versionFloor) {
+                public void visitMinKeyVersion(long versionFloor) {
                     shard.isUpgraded = true;
                     shard.versionFloor = versionFloor;
                 }
@@ -170,7 +170,7 @@ final class MigrationApplier {
             return OK;
         }
         if (!isInState(shard, ShardState.Status.FROZEN, drop)) {
-            return conflict(shard, drop);
+            return conflictResponse(shard, drop);
         }
         if (!shard.dropping) {
             // Flush the sessions first, so that the rows left for the next DROP do not depend on batch boundaries
@@ -216,7 +216,7 @@ final class MigrationApplier {
         return shard.status == status && shard.configNumber == command.configNumber();
     }
 
-    private static Response conflict(Shard shard, MigrationCommand command) {
+    private static Response conflictResponse(Shard shard, MigrationCommand command) {
         String message = "No %s of shard %d under configuration %d: it is %s under %d."
                 .formatted(
                         command.op().name().toLowerCase(Locale.ROOT),

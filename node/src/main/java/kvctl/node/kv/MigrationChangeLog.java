@@ -40,11 +40,11 @@ final class MigrationChangeLog {
         this.rows = rows;
     }
 
-    void recordKey(Shard shard, byte[] plainKey) {
+    void recordKeyChange(Shard shard, byte[] plainKey) {
         recordChange(shard, false, Shard.rowKey(shard.id, plainKey));
     }
 
-    void recordSession(Shard shard, SessionId session) {
+    void recordSessionChange(Shard shard, SessionId session) {
         recordChange(shard, true, session.rowKey());
     }
 

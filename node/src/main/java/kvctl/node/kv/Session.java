@@ -46,23 +46,23 @@ final class Session {
      * Returns whether the sequence number is below the session's window. The result of such a write is no longer
      * cached, so it must not be executed (HAZARDS E4).
      */
-    boolean isStale(long seq) {
+    boolean isBelowSequenceWindow(long seq) {
         return seq < ackedBelow;
     }
 
     /** Returns the cached result of an earlier attempt with this sequence number, or null if there is none. */
-    CachedResult findResult(long seq) {
+    CachedWriteResult findResult(long seq) {
         int slot = Arrays.binarySearch(seqs, from, to, seq);
         return slot < 0
                 ? null
-                : new CachedResult(kinds[slot], numbers[slot], indexes[slot], details[slot], fingerprints[slot]);
+                : new CachedWriteResult(kinds[slot], numbers[slot], indexes[slot], details[slot], fingerprints[slot]);
     }
 
     /**
      * Caches the result of a write that was just executed, and discards the results that the client has acknowledged or
      * that fall out of the window.
      */
-    void cacheResult(long seq, long clientAckedBelow, CachedResult result) {
+    void cacheResult(long seq, long clientAckedBelow, CachedWriteResult result) {
         ackedBelow = Math.max(ackedBelow, Math.max(clientAckedBelow, seq - Limits.MAX_SESSION_IN_FLIGHT + 1));
         while (from < to && seqs[from] < ackedBelow) {
             from++;
@@ -79,7 +79,7 @@ final class Session {
         to++;
     }
 
-    private void setSlot(int slot, long seq, CachedResult result) {
+    private void setSlot(int slot, long seq, CachedWriteResult result) {
         seqs[slot] = seq;
         numbers[slot] = result.number();
         indexes[slot] = result.index();
@@ -97,9 +97,9 @@ final class Session {
             return;
         }
         int capacity = from >= seqs.length / 2 ? seqs.length : 2 * seqs.length;
-        seqs = copyToFront(seqs, capacity);
-        numbers = copyToFront(numbers, capacity);
-        indexes = copyToFront(indexes, capacity);
+        seqs = copyLiveSlots(seqs, capacity);
+        numbers = copyLiveSlots(numbers, capacity);
+        indexes = copyLiveSlots(indexes, capacity);
         long[] newDetails = new long[capacity];
         System.arraycopy(details, from, newDetails, 0, to - from);
         details = newDetails;
@@ -111,7 +111,7 @@ final class Session {
         from = 0;
     }
 
-    private long[] copyToFront(long[] source, int capacity) {
+    private long[] copyLiveSlots(long[] source, int capacity) {
         long[] target = new long[capacity];
         System.arraycopy(source, from, target, 0, to - from);
         return target;
@@ -126,7 +126,7 @@ final class Session {
         out.varint(to - from);
         for (int i = from; i < to; i++) {
             out.varint(seqs[i] - ackedBelow);
-            boolean hasFingerprint = fingerprints[i] != Fingerprints.NONE;
+            boolean hasFingerprint = fingerprints[i] != WriteFingerprints.NONE;
             out.u8(hasFingerprint ? kinds[i] | HAS_FINGERPRINT : kinds[i]);
             out.varint(numbers[i]);
             out.varint(indexes[i]);
@@ -151,7 +151,8 @@ final class Session {
         for (int i = 0; i < size; i++) {
             long seq = session.ackedBelow + in.varint();
             int kind = in.u8();
-            CachedResult result = new CachedResult(kind & ~HAS_FINGERPRINT, in.varint(), in.varint(), in.varint());
+            CachedWriteResult result =
+                    new CachedWriteResult(kind & ~HAS_FINGERPRINT, in.varint(), in.varint(), in.varint());
             session.setSlot(i, seq, (kind & HAS_FINGERPRINT) == 0 ? result : result.withFingerprint(in.u32()));
         }
         session.to = size;

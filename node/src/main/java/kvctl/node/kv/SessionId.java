@@ -36,7 +36,7 @@ record SessionId(int shardId, long sessionMs, long sessionRandom) {
         return new SessionId(in.getShort() & 0xffff, in.getLong(), in.getLong());
     }
 
-    boolean isAtMost(long floorMs, long floorRandom) {
+    boolean isAtOrBelow(long floorMs, long floorRandom) {
         return sessionMs < floorMs || sessionMs == floorMs && Long.compareUnsigned(sessionRandom, floorRandom) <= 0;
     }
 }

@@ -95,7 +95,7 @@ final class SessionTable {
      * been evicted, so its new writes cannot be distinguished from retries.
      */
     static boolean isExpired(Shard shard, Request.Tag tag) {
-        return SessionId.of(shard.id, tag).isAtMost(shard.sessionFloorMs, shard.sessionFloorRandom);
+        return SessionId.of(shard.id, tag).isAtOrBelow(shard.sessionFloorMs, shard.sessionFloorRandom);
     }
 
     /**
@@ -135,7 +135,7 @@ final class SessionTable {
             dirty.remove(evicted);
         }
         shard.sessionCount--;
-        if (!id.isAtMost(shard.sessionFloorMs, shard.sessionFloorRandom)) {
+        if (!id.isAtOrBelow(shard.sessionFloorMs, shard.sessionFloorRandom)) {
             shard.sessionFloorMs = id.sessionMs();
             shard.sessionFloorRandom = id.sessionRandom();
         }
@@ -143,7 +143,7 @@ final class SessionTable {
     }
 
     /** Caches the result of a write that was just executed, and marks its session as modified. */
-    void cacheResult(Session session, Request.Tag tag, CachedResult result) {
+    void cacheResult(Session session, Request.Tag tag, CachedWriteResult result) {
         cachedResultCount -= session.size();
         session.cacheResult(tag.seq(), tag.answeredBelow(), result);
         cachedResultCount += session.size();

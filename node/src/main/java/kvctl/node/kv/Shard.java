@@ -105,7 +105,7 @@ final class Shard {
     long timestampTerm;
 
     /** The shard's recent watch events. Not persisted. */
-    RecentEvents.ShardEvents events = new RecentEvents.ShardEvents(0);
+    WatchEventBuffer.ShardEventBuffer events = new WatchEventBuffer.ShardEventBuffer(0);
 
     Shard(int id) {
         this.id = id;
@@ -122,7 +122,7 @@ final class Shard {
     }
 
     /** Returns whether this group serves the shard and its minimum key version is still below {@code floor}. */
-    boolean needsVersionFloor(long floor) {
+    boolean needsKeyVersionsRaised(long floor) {
         return isServed() && versionFloor < floor;
     }
 
@@ -130,9 +130,9 @@ final class Shard {
      * Moves the version counter forward and discards the buffered events, so that watches from before the jump fail
      * (HAZARDS T6).
      */
-    void jumpToVersion(long newVersion) {
+    void skipAheadToVersion(long newVersion) {
         version = newVersion;
-        events = new RecentEvents.ShardEvents(newVersion);
+        events = new WatchEventBuffer.ShardEventBuffer(newVersion);
     }
 
     /** Returns whether the shard may contain a key with a TTL. */
@@ -144,7 +144,7 @@ final class Shard {
      * Returns whether the shard has used timestamps or TTLs. Only then do its row and its chunks include the clock,
      * which older releases cannot decode.
      */
-    boolean usesClock() {
+    boolean hasUsedTimestampsOrTtls() {
         return timeMs > 0 || hasExpiringKeys();
     }
 
@@ -217,7 +217,7 @@ final class Shard {
     }
 
     void write(BytesWriter out) {
-        out.u8(isUpgraded ? FORMAT_UPGRADED : usesClock() ? FORMAT_WITH_TIME : FORMAT);
+        out.u8(isUpgraded ? FORMAT_UPGRADED : hasUsedTimestampsOrTtls() ? FORMAT_WITH_TIME : FORMAT);
         out.u8(status.ordinal());
         out.varint(configNumber);
         out.varint(peerGroupId);
@@ -227,7 +227,7 @@ final class Shard {
         out.varint(lastChangeNumber);
         out.bool(dropping);
         writeCounters(out);
-        if (isUpgraded || usesClock()) {
+        if (isUpgraded || hasUsedTimestampsOrTtls()) {
             out.varint(timeMs);
             out.varint(nextExpiryMs);
         }

@@ -2,7 +2,7 @@ package kvctl.node.kv;
 
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.node.kv.command.TickCommand;
+import kvctl.node.kv.command.ClockTickCommand;
 
 /**
  * The clocks of a group's shards at one moment, as estimated by one replica. The leader uses them to timestamp log
@@ -46,20 +46,20 @@ public final class ShardClocks {
      * Encodes a command that advances the shard clock to the current time and deletes at most {@code maxRows} expired
      * keys. The precondition of {@link #issueTimestamp} applies.
      */
-    public byte[] encodeTick(int shardId, int maxRows) {
-        return new TickCommand(shardId, issueTimestamp(shardId), maxRows).encode();
+    public byte[] encodeClockTick(int shardId, int maxRows) {
+        return new ClockTickCommand(shardId, issueTimestamp(shardId), maxRows).encode();
     }
 
     /** Returns whether the shard has ever applied a timestamp or has keys with a TTL. */
-    public boolean usesClock(int shardId) {
-        return shards.find(shardId).usesClock();
+    public boolean hasUsedTimestampsOrTtls(int shardId) {
+        return shards.find(shardId).hasUsedTimestampsOrTtls();
     }
 
     /**
      * Returns whether the key's TTL has elapsed but the key is still visible, because the shard clock has not been
      * advanced yet.
      */
-    public boolean isExpiryOverdue(int shardId, byte[] key) {
+    public boolean isKeyExpiryOverdue(int shardId, byte[] key) {
         Shard shard = shards.find(shardId);
         long timeMs = shard.estimateTimeMs(nowMs);
         return shard.nextExpiryMs <= timeMs
@@ -79,7 +79,7 @@ public final class ShardClocks {
     /** Returns the ids of the shards whose clock must be advanced now by a tick command. */
     public List<Integer> shardsDueForTick() {
         List<Integer> due = new ArrayList<>();
-        for (Shard shard : shards.withExpiringKeys()) {
+        for (Shard shard : shards.shardsWithExpiringKeys()) {
             if (tickDueMs(shard) <= nowMs) {
                 due.add(shard.id);
             }
@@ -93,7 +93,7 @@ public final class ShardClocks {
      */
     public long nextTickMs() {
         long nextMs = Long.MAX_VALUE;
-        for (Shard shard : shards.withExpiringKeys()) {
+        for (Shard shard : shards.shardsWithExpiringKeys()) {
             nextMs = Math.min(nextMs, tickDueMs(shard));
         }
         return nextMs;

@@ -40,7 +40,7 @@ final class ShardTable {
                 Shard old = previous.get(shard.id);
                 shard.writes = old == null ? 0 : old.writes;
                 shard.resyncClock(nowMs);
-                shard.events = new RecentEvents.ShardEvents(shard.version);
+                shard.events = new WatchEventBuffer.ShardEventBuffer(shard.version);
                 shards.put(shard.id, shard);
                 updateIndexes(shard);
             } catch (ProtocolException e) {
@@ -77,7 +77,7 @@ final class ShardTable {
     }
 
     /** Returns the served shards that have keys with a TTL, as of the last batch. */
-    Collection<Shard> withExpiringKeys() {
+    Collection<Shard> shardsWithExpiringKeys() {
         return withExpiringKeys.values();
     }
 
@@ -85,7 +85,7 @@ final class ShardTable {
      * Returns whether this group has, since the node started, held a shard that was upgraded to the format of protocol
      * version 6.
      */
-    boolean hasUpgradedShard() {
+    boolean hasHeldUpgradedShard() {
         return hasUpgradedShard;
     }
 

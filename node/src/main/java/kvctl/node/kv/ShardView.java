@@ -12,8 +12,8 @@ public final class ShardView implements AutoCloseable {
     private static final byte[] EMPTY = new byte[0];
 
     /** Expired keys are never deleted from a point-in-time view, so a page must be able to skip any number of them. */
-    private static final PageReader.Bounds PAGE_BOUNDS =
-            new PageReader.Bounds(Limits.MAX_PAGE_ROWS, Long.MAX_VALUE, false);
+    private static final ScanPageReader.PageLimits PAGE_BOUNDS =
+            new ScanPageReader.PageLimits(Limits.MAX_PAGE_ROWS, Long.MAX_VALUE, false);
 
     private final TablesView tables;
     private final KvRowCodec rows;
@@ -48,8 +48,8 @@ public final class ShardView implements AutoCloseable {
      * @param from the first key to return (inclusive), or empty to start at the beginning
      */
     public Response.Page readPage(byte[] from) {
-        PageReader page =
-                new PageReader(rows, Shard.rowKey(shardId, EMPTY), PAGE_BOUNDS, expiryCutoffMs, timeMs, versionFloor);
+        ScanPageReader page = new ScanPageReader(
+                rows, Shard.rowKey(shardId, EMPTY), PAGE_BOUNDS, expiryCutoffMs, timeMs, versionFloor);
         tables.scan("kv", Shard.rowKey(shardId, from), page);
         return new Response.Page(page.pageRows, page.hasMore(), version, groupId, index);
     }

@@ -60,24 +60,24 @@ final class TxnExecutor {
         this.index = index;
     }
 
-    CachedResult execute(Txn txn) {
+    CachedWriteResult execute(Txn txn) {
         for (int i = 0; i < txn.conditions().size(); i++) {
             Txn.Condition condition = txn.conditions().get(i);
             BufferedKey key = loadKey(condition.key());
             if (!conditionHolds(condition, key)) {
-                return CachedResult.conditionFailed(i, shard.versionOf(key.oldRow), shard.version, index);
+                return CachedWriteResult.conditionFailed(i, shard.versionOf(key.oldRow), shard.version, index);
             } else if (accessedBytes > Limits.MAX_TXN_ACCESSED_BYTES) {
-                return reject(CachedResult.TXN_TOO_LARGE);
+                return rejectionResult(CachedWriteResult.TXN_TOO_LARGE);
             }
         }
         for (Txn.Write write : txn.writes()) {
-            CachedResult rejection = bufferWrite(write);
+            CachedWriteResult rejection = bufferWrite(write);
             if (rejection != null || accessedBytes > Limits.MAX_TXN_ACCESSED_BYTES) {
-                return rejection == null ? reject(CachedResult.TXN_TOO_LARGE) : rejection;
+                return rejection == null ? rejectionResult(CachedWriteResult.TXN_TOO_LARGE) : rejection;
             }
         }
         commit();
-        return new CachedResult(CachedResult.COMMITTED, committedVersion(txn), index, lastIncrementResult);
+        return new CachedWriteResult(CachedWriteResult.COMMITTED, committedVersion(txn), index, lastIncrementResult);
     }
 
     /**
@@ -115,7 +115,7 @@ final class TxnExecutor {
      *
      * @return null if the write succeeded, otherwise the result that rejects the transaction
      */
-    private CachedResult bufferWrite(Txn.Write write) {
+    private CachedWriteResult bufferWrite(Txn.Write write) {
         if (write.action() == Txn.Action.PUBLISH) {
             messages.add(write);
             accessedBytes += write.value().length;
@@ -136,7 +136,7 @@ final class TxnExecutor {
         };
     }
 
-    private CachedResult setValue(BufferedKey key, byte[] value, long expiryMs) {
+    private CachedWriteResult setValue(BufferedKey key, byte[] value, long expiryMs) {
         key.value = value;
         key.expiryMs = expiryMs;
         key.isWritten = true;
@@ -144,35 +144,35 @@ final class TxnExecutor {
         return null;
     }
 
-    private CachedResult setExpiry(BufferedKey key, long expiryMs) {
+    private CachedWriteResult setExpiry(BufferedKey key, long expiryMs) {
         return key.value == null || key.expiryMs == expiryMs ? null : setValue(key, key.value, expiryMs);
     }
 
-    private CachedResult append(BufferedKey key, byte[] suffix) {
+    private CachedWriteResult append(BufferedKey key, byte[] suffix) {
         byte[] oldValue = key.value == null ? EMPTY : key.value;
         int length = oldValue.length + suffix.length;
         if (length > Limits.MAX_VALUE_BYTES) {
-            return new CachedResult(CachedResult.VALUE_TOO_LARGE, length, index);
+            return new CachedWriteResult(CachedWriteResult.VALUE_TOO_LARGE, length, index);
         }
         return setValue(
                 key, ByteBuffer.allocate(length).put(oldValue).put(suffix).array(), key.expiryMs);
     }
 
-    private CachedResult increment(BufferedKey key, long delta) {
+    private CachedWriteResult increment(BufferedKey key, long delta) {
         Long oldValue = key.value == null ? Long.valueOf(0) : Txn.integer(key.value);
         if (oldValue == null) {
-            return reject(CachedResult.NOT_AN_INTEGER);
+            return rejectionResult(CachedWriteResult.NOT_AN_INTEGER);
         }
         try {
             lastIncrementResult = Math.addExact(oldValue, delta);
         } catch (ArithmeticException e) {
-            return reject(CachedResult.OVERFLOW);
+            return rejectionResult(CachedWriteResult.OVERFLOW);
         }
         return setValue(key, Long.toString(lastIncrementResult).getBytes(StandardCharsets.US_ASCII), key.expiryMs);
     }
 
-    private CachedResult reject(int kind) {
-        return new CachedResult(kind, 0, index);
+    private CachedWriteResult rejectionResult(int kind) {
+        return new CachedWriteResult(kind, 0, index);
     }
 
     private void commit() {

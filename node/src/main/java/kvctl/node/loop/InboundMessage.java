@@ -17,16 +17,16 @@ public record InboundMessage(int from, int groupId, Message message, ControlMess
      * Returns whether the message belongs in the inbox's log queue, because it is large or must not overtake a large
      * message.
      */
-    boolean isBulk() {
+    boolean belongsInLogQueue() {
         return controlMessage == null
-                ? isOrdered(message)
+                ? requiresOrderedDelivery(message)
                 : controlMessage instanceof ControlMessage.Piece || controlMessage instanceof ControlMessage.MapNews;
     }
 
     /**
      * Returns whether the message must be delivered in sending order relative to its group's other ordered messages.
      */
-    public static boolean isOrdered(Message message) {
+    public static boolean requiresOrderedDelivery(Message message) {
         return message instanceof Message.AppendEntries || message instanceof Message.InstallSnapshot;
     }
 

@@ -86,7 +86,7 @@ public final class Inbox {
         lock.lock();
         try {
             for (InboundMessage message : messages) {
-                if (!message.isBulk()) {
+                if (!message.belongsInLogQueue()) {
                     if (controlQueue.size() < maxControlMessages) {
                         controlQueue.add(message);
                     }
@@ -104,14 +104,14 @@ public final class Inbox {
     private void scheduleWakeUp() {
         if (isLoopWaiting) {
             isLoopWaiting = false;
-            wakeUpExecutor.execute(this::signal);
+            wakeUpExecutor.execute(this::signalNotEmpty);
         } else if (requests.size() >= MAX_BATCH_REQUESTS || logBytes + requestBytes >= MAX_BATCH_BYTES) {
             // The batch is full, so wake the loop now: small urgent messages need not wait for the rest of the burst.
             notEmpty.signal();
         }
     }
 
-    private void signal() {
+    private void signalNotEmpty() {
         lock.lock();
         try {
             notEmpty.signal();

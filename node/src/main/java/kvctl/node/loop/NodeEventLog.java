@@ -80,7 +80,7 @@ public final class NodeEventLog implements Outbox {
         boolean isLeader = current.role() == RaftStatus.Role.LEADER;
         boolean startedElection = isNewTerm && current.votedFor() == self;
         if (wasLeader && (isNewTerm || !isLeader)) {
-            boolean removed = !current.members().hasVoterOn(self);
+            boolean removed = !current.members().hasVoterOnNode(self);
             String reason = removed ? "removed" : isNewTerm && !startedElection ? "newer-term" : "no-majority";
             add("steps-down", current.groupId(), before.currentTerm(), 0, 0, reason);
         }
@@ -113,7 +113,7 @@ public final class NodeEventLog implements Outbox {
      * Returns whether any vote messages were seen since the last call, and clears the flag. Replica states are
      * especially likely to have changed in that case.
      */
-    boolean pollVoteActivity() {
+    boolean getAndClearVoteActivity() {
         boolean result = hasVoteActivity;
         hasVoteActivity = false;
         return result;

@@ -47,7 +47,7 @@ public final class NodeLoop {
     private final Inbox inbox;
     private final NodeCore core;
     private final Storage storage;
-    private final Outputs outputs;
+    private final OutputSinks outputs;
     private final Consumer<Throwable> fatalErrorHandler;
     private final Thread thread;
     private final CountDownLatch terminated = new CountDownLatch(1);
@@ -73,7 +73,7 @@ public final class NodeLoop {
      * @param flushResponses flushes the buffered responses to clients
      * @param metrics the metrics that the loop updates
      */
-    public record Outputs(Runnable flushMessages, Runnable flushResponses, NodeMetrics metrics) {}
+    public record OutputSinks(Runnable flushMessages, Runnable flushResponses, NodeMetrics metrics) {}
 
     /**
      * Creates the event loop without starting its thread.
@@ -85,7 +85,7 @@ public final class NodeLoop {
             Inbox inbox,
             NodeCore core,
             Storage storage,
-            Outputs outputs,
+            OutputSinks outputs,
             FaultRegistry faults,
             Consumer<Throwable> fatalErrorHandler) {
         this.inbox = inbox;
@@ -94,7 +94,7 @@ public final class NodeLoop {
         this.outputs = outputs;
         this.faults = faults;
         this.stateLogger = new StateChangeLogger(
-                core, storage.usage().storageMedium(), faults::descriptions, outputs.metrics(), eventLog);
+                core, storage.usage().storageMedium(), faults::activeFaultDescriptions, outputs.metrics(), eventLog);
         core.setMessageObserver(eventLog);
         this.tracer = new RequestTracer(core);
         this.clock = new ReplicaClock(RealClock.nowMs(), System.currentTimeMillis(), faults::applyClockSkew);
@@ -129,7 +129,7 @@ public final class NodeLoop {
     private void run() {
         try {
             // Record the initial state, or an election in the first iteration would not be seen as a change.
-            stateLogger.logChanges(clock.read(RealClock.nowMs(), 0));
+            stateLogger.logChanges(clock.advanceAndGetMs(RealClock.nowMs(), 0));
             lastIterationMs = RealClock.nowMs();
             while (!stopping) {
                 runIteration();
@@ -143,13 +143,14 @@ public final class NodeLoop {
     }
 
     private void runIteration() {
-        long before = clock.read(RealClock.nowMs(), 0);
+        long before = clock.advanceAndGetMs(RealClock.nowMs(), 0);
         announceAtMs = core.hasUnannouncedCommits()
                 ? Math.min(announceAtMs, before + COMMIT_ANNOUNCE_DELAY_MS)
                 : Long.MAX_VALUE;
         long dueMs = Math.min(core.nextDeadlineMs(), announceAtMs);
-        long wakeMs =
-                Math.min(alignToTimerGrid(core.nextTimerMs()), dueMs < core.nextTimerMs() ? dueMs : Long.MAX_VALUE);
+        long wakeMs = Math.min(
+                alignToTimerGrid(core.nextCoarseDeadlineMs()),
+                dueMs < core.nextCoarseDeadlineMs() ? dueMs : Long.MAX_VALUE);
         long sleepMs = dueMs <= before ? 0 : Math.min(wakeMs - before, MAX_SLEEP_MS);
         if (sleepMs > 0) {
             inbox.await(sleepMs);
@@ -158,7 +159,7 @@ public final class NodeLoop {
         // Read the clock only after draining the inbox. The process may have been paused before the drain, and must not
         // serve the new requests with a time from before the pause (HAZARDS C7).
         long realMs = RealClock.nowMs();
-        long now = clock.read(realMs, sleepMs);
+        long now = clock.advanceAndGetMs(realMs, sleepMs);
         long lateMs = realMs - lastIterationMs - Math.max(0, sleepMs);
         lastIterationMs = realMs;
         if (lateMs > ReplicaClock.MAX_STEP_MS) {
@@ -170,7 +171,7 @@ public final class NodeLoop {
             core.reportSkippedTime(skippedMs);
         }
         messages.forEach(inbound -> handleMessage(inbound, now));
-        tracer.afterPhase(RequestTracer.Phase.RECEIVED);
+        tracer.onPhaseCompleted(RequestTracer.Phase.RECEIVED);
         requests.forEach(pending -> handleRequest(pending, realMs, now));
         messages.clear();
         requests.clear();
@@ -178,21 +179,21 @@ public final class NodeLoop {
         if (now >= announceAtMs) {
             core.announceCommits(now);
         }
-        core.prepare(now);
+        core.beginIteration(now);
         outputs.flushMessages().run();
-        tracer.afterPhase(RequestTracer.Phase.SENT);
-        save();
-        tracer.afterPhase(RequestTracer.Phase.SAVED);
-        core.finish(clock.read(RealClock.nowMs(), 0));
-        tracer.afterPhase(RequestTracer.Phase.APPLIED);
+        tracer.onPhaseCompleted(RequestTracer.Phase.SENT);
+        persistUnsavedState();
+        tracer.onPhaseCompleted(RequestTracer.Phase.SAVED);
+        core.finishIteration(clock.advanceAndGetMs(RealClock.nowMs(), 0));
+        tracer.onPhaseCompleted(RequestTracer.Phase.APPLIED);
         outputs.flushMessages().run();
-        tracer.afterPhase(RequestTracer.Phase.RESPONDED);
+        tracer.onPhaseCompleted(RequestTracer.Phase.RESPONDED);
         outputs.flushResponses().run();
-        if (eventLog.pollVoteActivity() || realMs - lastStatePollMs >= STATE_POLL_INTERVAL_MS) {
+        if (eventLog.getAndClearVoteActivity() || realMs - lastStatePollMs >= STATE_POLL_INTERVAL_MS) {
             // Uses real time, because an injected clock slowdown must not delay updates for diagnostics clients.
             lastStatePollMs = realMs;
             if (stateLogger.logChanges(now)) {
-                core.refreshMap();
+                core.refreshLeaderHints();
             }
         }
         if (now - lastMaintenanceMs >= MAINTENANCE_INTERVAL_MS) {
@@ -204,7 +205,7 @@ public final class NodeLoop {
     private void handleMessage(InboundMessage inbound, long nowMs) {
         if (inbound.controlMessage() == null) {
             if (inbound.message() instanceof Message.InstallSnapshot chunk && chunk.done()) {
-                outputs.metrics().recordEvent(NodeMetrics.Event.SNAPSHOT_RECEIVED);
+                outputs.metrics().recordEvent(NodeMetrics.CountedEvent.SNAPSHOT_RECEIVED);
             }
             eventLog.observeMessage(inbound.message());
             core.receive(inbound.groupId(), inbound.from(), inbound.message(), nowMs);
@@ -236,10 +237,10 @@ public final class NodeLoop {
                 core.nodeId(), System.currentTimeMillis(), core.replicaDiagnostics(nowMs), eventLog.eventsAfter(after));
     }
 
-    private void save() {
+    private void persistUnsavedState() {
         if (core.hasUnsavedState()) {
             long beforeNs = System.nanoTime();
-            core.save();
+            core.persistState();
             outputs.metrics().commitLatency().add(System.nanoTime() - beforeNs);
         }
     }
@@ -254,7 +255,7 @@ public final class NodeLoop {
     }
 
     private void shutDownGracefully() {
-        List<Integer> transferring = core.transferLeaderships(clock.read(RealClock.nowMs(), 0));
+        List<Integer> transferring = core.transferLeaderships(clock.advanceAndGetMs(RealClock.nowMs(), 0));
         long deadlineMs = RealClock.nowMs() + LEADERSHIP_TRANSFER_TIMEOUT_MS;
         while (RealClock.nowMs() < deadlineMs && transferring.stream().anyMatch(core::isLeader)) {
             runIteration();

@@ -12,7 +12,7 @@ import kvctl.protocol.Response;
 /** The counters and latency histograms of a node, accumulated since it started. Thread-safe, and cheap to update. */
 public final class NodeMetrics {
     /** The kinds of infrequent events for which the node keeps a counter. */
-    public enum Event {
+    public enum CountedEvent {
         /** A group's leader changed, or the group lost its leader. */
         LEADER_CHANGED,
         /** A Raft log was compacted after a snapshot. */
@@ -72,7 +72,7 @@ public final class NodeMetrics {
      */
     public record ResponseCount(String kind, String outcome, long count) {}
 
-    private final LongAdder[] events = newAdders(Event.values().length);
+    private final LongAdder[] events = newAdders(CountedEvent.values().length);
 
     /** The response counters, indexed by request kind and then by outcome. */
     private final LongAdder[][] responseCounts = new LongAdder[KINDS.size()][];
@@ -96,7 +96,7 @@ public final class NodeMetrics {
         return adders;
     }
 
-    public void recordEvent(Event event) {
+    public void recordEvent(CountedEvent event) {
         events[event.ordinal()].increment();
     }
 
@@ -118,7 +118,7 @@ public final class NodeMetrics {
         }
     }
 
-    public long count(Event event) {
+    public long eventCount(CountedEvent event) {
         return events[event.ordinal()].sum();
     }
 

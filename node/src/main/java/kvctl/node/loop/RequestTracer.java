@@ -55,7 +55,7 @@ final class RequestTracer {
         TracedRequest traced = new TracedRequest(pending, core.groupOf(request.key()));
         traced.addStep("taken", 0, System.nanoTime());
         core.handleRequest(pending.withSink(traced), realMs, nowMs);
-        if (traced.sink == null && isWrite || !core.groups().contains(traced.groupId)) {
+        if (traced.sink == null && isWrite || !core.localGroupIds().contains(traced.groupId)) {
             return;
         }
         if (retained.size() == MAX_RETAINED_TRACES) {
@@ -68,10 +68,10 @@ final class RequestTracer {
         active.add(traced);
     }
 
-    void afterPhase(Phase phase) {
+    void onPhaseCompleted(Phase phase) {
         if (!active.isEmpty()) {
             long nowNs = System.nanoTime();
-            active.removeIf(each -> !core.groups().contains(each.groupId)
+            active.removeIf(each -> !core.localGroupIds().contains(each.groupId)
                     || each.recordProgress(phase, core.status(each.groupId), nowNs));
         }
     }

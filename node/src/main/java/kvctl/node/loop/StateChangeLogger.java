@@ -51,7 +51,7 @@ final class StateChangeLogger {
         this.storageMedium = storageMedium;
         this.faults = faults;
         this.metrics = metrics;
-        this.lastMap = core.map();
+        this.lastMap = core.shardMap();
     }
 
     /**
@@ -62,7 +62,7 @@ final class StateChangeLogger {
      */
     boolean logChanges(long nowMs) {
         boolean leadersChanged = false;
-        for (int groupId : core.groups()) {
+        for (int groupId : core.localGroupIds()) {
             RaftStatus current = core.status(groupId);
             RaftStatus before = lastStatuses.put(groupId, current);
             if (before != null) {
@@ -73,13 +73,13 @@ final class StateChangeLogger {
             }
         }
         for (int groupId : List.copyOf(lastStatuses.keySet())) {
-            if (!core.groups().contains(groupId)) {
+            if (!core.localGroupIds().contains(groupId)) {
                 lastStatuses.remove(groupId);
                 LOG.info("group {} was removed, and its replica was deleted", groupId);
             }
         }
-        logShardChanges(lastMap, core.map());
-        lastMap = core.map();
+        logShardChanges(lastMap, core.shardMap());
+        lastMap = core.shardMap();
         logDiskAndFaultChanges();
         return leadersChanged;
     }
@@ -107,10 +107,10 @@ final class StateChangeLogger {
                     core.nodeName(current.divergentLeaderId()));
         }
         if (current.firstLogIndex() > before.firstLogIndex()) {
-            metrics.recordEvent(NodeMetrics.Event.LOG_COMPACTED);
+            metrics.recordEvent(NodeMetrics.CountedEvent.LOG_COMPACTED);
         }
         if (current.leaderId() != before.leaderId()) {
-            metrics.recordEvent(NodeMetrics.Event.LEADER_CHANGED);
+            metrics.recordEvent(NodeMetrics.CountedEvent.LEADER_CHANGED);
         }
         boolean hasChanged = before.role() != current.role()
                 || before.currentTerm() != current.currentTerm()
@@ -151,7 +151,7 @@ final class StateChangeLogger {
     }
 
     private void logDiskAndFaultChanges() {
-        DiskWatermarks.Level diskLevel = core.diskLevel();
+        DiskWatermarks.Level diskLevel = core.freeSpaceLevel();
         if (diskLevel != lastDiskLevel) {
             lastDiskLevel = diskLevel;
             LOG.warn(

@@ -7,7 +7,7 @@ import kvctl.node.control.ControlSender;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.controller.ReplicaAssignment;
-import kvctl.node.migration.ProposalTracker.Step;
+import kvctl.node.migration.MigrationProposalTracker.StepId;
 import kvctl.protocol.Hello;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.CompletionCallback;
@@ -39,11 +39,11 @@ public final class MembershipReconciler {
 
     private final int nodeId;
     private final MultiRaft raft;
-    private final ShardMigrator.LocalGroups localGroups;
+    private final ShardMigrator.LocalReplicas localGroups;
     private final Supplier<ShardMap> map;
     private final Supplier<DesiredMembership> desired;
     private final ControlSender sender;
-    private final ProposalTracker proposals;
+    private final MigrationProposalTracker proposals;
     private long nextMs;
 
     /**
@@ -55,7 +55,7 @@ public final class MembershipReconciler {
     public MembershipReconciler(
             MultiRaft raft,
             int nodeId,
-            ShardMigrator.LocalGroups localGroups,
+            ShardMigrator.LocalReplicas localGroups,
             Supplier<ShardMap> map,
             Supplier<DesiredMembership> desired,
             ControlSender sender) {
@@ -65,7 +65,7 @@ public final class MembershipReconciler {
         this.map = map;
         this.desired = desired;
         this.sender = sender;
-        this.proposals = new ProposalTracker(raft, MigrationLimits.DEFAULT);
+        this.proposals = new MigrationProposalTracker(raft, MigrationLimits.DEFAULT);
     }
 
     /** Returns the time at which {@link #tick} must be called next. */
@@ -86,8 +86,8 @@ public final class MembershipReconciler {
             return;
         }
         nextMs = Long.MAX_VALUE;
-        proposals.setTime(nowMs);
-        proposals.startPass();
+        proposals.setCurrentTime(nowMs);
+        proposals.expireRetryDelays();
         desired.get().assignments().forEach((groupId, replicas) -> {
             if (!replicas.isComplete() && raft.leaderId(groupId) == nodeId) {
                 nextMs = nowMs + POLL_INTERVAL_MS;
@@ -107,7 +107,7 @@ public final class MembershipReconciler {
             broadcast(new ControlMessage.Placed(groupId, replicas.requestIndex(), nodeId));
             return;
         }
-        Set<MembershipRisk> risks = raft.assessRisks(groupId, members -> next, nowMs);
+        Set<MembershipRisk> risks = raft.assessMembershipRisks(groupId, members -> next, nowMs);
         if (!risks.contains(MembershipRisk.NEW_VOTER_LAGGING) && !risks.contains(MembershipRisk.QUORUM_UNRESPONSIVE)) {
             raft.changeMembers(groupId, members -> next, IGNORE_RESULT, nowMs);
         }
@@ -136,7 +136,7 @@ public final class MembershipReconciler {
      * its disk.
      */
     public void receive(int from, ControlMessage message, long nowMs) {
-        proposals.setTime(nowMs);
+        proposals.setCurrentTime(nowMs);
         if (from == nodeId) {
             broadcast(message);
         } else if (message instanceof ControlMessage.Placed placed) {
@@ -163,10 +163,10 @@ public final class MembershipReconciler {
                 ? localGroups.controller().desiredMembership().assignments().get(placed.groupId())
                 : null;
         if (replicas != null && !replicas.isComplete() && replicas.requestIndex() == placed.since()) {
-            proposeOnce(
+            proposeIfNotPending(
                     placed.groupId(),
                     placed.since(),
-                    Controller.encodeReplicasPlaced(placed.groupId(), placed.since()));
+                    Controller.encodeMembershipChangeCompleted(placed.groupId(), placed.since()));
         }
     }
 
@@ -177,14 +177,15 @@ public final class MembershipReconciler {
      */
     private void proposeToController(ControlMessage.Lost lost) {
         if (!leadsController()
-                || sender.isConnectedWithOtherDisk(lost.nodeId(), lost.incarnation())
+                || sender.isConnectedWithOtherIncarnation(lost.nodeId(), lost.incarnation())
                 || sender.findOutdatedNode(Hello.CHANGES_MEMBERS, true) != null) {
             return;
         }
         Long known = localGroups.controller().desiredMembership().incarnations().get(lost.nodeId());
         boolean isKnownNode = map.get().nodes().stream().anyMatch(node -> node.nodeId() == lost.nodeId());
         if (isKnownNode && (known == null || known != lost.incarnation())) {
-            proposeOnce(lost.nodeId(), lost.incarnation(), Controller.encodeReadmit(lost.nodeId(), lost.incarnation()));
+            proposeIfNotPending(
+                    lost.nodeId(), lost.incarnation(), Controller.encodeReadmitNode(lost.nodeId(), lost.incarnation()));
         }
     }
 
@@ -196,8 +197,8 @@ public final class MembershipReconciler {
      * Proposes a controller command, unless the same change for the same group or node was already proposed within the
      * retry delay.
      */
-    private void proposeOnce(int id, long changeId, byte[] command) {
-        Step step = new Step(ShardMap.CONTROLLER, id, changeId);
+    private void proposeIfNotPending(int id, long changeId, byte[] command) {
+        StepId step = new StepId(ShardMap.CONTROLLER, id, changeId);
         if (proposals.tryStartAttempt(step)) {
             proposals.propose(step, command, () -> {});
         }

@@ -6,11 +6,11 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.control.ControlSender;
-import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardClocks;
 import kvctl.node.kv.ShardState;
 import kvctl.node.kv.command.ShardChunk;
-import kvctl.node.migration.ProposalTracker.Step;
+import kvctl.node.migration.MigrationProposalTracker.StepId;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.MultiRaft;
 
@@ -22,11 +22,11 @@ import kvctl.raft.MultiRaft;
 final class MigrationSource {
     private final int nodeId;
     private final MultiRaft raft;
-    private final SortedMap<Integer, KvMachine> machines;
+    private final SortedMap<Integer, KvStateMachine> machines;
     private final Supplier<ShardMap> map;
     private final ControlSender sender;
-    private final ProposalTracker proposals;
-    private final Map<Step, CatchUpProgress> progress = new TreeMap<>();
+    private final MigrationProposalTracker proposals;
+    private final Map<StepId, CatchUpProgress> progress = new TreeMap<>();
 
     /** Tracks, on the source group's leader, how quickly a shard's backlog of uncopied changes shrinks. */
     private static final class CatchUpProgress {
@@ -39,7 +39,7 @@ final class MigrationSource {
          * enough to freeze the shard anyway. The size limit keeps doubling while the backlog does not shrink, so every
          * migration eventually finishes.
          */
-        boolean checkStalled(int changesLeft, MigrationLimits limits) {
+        boolean recordChunkAndCheckStalled(int changesLeft, MigrationLimits limits) {
             if (++chunksInWindow < limits.stallWindowChunks()) {
                 return false;
             }
@@ -55,10 +55,10 @@ final class MigrationSource {
     MigrationSource(
             int nodeId,
             MultiRaft raft,
-            SortedMap<Integer, KvMachine> machines,
+            SortedMap<Integer, KvStateMachine> machines,
             Supplier<ShardMap> map,
             ControlSender sender,
-            ProposalTracker proposals) {
+            MigrationProposalTracker proposals) {
         this.nodeId = nodeId;
         this.raft = raft;
         this.machines = machines;
@@ -79,7 +79,7 @@ final class MigrationSource {
      * @return the response if the requester is this node, or null if the response was sent over the network
      */
     ControlMessage.Piece handlePull(int from, ControlMessage.Pull pull) {
-        KvMachine machine = machines.get(pull.fromGroupId());
+        KvStateMachine machine = machines.get(pull.fromGroupId());
         ShardChunk chunk = null;
         boolean frozen = false;
         int leaderId = raft.leaderId(pull.fromGroupId());
@@ -90,7 +90,7 @@ final class MigrationSource {
                     pull.shardId(),
                     pull.number(),
                     pull.cursor(),
-                    proposals.limits().chunkBytes());
+                    proposals.migrationLimits().chunkBytes());
             if (leaderId == nodeId) {
                 proposeNextStep(pull, state, chunk);
             } else if (leaderId != 0 && leaderId != from && from == pull.askerId() && !frozen) {
@@ -111,13 +111,13 @@ final class MigrationSource {
      * start the copy and freeze the shard, and the requester may be unable to reach it.
      */
     private void forwardToLeader(int leaderId, ControlMessage.Pull pull, ShardChunk chunk) {
-        if (makesNoProgress(chunk) || KvMachine.isCatchUpPhase(pull.cursor())) {
+        if (chunkMakesNoProgress(chunk) || KvStateMachine.isCatchUpPhase(pull.cursor())) {
             sender.send(leaderId, pull);
         }
     }
 
     /** Returns whether a migration chunk is null, or neither advances the cursor nor is the shard's last chunk. */
-    static boolean makesNoProgress(ShardChunk chunk) {
+    static boolean chunkMakesNoProgress(ShardChunk chunk) {
         return chunk == null || !chunk.isLast() && java.util.Arrays.equals(chunk.startCursor(), chunk.endCursor());
     }
 
@@ -126,7 +126,7 @@ final class MigrationSource {
      * could leave a shard that no group serves.
      */
     private void proposeNextStep(ControlMessage.Pull pull, ShardState state, ShardChunk chunk) {
-        Step step = new Step(pull.fromGroupId(), pull.shardId(), pull.number());
+        StepId step = new StepId(pull.fromGroupId(), pull.shardId(), pull.number());
         if (map.get().steering().paused()) {
             return;
         }
@@ -134,14 +134,16 @@ final class MigrationSource {
             if (proposals.tryStartAttempt(step)) {
                 proposals.propose(
                         step,
-                        KvMachine.encodeCopy(pull.shardId(), pull.number(), pull.toGroupId()),
-                        () -> respondAgain(pull));
+                        KvStateMachine.encodeCopyCommand(pull.shardId(), pull.number(), pull.toGroupId()),
+                        () -> resendPullResponse(pull));
             }
         } else if (state.status() == ShardState.Status.COPYING && shouldFreeze(step, pull, chunk)) {
             if (proposals.tryStartAttempt(step)) {
                 proposeTick(step);
                 proposals.propose(
-                        step, KvMachine.encodeFreeze(pull.shardId(), pull.number()), () -> respondAgain(pull));
+                        step,
+                        KvStateMachine.encodeFreezeCommand(pull.shardId(), pull.number()),
+                        () -> resendPullResponse(pull));
             }
         }
     }
@@ -150,10 +152,10 @@ final class MigrationSource {
      * Proposes a clock tick before the shard is frozen. A shard migrates with its last timestamp, so without the tick
      * its TTLs would be extended by the time since that timestamp.
      */
-    private void proposeTick(Step step) {
-        ShardClocks clocks = machines.get(step.groupId()).clocks();
-        if (clocks.usesClock(step.shardId()) && raft.isLeaderReady(step.groupId())) {
-            proposals.propose(step, clocks.encodeTick(step.shardId(), 1), () -> {});
+    private void proposeTick(StepId step) {
+        ShardClocks clocks = machines.get(step.groupId()).shardClocks();
+        if (clocks.hasUsedTimestampsOrTtls(step.shardId()) && raft.isLeaderReady(step.groupId())) {
+            proposals.propose(step, clocks.encodeClockTick(step.shardId(), 1), () -> {});
         }
     }
 
@@ -161,20 +163,20 @@ final class MigrationSource {
      * Returns whether the shard should be frozen now. All initial rows must have arrived first: a cursor in the
      * catch-up phase proves that the target group has committed them, so it is also able to commit the rest.
      */
-    private boolean shouldFreeze(Step step, ControlMessage.Pull pull, ShardChunk chunk) {
-        if (chunk == null || !KvMachine.isCatchUpPhase(pull.cursor())) {
+    private boolean shouldFreeze(StepId step, ControlMessage.Pull pull, ShardChunk chunk) {
+        if (chunk == null || !KvStateMachine.isCatchUpPhase(pull.cursor())) {
             return false;
         }
         boolean stalled = progress.computeIfAbsent(step, s -> new CatchUpProgress())
-                .checkStalled(chunk.changesLeft(), proposals.limits());
-        return chunk.changesLeft() <= proposals.limits().freezeAtChanges() || stalled;
+                .recordChunkAndCheckStalled(chunk.changesLeft(), proposals.migrationLimits());
+        return chunk.changesLeft() <= proposals.migrationLimits().freezeAtChanges() || stalled;
     }
 
     /**
      * Responds to a pull request again after a migration step was applied, so that the requester does not have to wait
      * for its next retry.
      */
-    private void respondAgain(ControlMessage.Pull pull) {
+    private void resendPullResponse(ControlMessage.Pull pull) {
         if (pull.askerId() != nodeId) {
             handlePull(pull.askerId(), pull);
         }
@@ -184,14 +186,15 @@ final class MigrationSource {
      * Proposes to delete each frozen shard that another group serves, according to a shard map that is at least as new
      * as the configuration for which the shard was frozen (HAZARDS G9).
      */
-    void dropMigratedShards(int groupId, KvMachine machine, ShardMap current) {
+    void dropMigratedShards(int groupId, KvStateMachine machine, ShardMap current) {
         for (ShardState state : machine.shardStates()) {
             boolean migrated = state.status() == ShardState.Status.FROZEN
                     && current.number() >= state.configNumber()
                     && current.shardGroups()[state.shardId()] != groupId;
-            Step step = new Step(groupId, state.shardId(), state.configNumber());
+            StepId step = new StepId(groupId, state.shardId(), state.configNumber());
             if (migrated && proposals.tryStartAttempt(step)) {
-                proposals.propose(step, KvMachine.encodeDrop(state.shardId(), state.configNumber()), () -> {});
+                proposals.propose(
+                        step, KvStateMachine.encodeDropCommand(state.shardId(), state.configNumber()), () -> {});
             }
         }
     }

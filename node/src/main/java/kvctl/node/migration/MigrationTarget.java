@@ -7,10 +7,10 @@ import java.util.TreeMap;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.control.ControlSender;
 import kvctl.node.control.DiskWatermarks;
-import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
 import kvctl.node.kv.command.ShardChunk;
-import kvctl.node.migration.ProposalTracker.Step;
+import kvctl.node.migration.MigrationProposalTracker.StepId;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.CompletionCallback;
 import kvctl.raft.MultiRaft;
@@ -32,8 +32,8 @@ final class MigrationTarget {
     private final int nodeId;
     private final MultiRaft raft;
     private final DiskWatermarks diskWatermarks;
-    private final ProposalTracker proposals;
-    private final Map<Step, Transfer> transfers = new TreeMap<>();
+    private final MigrationProposalTracker proposals;
+    private final Map<StepId, Transfer> transfers = new TreeMap<>();
     private final Map<Integer, Long> throttledUntilMs = new TreeMap<>();
     private ShardMap.Steering steering = ShardMap.Steering.FREE;
 
@@ -50,7 +50,7 @@ final class MigrationTarget {
         String waitReason = "";
     }
 
-    MigrationTarget(int nodeId, MultiRaft raft, DiskWatermarks diskWatermarks, ProposalTracker proposals) {
+    MigrationTarget(int nodeId, MultiRaft raft, DiskWatermarks diskWatermarks, MigrationProposalTracker proposals) {
         this.nodeId = nodeId;
         this.raft = raft;
         this.diskWatermarks = diskWatermarks;
@@ -60,7 +60,7 @@ final class MigrationTarget {
     /**
      * Returns a description of what the shard's migration is waiting for, or null if the shard is not being received.
      */
-    String waitReason(Step step) {
+    String waitReason(StepId step) {
         Transfer transfer = transfers.get(step);
         return transfer == null ? null : transfer.waitReason;
     }
@@ -77,7 +77,7 @@ final class MigrationTarget {
         }
     }
 
-    void finishTransfer(Step step) {
+    void finishTransfer(StepId step) {
         transfers.remove(step);
     }
 
@@ -99,18 +99,18 @@ final class MigrationTarget {
             ShardMap current,
             Map<Integer, Integer> activeBySource,
             ControlSender sender) {
-        Step step = new Step(groupId, state.shardId(), current.number());
+        StepId step = new StepId(groupId, state.shardId(), current.number());
         boolean isNew = state.status() == ShardState.Status.GONE;
         if (!isNew && state.status() != ShardState.Status.RECEIVING) {
             transfers.computeIfAbsent(step, s -> new Transfer()).waitReason = "the deletion of its old data";
-            proposals.scheduleWakeUp(proposals.nowMs() + ProposalTracker.RETRY_DELAY_MS);
+            proposals.scheduleWakeUp(proposals.nowMs() + MigrationProposalTracker.RETRY_DELAY_MS);
             return null;
         }
         int from = current.shardGroups()[state.shardId()];
         if (isNew
                 && (steering.paused()
                         || activeBySource.getOrDefault(from, 0)
-                                >= proposals.limits().maxConcurrentShards())) {
+                                >= proposals.migrationLimits().maxConcurrentShards())) {
             return null;
         }
         activeBySource.merge(from, 1, Integer::sum);
@@ -123,11 +123,12 @@ final class MigrationTarget {
             return null;
         }
         if (from == ShardMap.NO_GROUP) {
-            proposeInstall(step, transfer, KvMachine.emptyChunk(state.shardId(), current.number()), from);
+            proposeInstall(
+                    step, transfer, KvStateMachine.createEmptyShardChunk(state.shardId(), current.number()), from);
             return null;
         }
-        String fullNode =
-                diskWatermarks.findFullNode(current, groupId, KvMachine.isCatchUpPhase(state.cursor()), id -> true);
+        String fullNode = diskWatermarks.findFullNode(
+                current, groupId, KvStateMachine.isCatchUpPhase(state.cursor()), id -> true);
         if (fullNode != null) {
             transfer.waitReason = "the disk of " + fullNode + ", which is nearly full";
             transfer.nextMs = proposals.nowMs() + RESPONSE_TIMEOUT_MS;
@@ -135,7 +136,7 @@ final class MigrationTarget {
             return null;
         }
         long allowedMs = throttledUntilMs.getOrDefault(groupId, 0L);
-        if (allowedMs > proposals.nowMs() && !KvMachine.isCatchUpPhase(state.cursor())) {
+        if (allowedMs > proposals.nowMs() && !KvStateMachine.isCatchUpPhase(state.cursor())) {
             transfer.waitReason = "the throttle";
             proposals.scheduleWakeUp(allowedMs);
             return null;
@@ -143,7 +144,7 @@ final class MigrationTarget {
         ShardMap.Group source = current.group(from);
         ControlMessage.Pull pull =
                 new ControlMessage.Pull(state.shardId(), current.number(), from, groupId, nodeId, state.cursor());
-        prepareRequest(transfer, source);
+        prepareNextPullRequest(transfer, source);
         if (transfer.sourceNodeId != nodeId) {
             sender.send(transfer.sourceNodeId, pull);
             return null;
@@ -151,23 +152,23 @@ final class MigrationTarget {
         return pull;
     }
 
-    private void prepareRequest(Transfer transfer, ShardMap.Group source) {
+    private void prepareNextPullRequest(Transfer transfer, ShardMap.Group source) {
         int leaderId = raft.leaderId(source.groupId());
         if (transfer.sourceNodeId == 0) {
             transfer.sourceNodeId = leaderId != 0 ? leaderId : source.nodeIds().get(0);
         } else if (transfer.awaitingResponse) {
             transfer.waitReason = "an answer from " + source.name();
             transfer.unresponsiveNodeId = transfer.sourceNodeId;
-            transfer.sourceNodeId = nextNode(source.nodeIds(), transfer.sourceNodeId);
+            transfer.sourceNodeId = nextNodeRoundRobin(source.nodeIds(), transfer.sourceNodeId);
         } else if (transfer.emptyResponses > 0 && transfer.emptyResponses % MAX_EMPTY_RESPONSES == 0) {
-            transfer.sourceNodeId = nextNode(source.nodeIds(), transfer.sourceNodeId);
+            transfer.sourceNodeId = nextNodeRoundRobin(source.nodeIds(), transfer.sourceNodeId);
         }
         transfer.awaitingResponse = true;
         transfer.nextMs = proposals.nowMs() + RESPONSE_TIMEOUT_MS;
         proposals.scheduleWakeUp(transfer.nextMs);
     }
 
-    private static int nextNode(List<Integer> nodeIds, int after) {
+    private static int nextNodeRoundRobin(List<Integer> nodeIds, int after) {
         return nodeIds.get((nodeIds.indexOf(after) + 1) % nodeIds.size());
     }
 
@@ -175,15 +176,15 @@ final class MigrationTarget {
      * Handles the response to a pull request. The chunk is installed if it starts at the shard's cursor, and discarded
      * otherwise.
      */
-    void handleChunk(ControlMessage.Piece response, KvMachine machine, ShardMap current) {
-        Step step = new Step(response.toGroupId(), response.shardId(), response.number());
+    void handleChunk(ControlMessage.Piece response, KvStateMachine machine, ShardMap current) {
+        StepId step = new StepId(response.toGroupId(), response.shardId(), response.number());
         Transfer transfer = transfers.get(step);
         if (transfer == null || transfer.installing || machine == null || !isLeaderOf(step.groupId())) {
             return;
         }
         transfer.awaitingResponse = false;
         ShardChunk chunk = response.chunk();
-        if (MigrationSource.makesNoProgress(chunk)) {
+        if (MigrationSource.chunkMakesNoProgress(chunk)) {
             handleEmptyResponse(transfer, response);
             return;
         }
@@ -195,7 +196,7 @@ final class MigrationTarget {
         }
         if (Arrays.equals(machine.shardState(step.shardId()).cursor(), chunk.startCursor())) {
             transfer.emptyResponses = 0;
-            chargeThrottle(step.groupId(), chunk);
+            throttleNextPull(step.groupId(), chunk);
             proposeInstall(step, transfer, chunk, current.shardGroups()[step.shardId()]);
         }
     }
@@ -217,7 +218,7 @@ final class MigrationTarget {
      * Delays the group's next pull request according to the throttle. Only the initial rows are throttled; throttled
      * changes could accumulate faster than they are copied.
      */
-    private void chargeThrottle(int groupId, ShardChunk chunk) {
+    private void throttleNextPull(int groupId, ShardChunk chunk) {
         boolean isInitialCopy = chunk.changesLeft() == Integer.MAX_VALUE;
         if (isInitialCopy && steering.bytesPerS() > 0) {
             long waitMs = chunk.rows().length * 1000L / steering.bytesPerS();
@@ -226,10 +227,10 @@ final class MigrationTarget {
         }
     }
 
-    private void proposeInstall(Step step, Transfer transfer, ShardChunk chunk, int fromGroupId) {
+    private void proposeInstall(StepId step, Transfer transfer, ShardChunk chunk, int fromGroupId) {
         transfer.installing = true;
         transfer.waitReason = "";
-        raft.propose(step.groupId(), KvMachine.encodeInstall(chunk, fromGroupId), new CompletionCallback() {
+        raft.propose(step.groupId(), KvStateMachine.encodeInstallCommand(chunk, fromGroupId), new CompletionCallback() {
             @Override
             public void onSuccess(long index, Object reply) {
                 transfer.installing = false;
@@ -240,7 +241,7 @@ final class MigrationTarget {
             @Override
             public void onFailure(Failure failure) {
                 transfer.installing = false;
-                transfer.nextMs = proposals.nowMs() + ProposalTracker.RETRY_DELAY_MS;
+                transfer.nextMs = proposals.nowMs() + MigrationProposalTracker.RETRY_DELAY_MS;
                 proposals.scheduleWakeUp(transfer.nextMs);
             }
         });

@@ -10,9 +10,9 @@ import kvctl.node.control.ControlMessage;
 import kvctl.node.control.ControlSender;
 import kvctl.node.control.DiskWatermarks;
 import kvctl.node.controller.Controller;
-import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
-import kvctl.node.migration.ProposalTracker.Step;
+import kvctl.node.migration.MigrationProposalTracker.StepId;
 import kvctl.protocol.ShardMap;
 import kvctl.raft.MultiRaft;
 
@@ -36,9 +36,9 @@ import kvctl.raft.MultiRaft;
  */
 public final class ShardMigrator {
     /** Provides access to the replicas that this node hosts. The set of replicas changes with the shard map. */
-    public interface LocalGroups {
+    public interface LocalReplicas {
         /** Returns the state machines of the local replicas of groups that store shards, by group id. */
-        SortedMap<Integer, KvMachine> machines();
+        SortedMap<Integer, KvStateMachine> stateMachinesByGroup();
 
         /** Returns the controller's state machine, or null if this node has no replica of the controller. */
         Controller controller();
@@ -49,11 +49,11 @@ public final class ShardMigrator {
 
     private final int nodeId;
     private final MultiRaft raft;
-    private final LocalGroups localGroups;
-    private final SortedMap<Integer, KvMachine> machines;
+    private final LocalReplicas localGroups;
+    private final SortedMap<Integer, KvStateMachine> machines;
     private final Supplier<ShardMap> map;
     private final ControlSender sender;
-    private final ProposalTracker proposals;
+    private final MigrationProposalTracker proposals;
     private final MigrationSource source;
     private final MigrationTarget target;
     private Set<Integer> ledGroups = Set.of();
@@ -70,16 +70,16 @@ public final class ShardMigrator {
             int nodeId,
             MigrationLimits limits,
             MultiRaft raft,
-            LocalGroups localGroups,
+            LocalReplicas localGroups,
             Supplier<ShardMap> map,
             ControlSender sender) {
         this.nodeId = nodeId;
         this.raft = raft;
         this.localGroups = localGroups;
-        this.machines = localGroups.machines();
+        this.machines = localGroups.stateMachinesByGroup();
         this.map = map;
         this.sender = sender;
-        proposals = new ProposalTracker(raft, limits);
+        proposals = new MigrationProposalTracker(raft, limits);
         source = new MigrationSource(nodeId, raft, machines, map, sender, proposals);
         target = new MigrationTarget(nodeId, raft, localGroups.diskWatermarks(), proposals);
     }
@@ -96,7 +96,7 @@ public final class ShardMigrator {
         if (map.get().steering().paused()) {
             return "migrate resume";
         }
-        String reason = target.waitReason(new Step(groupId, shardId, map.get().number()));
+        String reason = target.waitReason(new StepId(groupId, shardId, map.get().number()));
         return reason == null ? isLeaderOf(groupId) ? "its turn" : "" : reason;
     }
 
@@ -106,7 +106,7 @@ public final class ShardMigrator {
     }
 
     /** Returns how many times {@link #tick} has scanned all shards. */
-    long scanCount() {
+    long fullScanCount() {
         return scanCount;
     }
 
@@ -115,14 +115,14 @@ public final class ShardMigrator {
      * is pending.
      */
     public void tick(long nowMs) {
-        proposals.setTime(nowMs);
+        proposals.setCurrentTime(nowMs);
         ShardMap current = map.get();
         Set<Integer> ledNow = new TreeSet<>();
         // Newly applied migration steps also trigger a scan of the shards, because a new leader may apply one long
         // after it was elected and saw the shard map.
         long stepCount = 0;
-        for (Map.Entry<Integer, KvMachine> each : machines.entrySet()) {
-            stepCount += each.getValue().migrationStepCount();
+        for (Map.Entry<Integer, KvStateMachine> each : machines.entrySet()) {
+            stepCount += each.getValue().shardStatusChangeCount();
             if (isLeaderOf(each.getKey())) {
                 ledNow.add(each.getKey());
             }
@@ -136,7 +136,7 @@ public final class ShardMigrator {
         seenRevision = current.revision();
         seenStepCount = stepCount;
         ledGroups = ledNow;
-        proposals.startPass();
+        proposals.expireRetryDelays();
         source.discardObsoleteState(current);
         target.discardObsoleteState(current);
         for (int groupId : ledGroups) {
@@ -145,7 +145,7 @@ public final class ShardMigrator {
         }
     }
 
-    private void pullIncomingShards(int groupId, KvMachine machine, ShardMap current) {
+    private void pullIncomingShards(int groupId, KvStateMachine machine, ShardMap current) {
         Map<Integer, Integer> taken = new TreeMap<>();
         // Handle the migrations in progress first, so that they do not have to wait for newly started ones.
         for (boolean inProgress : new boolean[] {true, false}) {
@@ -158,7 +158,7 @@ public final class ShardMigrator {
                     continue;
                 }
                 if (state.configNumber() == current.number() && state.status() != ShardState.Status.RECEIVING) {
-                    reportArrival(groupId, shard, current);
+                    reportMigrationCompleted(groupId, shard, current);
                     continue;
                 }
                 ControlMessage.Pull localPull = target.pullNextChunk(groupId, state, current, taken, sender);
@@ -169,8 +169,8 @@ public final class ShardMigrator {
         }
     }
 
-    private void reportArrival(int groupId, int shardId, ShardMap current) {
-        Step step = new Step(groupId, shardId, current.number());
+    private void reportMigrationCompleted(int groupId, int shardId, ShardMap current) {
+        StepId step = new StepId(groupId, shardId, current.number());
         target.finishTransfer(step);
         if (!proposals.tryStartAttempt(step)) {
             return;
@@ -180,7 +180,7 @@ public final class ShardMigrator {
         // lists for it.
         for (ShardMap.Node to : current.nodes()) {
             if (to.nodeId() == nodeId) {
-                handleArrival(arrived);
+                handleMigrationCompleted(arrived);
             } else {
                 sender.send(to.nodeId(), arrived);
             }
@@ -191,12 +191,12 @@ public final class ShardMigrator {
      * Proposes to record a completed shard migration, if this node leads the controller and the migration is still
      * pending there.
      */
-    private void handleArrival(ControlMessage.Arrived arrived) {
+    private void handleMigrationCompleted(ControlMessage.Arrived arrived) {
         Controller controller = localGroups.controller();
         boolean pending = controller != null
                 && isLeaderOf(ShardMap.CONTROLLER)
                 && controller.isMigrationPending(arrived.shardId(), arrived.number());
-        Step step = new Step(ShardMap.CONTROLLER, arrived.shardId(), arrived.number());
+        StepId step = new StepId(ShardMap.CONTROLLER, arrived.shardId(), arrived.number());
         if (pending && proposals.tryStartAttempt(step)) {
             proposals.propose(step, Controller.encodeShardMoved(arrived.shardId(), arrived.number()), () -> {});
         }
@@ -204,7 +204,7 @@ public final class ShardMigrator {
 
     /** Handles a shard migration message. Other control messages are ignored. */
     public void receive(int from, ControlMessage message, long nowMs) {
-        proposals.setTime(nowMs);
+        proposals.setCurrentTime(nowMs);
         if (message instanceof ControlMessage.Pull pull) {
             ControlMessage.Piece localResponse = source.handlePull(from, pull);
             if (localResponse != null) {
@@ -218,7 +218,7 @@ public final class ShardMigrator {
                 // Forward the message, because its sender may be unable to reach the controller's leader.
                 sender.send(leaderId, arrived);
             }
-            handleArrival(arrived);
+            handleMigrationCompleted(arrived);
         }
     }
 }

@@ -28,7 +28,7 @@ final class ClientFaultFilter {
     private final FaultRegistry faults;
     private final int clientNodeId;
     private final Channel channel;
-    private final OutQueue out;
+    private final OutboundQueue out;
     private final Consumer<ReceivedRequest> requestHandler;
     private final DelayedMessageQueue<ReceivedRequest> delayedRequests;
     private final DelayedMessageQueue<byte[]> delayedResponses;
@@ -46,7 +46,7 @@ final class ClientFaultFilter {
             FaultRegistry faults,
             int clientNodeId,
             Channel channel,
-            OutQueue out,
+            OutboundQueue out,
             Consumer<ReceivedRequest> requestHandler) {
         this.faults = faults;
         this.clientNodeId = clientNodeId;

@@ -50,7 +50,7 @@ public final class ClusterView {
 
     /** Returns the latest shard map, which includes the leaders of the groups that have a replica on this node. */
     public ShardMap shardMap() {
-        return core.map();
+        return core.shardMap();
     }
 
     /** Returns whether this node has a replica of the key's shard and the shard is not migrating to another group. */
@@ -65,12 +65,13 @@ public final class ClusterView {
 
     /** Returns whether this node leads the group or has led it at any time since it started. */
     public boolean hasBeenLeader(int groupId) {
-        return core.hasLed(groupId);
+        return core.hasLedSinceStartup(groupId);
     }
 
     /** Returns a counter that increases whenever this node learns of a leader change or a change of shard ownership. */
     public long routingChangeCount() {
-        return metrics.count(NodeMetrics.Event.LEADER_CHANGED) + shardMap().revision();
+        return metrics.eventCount(NodeMetrics.CountedEvent.LEADER_CHANGED)
+                + shardMap().revision();
     }
 
     /** Returns whether the given node is the local node or is connected to it. */

@@ -20,7 +20,7 @@ import kvctl.protocol.Response;
 import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 import kvctl.text.AtomicFile;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -175,7 +175,7 @@ public final class HostMetrics {
         try {
             AtomicFile.replace(backupTimeFile, lastBackupMs + "\n");
         } catch (IOException e) {
-            LOG.warn("can't store the backup time in {}: {}", backupTimeFile, FileError.reason(e));
+            LOG.warn("can't store the backup time in {}: {}", backupTimeFile, FileErrorMessages.reason(e));
         }
     }
 }

@@ -51,7 +51,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
 
     private final Server server;
     private final AtomicInteger inFlight = new AtomicInteger();
-    private final OutQueue out;
+    private final OutboundQueue out;
 
     // These fields are accessed only on the event loop.
     private Channel channel;
@@ -72,7 +72,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
 
     InboundConnection(Server server) {
         this.server = server;
-        this.out = new OutQueue(server.queuedResponseBytes());
+        this.out = new OutboundQueue(server.queuedResponseBytes());
     }
 
     @Override
@@ -106,14 +106,14 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
 
     private void handleHello(ChannelHandlerContext ctx, Hello remoteHello) {
         PartitionFilter partitionFilter = ctx.pipeline().get(PartitionFilter.class);
-        if (partitionFilter != null && faultNodeId(remoteHello) != 0) {
+        if (partitionFilter != null && nodeIdForLinkFaults(remoteHello) != 0) {
             boolean isPeer = remoteHello.role() == Hello.Role.PEER;
             if (!isPeer) {
                 faultFilter =
                         new ClientFaultFilter(server.faults(), remoteHello.at(), channel, out, this::enqueueRequest);
             }
-            ignored = !partitionFilter.identifyRemote(
-                    faultNodeId(remoteHello), isPeer, isPeer ? () -> {} : faultFilter::deliverDueMessages);
+            ignored = !partitionFilter.setRemoteNode(
+                    nodeIdForLinkFaults(remoteHello), isPeer, isPeer ? () -> {} : faultFilter::deliverDueMessages);
             if (ignored) {
                 return;
             }
@@ -125,9 +125,9 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         }
         server.unauthenticatedConnections().markAuthenticated(channel);
         hello = remoteHello;
-        isAdmin = server.access().roleOf(remoteHello.token()) == AccessPolicy.Role.ADMIN;
+        isAdmin = server.accessPolicy().roleOf(remoteHello.token()) == AccessPolicy.Role.ADMIN;
         ctx.pipeline().get(FrameDecoder.class).completeHandshake();
-        if (!server.faults().isCutTo(faultNodeId(remoteHello))) {
+        if (!server.faults().isLinkCutTo(nodeIdForLinkFaults(remoteHello))) {
             // If an injected fault blocks traffic to the peer, the peer knows that and does not wait for the hello
             // reply.
             ctx.writeAndFlush(server.createHelloReply(remoteHello));
@@ -147,7 +147,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
     }
 
     /** Returns the id of the node whose link faults apply to this connection, or 0 if there is none. */
-    private static int faultNodeId(Hello remoteHello) {
+    private static int nodeIdForLinkFaults(Hello remoteHello) {
         return remoteHello.role() == Hello.Role.PEER ? remoteHello.nodeId() : remoteHello.at();
     }
 
@@ -235,7 +235,7 @@ public final class InboundConnection extends SimpleChannelInboundHandler<Frame> 
         long pendingBytes = out.pendingBytes()
                 + responseBuffer.size()
                 + (faultFilter == null ? 0 : faultFilter.pendingResponseBytes());
-        return pendingBytes > MAX_RESPONSE_BYTES || server.isOverBudgetIncludingBuffered();
+        return pendingBytes > MAX_RESPONSE_BYTES || server.wouldExceedResponseBudget();
     }
 
     @Override

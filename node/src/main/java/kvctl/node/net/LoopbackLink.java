@@ -94,7 +94,7 @@ final class LoopbackLink implements Transport.Link, PendingRequest.ResponseSink 
 
     @Override
     public boolean isFull() {
-        return undeliveredBytes.get() > maxResponseBytes || server.isOverBudgetIncludingBuffered();
+        return undeliveredBytes.get() > maxResponseBytes || server.wouldExceedResponseBudget();
     }
 
     private void flush() {

@@ -36,7 +36,7 @@ public final class MemoryLimiter {
     private final long reservationTimeoutMs;
     private final long readTimeoutMs;
     private final ArrayDeque<PendingReservation> pendingReservations = new ArrayDeque<>();
-    private final EventBudget eventBudget = new EventBudget(this::adjustQueuedResponseBytes);
+    private final EventMemoryBudget eventBudget = new EventMemoryBudget(this::adjustQueuedResponseBytes);
     private long reservedBytes;
     private long heldResponseBytes;
 
@@ -134,7 +134,7 @@ public final class MemoryLimiter {
         queuedResponseBytes.addAndGet(deltaBytes);
     }
 
-    public EventBudget eventBudget() {
+    public EventMemoryBudget eventBudget() {
         return eventBudget;
     }
 }

@@ -50,47 +50,47 @@ public final class PeerCodec {
 
     /** Appends a Raft message for the given group to {@code out}. */
     public static void write(BytesWriter out, int groupId, Message message) {
-        writeNumber(out, groupId);
+        writeNonNegativeVarint(out, groupId);
         if (message instanceof AppendEntries m) {
             out.u8(APPEND_ENTRIES);
             writeAppendEntries(out, m);
         } else if (message instanceof AppendEntriesReply m) {
             out.u8(APPEND_ENTRIES_REPLY);
-            writeNumbers(out, m.term(), m.matchIndex(), m.conflictTerm(), m.conflictIndex(), m.round());
+            writeNonNegativeVarints(out, m.term(), m.matchIndex(), m.conflictTerm(), m.conflictIndex(), m.round());
             out.bool(m.success());
             out.bool(m.countsInQuorum());
-            writeNumber(out, m.voteRefusalMs());
+            writeNonNegativeVarint(out, m.voteRefusalMs());
         } else if (message instanceof PreVote m) {
             out.u8(PRE_VOTE);
-            writeNumbers(out, m.term(), m.candidateId(), m.lastLogIndex(), m.lastLogTerm());
+            writeNonNegativeVarints(out, m.term(), m.candidateId(), m.lastLogIndex(), m.lastLogTerm());
         } else if (message instanceof PreVoteReply m) {
             out.u8(PRE_VOTE_REPLY);
-            writeNumbers(out, m.term());
+            writeNonNegativeVarints(out, m.term());
             out.bool(m.voteGranted());
         } else if (message instanceof RequestVote m) {
             out.u8(REQUEST_VOTE);
-            writeNumbers(out, m.term(), m.candidateId(), m.lastLogIndex(), m.lastLogTerm());
+            writeNonNegativeVarints(out, m.term(), m.candidateId(), m.lastLogIndex(), m.lastLogTerm());
             out.bool(m.transfer());
         } else if (message instanceof RequestVoteReply m) {
             out.u8(REQUEST_VOTE_REPLY);
-            writeNumbers(out, m.term());
+            writeNonNegativeVarints(out, m.term());
             out.bool(m.voteGranted());
         } else if (message instanceof InstallSnapshot m) {
             out.u8(INSTALL_SNAPSHOT);
             writeInstallSnapshot(out, m);
         } else if (message instanceof InstallSnapshotReply m) {
             out.u8(INSTALL_SNAPSHOT_REPLY);
-            writeNumbers(out, m.term(), m.transferId(), m.nextOffset(), m.round());
+            writeNonNegativeVarints(out, m.term(), m.transferId(), m.nextOffset(), m.round());
             out.bool(m.countsInQuorum());
         } else if (message instanceof TimeoutNow m) {
             out.u8(TIMEOUT_NOW);
-            writeNumbers(out, m.term(), m.leaderId(), m.lastLogIndex());
+            writeNonNegativeVarints(out, m.term(), m.leaderId(), m.lastLogIndex());
         } else if (message instanceof ReadIndex m) {
             out.u8(READ_INDEX);
-            writeNumbers(out, m.term(), m.token());
+            writeNonNegativeVarints(out, m.term(), m.token());
         } else if (message instanceof ReadIndexReply m) {
             out.u8(READ_INDEX_REPLY);
-            writeNumbers(out, m.term(), m.token(), m.readIndex());
+            writeNonNegativeVarints(out, m.term(), m.token(), m.readIndex());
         } else {
             throw new IllegalArgumentException("no wire encoding for " + message.getClass());
         }
@@ -101,7 +101,7 @@ public final class PeerCodec {
      * zero.
      */
     public static void write(BytesWriter out, ControlMessage controlMessage) {
-        writeNumber(out, 0);
+        writeNonNegativeVarint(out, 0);
         out.u8(CONTROL_MESSAGE);
         ControlMessageCodec.write(out, controlMessage);
     }
@@ -125,36 +125,59 @@ public final class PeerCodec {
 
     private static Message readMessage(int kind, BytesReader in) throws ProtocolException {
         return switch (kind) {
-            case PRE_VOTE -> new PreVote(readNumber(in), in.varint(Integer.MAX_VALUE), readNumber(in), readNumber(in));
-            case PRE_VOTE_REPLY -> new PreVoteReply(readNumber(in), in.bool());
+            case PRE_VOTE ->
+                new PreVote(
+                        readNonNegativeVarint(in),
+                        in.varint(Integer.MAX_VALUE),
+                        readNonNegativeVarint(in),
+                        readNonNegativeVarint(in));
+            case PRE_VOTE_REPLY -> new PreVoteReply(readNonNegativeVarint(in), in.bool());
             case REQUEST_VOTE ->
                 new RequestVote(
-                        readNumber(in), in.varint(Integer.MAX_VALUE), readNumber(in), readNumber(in), in.bool());
-            case REQUEST_VOTE_REPLY -> new RequestVoteReply(readNumber(in), in.bool());
+                        readNonNegativeVarint(in),
+                        in.varint(Integer.MAX_VALUE),
+                        readNonNegativeVarint(in),
+                        readNonNegativeVarint(in),
+                        in.bool());
+            case REQUEST_VOTE_REPLY -> new RequestVoteReply(readNonNegativeVarint(in), in.bool());
             case APPEND_ENTRIES -> readAppendEntries(in);
             case APPEND_ENTRIES_REPLY -> {
-                long term = readNumber(in);
-                long matchIndex = readNumber(in);
-                long conflictTerm = readNumber(in);
-                long conflictIndex = readNumber(in);
-                long round = readNumber(in);
+                long term = readNonNegativeVarint(in);
+                long matchIndex = readNonNegativeVarint(in);
+                long conflictTerm = readNonNegativeVarint(in);
+                long conflictIndex = readNonNegativeVarint(in);
+                long round = readNonNegativeVarint(in);
                 boolean success = in.bool();
                 yield new AppendEntriesReply(
-                        term, success, matchIndex, conflictTerm, conflictIndex, round, in.bool(), readNumber(in));
+                        term,
+                        success,
+                        matchIndex,
+                        conflictTerm,
+                        conflictIndex,
+                        round,
+                        in.bool(),
+                        readNonNegativeVarint(in));
             }
             case INSTALL_SNAPSHOT -> readInstallSnapshot(in);
             case INSTALL_SNAPSHOT_REPLY ->
-                new InstallSnapshotReply(readNumber(in), readNumber(in), readNumber(in), readNumber(in), in.bool());
-            case TIMEOUT_NOW -> new TimeoutNow(readNumber(in), in.varint(Integer.MAX_VALUE), readNumber(in));
-            case READ_INDEX -> new ReadIndex(readNumber(in), readNumber(in));
-            case READ_INDEX_REPLY -> new ReadIndexReply(readNumber(in), readNumber(in), readNumber(in));
+                new InstallSnapshotReply(
+                        readNonNegativeVarint(in),
+                        readNonNegativeVarint(in),
+                        readNonNegativeVarint(in),
+                        readNonNegativeVarint(in),
+                        in.bool());
+            case TIMEOUT_NOW ->
+                new TimeoutNow(readNonNegativeVarint(in), in.varint(Integer.MAX_VALUE), readNonNegativeVarint(in));
+            case READ_INDEX -> new ReadIndex(readNonNegativeVarint(in), readNonNegativeVarint(in));
+            case READ_INDEX_REPLY ->
+                new ReadIndexReply(readNonNegativeVarint(in), readNonNegativeVarint(in), readNonNegativeVarint(in));
             default -> throw new ProtocolException("unknown raft message kind " + kind);
         };
     }
 
     private static void writeAppendEntries(BytesWriter out, AppendEntries m) {
-        writeNumbers(out, m.term(), m.leaderId(), m.prevLogIndex(), m.prevLogTerm());
-        writeNumbers(
+        writeNonNegativeVarints(out, m.term(), m.leaderId(), m.prevLogIndex(), m.prevLogTerm());
+        writeNonNegativeVarints(
                 out,
                 m.leaderCommit(),
                 m.leaderLastIndex(),
@@ -164,24 +187,24 @@ public final class PeerCodec {
         for (Entry entry : m.entries()) {
             index++;
             Invariant.check(entry.index() == index, "entries to send have a gap", entry.index(), index);
-            writeNumber(out, entry.term());
+            writeNonNegativeVarint(out, entry.term());
             out.u8(entry.kind().code());
             out.bytes(entry.command());
         }
     }
 
     private static AppendEntries readAppendEntries(BytesReader in) throws ProtocolException {
-        long term = readNumber(in);
+        long term = readNonNegativeVarint(in);
         int leaderId = in.varint(Integer.MAX_VALUE);
-        long prevLogIndex = readNumber(in);
-        long prevLogTerm = readNumber(in);
-        long leaderCommit = readNumber(in);
-        long leaderLastIndex = readNumber(in);
-        long round = readNumber(in);
+        long prevLogIndex = readNonNegativeVarint(in);
+        long prevLogTerm = readNonNegativeVarint(in);
+        long leaderCommit = readNonNegativeVarint(in);
+        long leaderLastIndex = readNonNegativeVarint(in);
+        long round = readNonNegativeVarint(in);
         int count = in.count(3);
         List<Entry> entries = new ArrayList<>(count);
         for (int i = 1; i <= count; i++) {
-            long entryTerm = readNumber(in);
+            long entryTerm = readNonNegativeVarint(in);
             entries.add(new Entry(prevLogIndex + i, entryTerm, readEntryKind(in), in.bytes()));
         }
         return new AppendEntries(
@@ -197,21 +220,21 @@ public final class PeerCodec {
     }
 
     private static void writeInstallSnapshot(BytesWriter out, InstallSnapshot m) {
-        writeNumbers(
+        writeNonNegativeVarints(
                 out, m.term(), m.leaderId(), m.lastIncludedIndex(), m.lastIncludedTerm(), m.transferId(), m.offset());
         out.bytes(m.data());
         out.bool(m.done());
         out.u32(m.digest());
-        writeNumber(out, m.round());
+        writeNonNegativeVarint(out, m.round());
     }
 
     private static InstallSnapshot readInstallSnapshot(BytesReader in) throws ProtocolException {
-        long term = readNumber(in);
+        long term = readNonNegativeVarint(in);
         int leaderId = in.varint(Integer.MAX_VALUE);
-        long lastIncludedIndex = readNumber(in);
-        long lastIncludedTerm = readNumber(in);
-        long transferId = readNumber(in);
-        long offset = readNumber(in);
+        long lastIncludedIndex = readNonNegativeVarint(in);
+        long lastIncludedTerm = readNonNegativeVarint(in);
+        long transferId = readNonNegativeVarint(in);
+        long offset = readNonNegativeVarint(in);
         byte[] data = in.bytes();
         boolean done = in.bool();
         int digest = in.u32();
@@ -225,21 +248,21 @@ public final class PeerCodec {
                 data,
                 done,
                 digest,
-                readNumber(in));
+                readNonNegativeVarint(in));
     }
 
-    private static void writeNumbers(BytesWriter out, long... values) {
+    private static void writeNonNegativeVarints(BytesWriter out, long... values) {
         for (long value : values) {
-            writeNumber(out, value);
+            writeNonNegativeVarint(out, value);
         }
     }
 
-    private static void writeNumber(BytesWriter out, long value) {
+    private static void writeNonNegativeVarint(BytesWriter out, long value) {
         Invariant.check(value >= 0, "a negative number cannot be encoded");
         out.varint(value);
     }
 
-    private static long readNumber(BytesReader in) throws ProtocolException {
+    private static long readNonNegativeVarint(BytesReader in) throws ProtocolException {
         long value = in.varint();
         if (value < 0) {
             throw new ProtocolException("a term, index or count is negative");

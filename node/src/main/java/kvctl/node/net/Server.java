@@ -99,7 +99,7 @@ public final class Server {
     private final NodeMetrics metrics = new NodeMetrics();
     private long bufferedResponseBytes; // Accessed only by the main loop.
     private volatile boolean stopping;
-    private FaultRegistry faults = FaultRegistry.disabled();
+    private FaultRegistry faults = FaultRegistry.createDisabled();
     private IntConsumer peerActivityListener = nodeId -> {};
     private HostMetrics hostMetrics;
     private Gateway gateway;
@@ -137,7 +137,7 @@ public final class Server {
      * Sets the injected faults that apply to inbound connections; by default there are none. It must be called before
      * {@link #bind}.
      */
-    public Server withFaults(FaultRegistry newFaults) {
+    public Server withFaultRegistry(FaultRegistry newFaults) {
         faults = newFaults;
         return this;
     }
@@ -196,7 +196,7 @@ public final class Server {
                     @Override
                     protected void initChannel(Channel accepted) {
                         if (faults.isEnabled()) {
-                            accepted.pipeline().addLast(PartitionFilter.forInbound(faults));
+                            accepted.pipeline().addLast(PartitionFilter.forInboundConnection(faults));
                         }
                         unauthenticatedConnections.register(accepted);
                         if (self.tls() != null) {
@@ -305,7 +305,7 @@ public final class Server {
     }
 
     /** Returns the access policy that maps tokens to roles. */
-    AccessPolicy access() {
+    AccessPolicy accessPolicy() {
         return self.access();
     }
 
@@ -342,7 +342,7 @@ public final class Server {
                     isClient
                             ? rejection.message()
                             : "node " + NodeIdentity.sanitizeName(hello.name()) + ": " + rejection.message());
-            if (self.canRejoinAfterDiskLoss(hello, rejection)) {
+            if (self.canPeerRejoinAfterDiskLoss(hello, rejection)) {
                 ControlMessage lost = new ControlMessage.Lost(hello.nodeId(), hello.incarnation(), self.nodeId());
                 inbox.offer(List.of(new InboundMessage(self.nodeId(), 0, null, lost, CONTROL_MESSAGE_BYTES)));
             }
@@ -426,7 +426,7 @@ public final class Server {
      * Returns whether unread responses, together with those buffered in the current iteration, exceed the memory
      * budget. Only the main loop may call this.
      */
-    boolean isOverBudgetIncludingBuffered() {
+    boolean wouldExceedResponseBudget() {
         return queuedResponseBytes.get() + bufferedResponseBytes > MAX_TOTAL_RESPONSE_BYTES;
     }
 

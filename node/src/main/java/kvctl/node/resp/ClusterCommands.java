@@ -32,7 +32,7 @@ final class ClusterCommands {
      *     which forwards commands once there is a leader.
      * @param leaderless the ids of the groups without a known leader
      */
-    private record LeaderLookup(SlotMap slotMap, Set<Integer> leaderless) {}
+    private record LeaderLookupResult(SlotMap slotMap, Set<Integer> leaderless) {}
 
     ClusterCommands(ClusterView cluster, LeaderLocator leaderLocator) {
         this.cluster = cluster;
@@ -106,7 +106,7 @@ final class ClusterCommands {
         });
     }
 
-    private CompletableFuture<LeaderLookup> lookUpLeaders() {
+    private CompletableFuture<LeaderLookupResult> lookUpLeaders() {
         ShardMap map = cluster.shardMap();
         Map<Integer, CompletableFuture<Integer>> lookups = new TreeMap<>();
         SlotMap.groupsWithShards(map).forEach(groupId -> lookups.put(groupId, leaderLocator.findLeader(groupId)));
@@ -121,7 +121,7 @@ final class ClusterCommands {
                             leaderless.add(groupId);
                         }
                     });
-                    return new LeaderLookup(SlotMap.of(map, leaders, cluster::isReachable), leaderless);
+                    return new LeaderLookupResult(SlotMap.of(map, leaders, cluster::isReachable), leaderless);
                 });
     }
 
@@ -151,13 +151,13 @@ final class ClusterCommands {
                 out.writeArrayHeader(3 + replicas.size());
                 out.writeInteger(range.first());
                 out.writeInteger(range.last());
-                writeSlotsNode(out, range.leader());
-                replicas.forEach(each -> writeSlotsNode(out, each));
+                writeSlotsReplyNode(out, range.leader());
+                replicas.forEach(each -> writeSlotsReplyNode(out, each));
             }
         };
     }
 
-    private void writeSlotsNode(RespWriter out, int nodeId) {
+    private void writeSlotsReplyNode(RespWriter out, int nodeId) {
         Topology.Node each = cluster.nodeById(nodeId);
         out.writeArrayHeader(4);
         out.writeText(each.host());
@@ -185,13 +185,13 @@ final class ClusterCommands {
                 out.writeText("nodes");
                 List<Integer> replicas = slotMap.replicasOf(master);
                 out.writeArrayHeader(1 + replicas.size());
-                writeShardsNode(out, master, "master");
-                replicas.forEach(each -> writeShardsNode(out, each, "replica"));
+                writeShardsReplyNode(out, master, "master");
+                replicas.forEach(each -> writeShardsReplyNode(out, each, "replica"));
             }
         };
     }
 
-    private void writeShardsNode(RespWriter out, int nodeId, String role) {
+    private void writeShardsReplyNode(RespWriter out, int nodeId, String role) {
         Topology.Node each = cluster.nodeById(nodeId);
         Map<String, String> fields = new LinkedHashMap<>();
         fields.put("id", formatNodeId(nodeId));
@@ -239,7 +239,7 @@ final class ClusterCommands {
         return Reply.ofText(text.toString());
     }
 
-    private Reply infoReply(LeaderLookup lookup) {
+    private Reply infoReply(LeaderLookupResult lookup) {
         List<SlotMap.Range> ranges = lookup.slotMap().ranges();
         int slots = SlotMap.countSlots(ranges);
         int served = SlotMap.countSlots(ranges.stream()

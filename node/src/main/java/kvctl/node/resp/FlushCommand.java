@@ -55,7 +55,8 @@ final class FlushCommand {
         if (!isValid) {
             return CompletableFuture.completedFuture(Reply.error("ERR syntax error"));
         }
-        Reply rejection = ClusterCommands.isProxy(gateway.cluster()) ? null : checkScope(gateway.cluster(), visible);
+        Reply rejection =
+                ClusterCommands.isProxy(gateway.cluster()) ? null : validateShardScope(gateway.cluster(), visible);
         if (rejection != null) {
             return CompletableFuture.completedFuture(rejection);
         }
@@ -68,7 +69,7 @@ final class FlushCommand {
      * leads, which {@code DBSIZE} counts. Otherwise the flush is ambiguous: flushing the listed shards would delete
      * keys of other masters, and flushing only the led shards would leave listed keys behind.
      */
-    private static Reply checkScope(ClusterView cluster, BitSet visible) {
+    private static Reply validateShardScope(ClusterView cluster, BitSet visible) {
         if (ClusterCommands.masterId(cluster) != 0) {
             return Reply.error("READONLY You can't write against a read only replica.");
         }

@@ -19,7 +19,7 @@ final class Glob {
         this.pattern = pattern;
     }
 
-    int length() {
+    int patternLength() {
         return pattern.length;
     }
 

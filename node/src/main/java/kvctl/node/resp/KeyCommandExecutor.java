@@ -62,12 +62,12 @@ final class KeyCommandExecutor {
             case MGET -> getAll(args, get);
             case EXISTS, TOUCH -> countExisting(args, get);
             case APPEND ->
-                trackOutcome(key, quorumClient().appendAsync(key, args[2]))
+                trackIfOutcomeUnknown(key, quorumClient().appendAsync(key, args[2]))
                         .thenApply(done -> Reply.ofInteger(done.valueBytes()));
             case DEL, UNLINK ->
-                writeAll(
+                writeInBatches(
                         args.length - 1,
-                        i -> trackOutcome(args[i + 1], quorumClient().deleteAsync(args[i + 1])),
+                        i -> trackIfOutcomeUnknown(args[i + 1], quorumClient().deleteAsync(args[i + 1])),
                         deleted -> Reply.ofInteger(deleted));
             case MSET -> setAll(args);
             default ->
@@ -92,7 +92,7 @@ final class KeyCommandExecutor {
         Txn txn = Txn.of(sets.stream()
                 .map(set -> Txn.Write.put(set.args()[1], set.args()[2]))
                 .toArray(Txn.Write[]::new));
-        return trackOutcome(txn.firstKey(), client.txnAsync(txn, null))
+        return trackIfOutcomeUnknown(txn.firstKey(), client.txnAsync(txn, null))
                 .thenApply(committed -> Collections.nCopies(sets.size(), Reply.OK))
                 .exceptionallyCompose(thrown -> switch (KvClient.failure(thrown).code()) {
                     case CONFLICT, BAD_REQUEST -> CompletableFuture.completedFuture(List.of());
@@ -105,7 +105,7 @@ final class KeyCommandExecutor {
         IntFunction<CompletableFuture<?>> read = i -> client.with(Reads.LINEARIZABLE)
                 .getAsync(args[i + 1])
                 .thenAccept(found -> transaction.recordWatchedVersion(args[i + 1], found.version()));
-        return forEachInBatches(0, args.length - 1, read, () -> false).thenApply(done -> Reply.OK);
+        return sendPerKeyInBatches(0, args.length - 1, read, () -> false).thenApply(done -> Reply.OK);
     }
 
     /**
@@ -118,12 +118,12 @@ final class KeyCommandExecutor {
     }
 
     private CompletableFuture<Reply> runAsTxn(RedisCommand command, byte[][] args) {
-        return trackOutcome(
+        return trackIfOutcomeUnknown(
                 args[1],
                 newTxnRunner(RespReader.memorySize(args)).run(optimisticTxn -> optimisticTxn.execute(command, args)));
     }
 
-    private <T> CompletableFuture<T> trackOutcome(byte[] key, CompletableFuture<T> write) {
+    private <T> CompletableFuture<T> trackIfOutcomeUnknown(byte[] key, CompletableFuture<T> write) {
         return session.unknownWrites.track(key, write);
     }
 
@@ -152,7 +152,7 @@ final class KeyCommandExecutor {
      * {@code shouldStop} is true. Each batch gets a fresh time limit, which is safe because these requests are
      * idempotent.
      */
-    private CompletableFuture<Void> forEachInBatches(
+    private CompletableFuture<Void> sendPerKeyInBatches(
             int from, int count, IntFunction<CompletableFuture<?>> request, BooleanSupplier shouldStop) {
         client = from == 0 ? client : gateway.clients().forRequest(session.channel);
         int to = Math.min(count, from + OptimisticTxnRunner.KEY_BATCH_SIZE);
@@ -160,13 +160,13 @@ final class KeyCommandExecutor {
                         IntStream.range(from, to).mapToObj(request).toArray(CompletableFuture<?>[]::new))
                 .thenCompose(done -> to == count || shouldStop.getAsBoolean()
                         ? CompletableFuture.completedFuture(done)
-                        : forEachInBatches(to, count, request, shouldStop));
+                        : sendPerKeyInBatches(to, count, request, shouldStop));
     }
 
     /** Replies with the number of the given keys that exist. Their values are not retained. */
     private CompletableFuture<Reply> countExisting(byte[][] args, Function<byte[], CompletableFuture<Result>> request) {
         int[] count = new int[1];
-        return forEachInBatches(
+        return sendPerKeyInBatches(
                         0,
                         args.length - 1,
                         i -> request.apply(args[i + 1]).thenAccept(result -> count[0] += result.done() ? 1 : 0),
@@ -176,7 +176,7 @@ final class KeyCommandExecutor {
 
     private CompletableFuture<Reply> getAll(byte[][] args, Function<byte[], CompletableFuture<Result>> get) {
         MgetCollector values = new MgetCollector(args.length - 1);
-        return forEachInBatches(
+        return sendPerKeyInBatches(
                         0,
                         args.length - 1,
                         i -> get.apply(args[i + 1]).thenAccept(found -> values.put(i, found)),
@@ -241,9 +241,9 @@ final class KeyCommandExecutor {
     }
 
     private CompletableFuture<Reply> setSeparately(byte[][] args) {
-        return writeAll(
+        return writeInBatches(
                 args.length / 2,
-                i -> trackOutcome(args[2 * i + 1], client.putAsync(args[2 * i + 1], args[2 * i + 2])),
+                i -> trackIfOutcomeUnknown(args[2 * i + 1], client.putAsync(args[2 * i + 1], args[2 * i + 2])),
                 written -> Reply.OK);
     }
 
@@ -252,10 +252,10 @@ final class KeyCommandExecutor {
      *
      * @param toReply builds the reply from the number of keys that were deleted or written
      */
-    private CompletableFuture<Reply> writeAll(
+    private CompletableFuture<Reply> writeInBatches(
             int count, IntFunction<CompletableFuture<Result>> write, IntFunction<Reply> toReply) {
         WriteOutcomes writes = new WriteOutcomes();
-        return forEachInBatches(
+        return sendPerKeyInBatches(
                         0, count, i -> write.apply(i).handle(writes::recordOutcome), () -> writes.failure != null)
                 .thenApply(done ->
                         writes.failure == null ? toReply.apply(writes.affectedKeys) : writes.failureReply(count));

@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import kvctl.client.KvClient;
 import kvctl.client.Watch;
 import kvctl.node.net.ChunkedContent;
-import kvctl.node.net.EventBudget;
+import kvctl.node.net.EventMemoryBudget;
 import kvctl.node.net.Gateway;
 import kvctl.node.resp.command.RedisCommand;
 import kvctl.node.resp.command.Reply;
@@ -74,9 +74,9 @@ final class PubSub {
     private static final class Subscriber {
         final RespSession session;
         final Set<Topic> topics = new LinkedHashSet<>();
-        final EventBudget.Account account;
+        final EventMemoryBudget.ClientAccount account;
 
-        Subscriber(RespSession session, EventBudget.Account account) {
+        Subscriber(RespSession session, EventMemoryBudget.ClientAccount account) {
             this.session = session;
             this.account = account;
         }
@@ -91,8 +91,8 @@ final class PubSub {
      * command runs normally. RESP2 cannot distinguish messages from replies, so it allows a subscriber only a few
      * commands.
      */
-    Reply interceptSubscriberCommand(RespSession session, RedisCommand command, byte[][] args) {
-        if (session.isResp3 || topicsOf(session).isEmpty()) {
+    Reply interceptWhileSubscribed(RespSession session, RedisCommand command, byte[][] args) {
+        if (session.isResp3 || subscribedTopics(session).isEmpty()) {
             return null;
         }
         return switch (command) {
@@ -167,7 +167,7 @@ final class PubSub {
         return topic.isPattern() ? patterns : channels;
     }
 
-    private Set<Topic> topicsOf(RespSession session) {
+    private Set<Topic> subscribedTopics(RespSession session) {
         Subscriber subscriber = subscribers.get(session);
         return subscriber == null ? Set.of() : subscriber.topics;
     }
@@ -182,7 +182,7 @@ final class PubSub {
                 return Reply.error(
                         "ERR a " + (topic.isPattern() ? "pattern" : "channel") + " has at most " + maxBytes + " bytes");
             }
-            bytes += topicsOf(session).contains(topic) ? 0 : topic.memoryBytes();
+            bytes += subscribedTopics(session).contains(topic) ? 0 : topic.memoryBytes();
             patternCount += topic.isPattern() && !patterns.containsKey(topic) ? 1 : 0;
         }
         if (patternCount > MAX_PATTERNS) {
@@ -226,7 +226,7 @@ final class PubSub {
      * @param requested the channels or patterns to unsubscribe from; if empty, all channels or all patterns
      */
     private Reply unsubscribe(RespSession session, RedisCommand command, List<Topic> requested, boolean isPattern) {
-        Set<Topic> subscribed = topicsOf(session);
+        Set<Topic> subscribed = subscribedTopics(session);
         List<Topic> topics = requested.isEmpty()
                 ? subscribed.stream()
                         .filter(topic -> topic.isPattern() == isPattern)
@@ -269,7 +269,7 @@ final class PubSub {
 
     /** Removes all subscriptions of a connection. */
     void unsubscribeAll(RespSession session) {
-        List.copyOf(topicsOf(session)).forEach(topic -> removeSubscription(subscribers.get(session), topic));
+        List.copyOf(subscribedTopics(session)).forEach(topic -> removeSubscription(subscribers.get(session), topic));
     }
 
     private void disconnect(RespSession session) {
@@ -383,7 +383,7 @@ final class PubSub {
                 out.writeBulkString(value);
             }
         };
-        Pipeline pipeline = subscriber.session.channel.pipeline().get(Pipeline.class);
+        CommandPipeline pipeline = subscriber.session.channel.pipeline().get(CommandPipeline.class);
         ChannelFuture written = isLarge
                 ? pipeline.pushMessage(message, new ChunkedContent().add(value).add(CRLF))
                 : pipeline.pushMessage(message);

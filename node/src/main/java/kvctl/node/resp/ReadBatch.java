@@ -105,7 +105,7 @@ final class ReadBatch {
     }
 
     private CompletableFuture<List<Reply>> validateOrder() {
-        int ordered = countOrderedByLog();
+        int ordered = countReadsInLogOrder();
         List<Key> unordered = commands.stream()
                 .skip(ordered)
                 .map(Command::key)
@@ -114,25 +114,25 @@ final class ReadBatch {
                 .toList();
         Map<Integer, Key> onePerGroup = new TreeMap<>();
         unordered.forEach(key -> onePerGroup.putIfAbsent(results.get(key).groupId(), key));
-        return readAgain(onePerGroup.values())
-                .thenCompose(done -> readAgain(unordered.stream()
-                        .filter(key -> !isUnchanged(key) && !onePerGroup.containsValue(key))
+        return rereadKeys(onePerGroup.values())
+                .thenCompose(done -> rereadKeys(unordered.stream()
+                        .filter(key -> !isKeyUnchanged(key) && !onePerGroup.containsValue(key))
                         .distinct()
                         .toList()))
                 .thenApply(done -> buildReplies(ordered));
     }
 
-    private CompletableFuture<Void> readAgain(Collection<Key> keys) {
+    private CompletableFuture<Void> rereadKeys(Collection<Key> keys) {
         return readAll(keys, this::compareWithFirstRead, (key, failure) -> {});
     }
 
-    private boolean isUnchanged(Key key) {
+    private boolean isKeyUnchanged(Key key) {
         Result first = results.get(key);
         return first != null
                 && (sameVersion.contains(key) || laterIndexes.getOrDefault(first.groupId(), -1L) == first.index());
     }
 
-    private int countOrderedByLog() {
+    private int countReadsInLogOrder() {
         Result previous = null;
         int count = 0;
         for (Command command : commands) {
@@ -152,7 +152,7 @@ final class ReadBatch {
 
     private void compareWithFirstRead(Key key, Result second) {
         Result first = results.get(key);
-        if (first.done() == second.done() && effectiveVersion(first) == effectiveVersion(second)) {
+        if (first.done() == second.done() && keyOrShardVersion(first) == keyOrShardVersion(second)) {
             sameVersion.add(key);
         }
         laterIndexes.putIfAbsent(second.groupId(), second.index());
@@ -162,7 +162,7 @@ final class ReadBatch {
      * Returns the version to compare in order to detect a change to the key. For a missing key this is the version of
      * its whole shard, because the key may have been created and deleted again.
      */
-    private static long effectiveVersion(Result result) {
+    private static long keyOrShardVersion(Result result) {
         return result.response() instanceof Response.NotFound missing ? missing.shardVersion() : result.version();
     }
 
@@ -172,7 +172,7 @@ final class ReadBatch {
             Key key = command.key();
             if (failures.containsKey(key)) {
                 replies.add(Reply.fromException(failures.get(key)));
-            } else if (replies.size() < ordered || isUnchanged(key)) {
+            } else if (replies.size() < ordered || isKeyUnchanged(key)) {
                 replies.add(OptimisticTxnRunner.replyToRead(command.type(), command.args(), results.get(key)));
             } else {
                 break;

@@ -59,7 +59,7 @@ public final class RespDispatcher {
 
     /** Appends the RESP handler to the Netty pipeline of a new connection. */
     public void initPipeline(ChannelPipeline pipeline) {
-        pipeline.addLast(new Pipeline(gateway, this));
+        pipeline.addLast(new CommandPipeline(gateway, this));
     }
 
     /** Counts a received command for the statistics in {@code INFO}. */
@@ -79,9 +79,9 @@ public final class RespDispatcher {
         if (type == RedisCommand.RESET) {
             pubSub.unsubscribeAll(session);
         }
-        Reply intercepted = pubSub.interceptSubscriberCommand(session, type, args);
+        Reply intercepted = pubSub.interceptWhileSubscribed(session, type, args);
         if (intercepted != null) {
-            return completedReply(intercepted);
+            return completedFutureOf(intercepted);
         }
         return switch (type) {
             case PUBLISH, SUBSCRIBE, PSUBSCRIBE, UNSUBSCRIBE, PUNSUBSCRIBE -> pubSub.run(session, type, args, startMs);
@@ -91,11 +91,11 @@ public final class RespDispatcher {
             case FLUSHALL, FLUSHDB -> FlushCommand.run(gateway, session, scans.visibleShards(session), args);
             case DBSIZE -> server.handleDbSize();
             case INFO -> server.handleInfo(args);
-            case CONFIG -> completedReply(server.handleConfig(args));
-            case COMMAND -> completedReply(server.handleCommand(args));
+            case CONFIG -> completedFutureOf(server.handleConfig(args));
+            case COMMAND -> completedFutureOf(server.handleCommand(args));
             case CLUSTER -> cluster.run(session, args);
             case PING, ECHO, TIME, HELLO, AUTH, SELECT, CLIENT, RESET, QUIT, READONLY, READWRITE, ASKING ->
-                completedReply(new ConnectionCommands(gateway.cluster(), session).run(type, args));
+                completedFutureOf(new ConnectionCommands(gateway.cluster(), session).run(type, args));
             case WATCH ->
                 runOrRedirect(
                         type.extractKeys(args),
@@ -124,7 +124,7 @@ public final class RespDispatcher {
             return 1;
         }
         Command first = next.next();
-        if (!isServedLocally(first) || pubSub.interceptSubscriberCommand(session, first.type(), first.args()) != null) {
+        if (!isServedLocally(first) || pubSub.interceptWhileSubscribed(session, first.type(), first.args()) != null) {
             return 1;
         }
         Set<Key> written = new HashSet<>(Set.of(first.key()));
@@ -167,7 +167,7 @@ public final class RespDispatcher {
 
     private CompletableFuture<Reply> execTransaction(RespSession session, Transaction transaction, long startMs) {
         CompletableFuture<Reply> reply = transaction.exec(
-                newKeyExecutor(session, startMs).newTxnRunner(transaction.bytes()),
+                newKeyExecutor(session, startMs).newTxnRunner(transaction.sizeBytes()),
                 (type, args) -> type == RedisCommand.PUBLISH
                         ? Reply.ofInteger(pubSub.countReceivers(args[1]))
                         : new ConnectionCommands(gateway.cluster(), session).run(type, args));
@@ -179,7 +179,7 @@ public final class RespDispatcher {
         return new KeyCommandExecutor(gateway, session, startMs, keyLocks);
     }
 
-    private static CompletableFuture<Reply> completedReply(Reply reply) {
+    private static CompletableFuture<Reply> completedFutureOf(Reply reply) {
         return CompletableFuture.completedFuture(reply);
     }
 
@@ -197,7 +197,7 @@ public final class RespDispatcher {
         int slot = Shards.hashSlot(keys.get(0));
         for (byte[] key : keys) {
             if (Shards.hashSlot(key) != slot) {
-                return completedReply(Reply.error("CROSSSLOT Keys in request don't hash to the same slot"));
+                return completedFutureOf(Reply.error("CROSSSLOT Keys in request don't hash to the same slot"));
             }
         }
         ShardMap map = gateway.cluster().shardMap();
@@ -213,7 +213,7 @@ public final class RespDispatcher {
                 return command.get();
             }
             Topology.Node leaderNode = gateway.cluster().nodeById(leader);
-            return completedReply(Reply.error("MOVED " + slot + " " + leaderNode.host() + ":" + leaderNode.port()));
+            return completedFutureOf(Reply.error("MOVED " + slot + " " + leaderNode.host() + ":" + leaderNode.port()));
         });
     }
 

@@ -23,7 +23,7 @@ final class RespSession {
     final long id = LAST_ID.incrementAndGet();
     final String address;
     final Channel channel;
-    final UnknownWriteTracker unknownWrites = new UnknownWriteTracker();
+    final InDoubtWriteTracker unknownWrites = new InDoubtWriteTracker();
     private final AccessPolicy.Role initialRole;
 
     AccessPolicy.Role role;

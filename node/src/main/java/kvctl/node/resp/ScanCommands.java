@@ -126,7 +126,7 @@ final class ScanCommands {
         } catch (NumberFormatException e) {
             return errorReply("ERR invalid cursor or count");
         }
-        if (state.pattern.length() > Glob.MAX_BYTES) {
+        if (state.pattern.patternLength() > Glob.MAX_BYTES) {
             return errorReply(PATTERN_TOO_LONG_ERROR);
         }
         ScanPosition position =
@@ -144,7 +144,7 @@ final class ScanCommands {
         state.pattern = new Glob(pattern);
         state.count = Integer.MAX_VALUE;
         state.isKeysCommand = true;
-        return state.pattern.length() > Glob.MAX_BYTES
+        return state.pattern.patternLength() > Glob.MAX_BYTES
                 ? errorReply(PATTERN_TOO_LONG_ERROR)
                 : runScan(state, new ScanPosition(0, EMPTY_KEY, visibleShards(session)));
     }
@@ -222,7 +222,7 @@ final class ScanCommands {
             return CompletableFuture.completedFuture(scanReply(lastCursor, state.matchedKeys));
         }
         ScanPosition scanned = new ScanPosition(shardId, from, position.shards());
-        int rows = Limits.MAX_PAGE_ROWS / (1 + state.pattern.length() / PATTERN_COST_STEP_BYTES);
+        int rows = Limits.MAX_PAGE_ROWS / (1 + state.pattern.patternLength() / PATTERN_COST_STEP_BYTES);
         int limit = Math.min(state.count, rows);
         return gateway.clients()
                 .forRequest(state.session.channel)

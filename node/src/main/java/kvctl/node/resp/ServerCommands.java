@@ -199,7 +199,7 @@ final class ServerCommands {
                 .skip(2)
                 .limit(MAX_CONFIG_PATTERNS)
                 .map(Glob::new)
-                .filter(glob -> glob.length() <= Glob.MAX_BYTES)
+                .filter(glob -> glob.patternLength() <= Glob.MAX_BYTES)
                 .toList();
         String appendOnly = gateway.cluster().topology().isInMemory() ? "no" : "yes";
         Map<String, String> found = new TreeMap<>(

@@ -87,8 +87,8 @@ final class Transaction {
                 yield reply;
             }
             case EXEC ->
-                inMulti ? finish(abortError == null ? null : Reply.error(abortError)) : withoutMultiError(type);
-            case DISCARD -> inMulti ? finish(Reply.OK) : withoutMultiError(type);
+                inMulti ? finish(abortError == null ? null : Reply.error(abortError)) : missingMultiError(type);
+            case DISCARD -> inMulti ? finish(Reply.OK) : missingMultiError(type);
             case RESET, QUIT -> finish(null);
             case WATCH -> inMulti ? Reply.error("ERR WATCH inside MULTI is not allowed") : watch(args);
             case UNWATCH -> inMulti ? enqueue(type, args) : finish(Reply.OK);
@@ -106,7 +106,7 @@ final class Transaction {
         }
     }
 
-    private static Reply withoutMultiError(RedisCommand type) {
+    private static Reply missingMultiError(RedisCommand type) {
         return Reply.error("ERR " + type + " without MULTI");
     }
 
@@ -145,7 +145,7 @@ final class Transaction {
     }
 
     private Reply enqueue(RedisCommand type, byte[][] args) {
-        if (!OptimisticTxn.supports(type) && !KEYLESS_COMMANDS.contains(type)) {
+        if (!OptimisticTxn.supportsCommand(type) && !KEYLESS_COMMANDS.contains(type)) {
             return abortWithError(
                     "ERR", type + " can't be part of a transaction here: send it before MULTI or after EXEC");
         }
@@ -214,7 +214,7 @@ final class Transaction {
         return keys;
     }
 
-    int bytes() {
+    int sizeBytes() {
         return bytes;
     }
 
@@ -240,7 +240,7 @@ final class Transaction {
             }
             for (int i = 0; i < replies.length; i++) {
                 QueuedCommand command = commands.get(i);
-                replies[i] = OptimisticTxn.supports(command.type)
+                replies[i] = OptimisticTxn.supportsCommand(command.type)
                         ? replies[i]
                         : keylessHandler.apply(command.type, command.args);
             }
@@ -253,7 +253,7 @@ final class Transaction {
      * has changed.
      */
     private Reply runAttempt(OptimisticTxn txn, Reply[] replies) {
-        if (watched.containsValue(null) || !txn.hasVersions(watched)) {
+        if (watched.containsValue(null) || !txn.keysHaveVersions(watched)) {
             return WATCHED_KEY_CHANGED;
         }
         long repliedBytes = 0;
@@ -263,7 +263,9 @@ final class Transaction {
                 txn.publish(command.args[1], command.args[2]);
             }
             try {
-                replies[i] = OptimisticTxn.supports(command.type) ? txn.execute(command.type, command.args) : Reply.NIL;
+                replies[i] = OptimisticTxn.supportsCommand(command.type)
+                        ? txn.execute(command.type, command.args)
+                        : Reply.NIL;
             } catch (OptimisticTxn.AttemptAbortedException missingKey) {
                 // Continue the attempt, so that the missing keys of all commands are fetched together.
                 replies[i] = Reply.NIL;

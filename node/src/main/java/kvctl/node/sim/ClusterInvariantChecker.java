@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import kvctl.node.controller.Controller;
 import kvctl.node.core.NodeCore;
-import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.KvStateMachine;
 import kvctl.node.kv.ShardState;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
@@ -29,11 +29,11 @@ final class ClusterInvariantChecker {
     private static final long MAX_CACHED_HASHES = 4_000;
 
     /** The state of the most advanced replica of a group. */
-    static final class GroupView {
+    static final class ObservedGroupState {
         final ShardState[] shards;
         long appliedIndex = -1;
 
-        GroupView(int shardCount) {
+        ObservedGroupState(int shardCount) {
             shards = new ShardState[shardCount];
         }
 
@@ -41,14 +41,14 @@ final class ClusterInvariantChecker {
             return shards[shardId] == null ? ShardState.Status.GONE : shards[shardId].status();
         }
 
-        boolean serves(int shardId) {
+        boolean servesShard(int shardId) {
             ShardState.Status status = status(shardId);
             return status == ShardState.Status.SERVING || status == ShardState.Status.COPYING;
         }
     }
 
     /** The progress of a node at the time of its last inspection. */
-    private static final class NodeView {
+    private static final class ObservedNodeState {
         final Map<Integer, Long> applied = new HashMap<>();
         int incarnation;
         int diskLosses;
@@ -58,9 +58,9 @@ final class ClusterInvariantChecker {
 
     private final int shardCount;
     private final boolean compareHashes;
-    private final CoverageTracker coverage;
-    private final TreeMap<Integer, GroupView> groups = new TreeMap<>();
-    private final TreeMap<Integer, NodeView> nodes = new TreeMap<>();
+    private final FaultCoverageTracker coverage;
+    private final TreeMap<Integer, ObservedGroupState> groups = new TreeMap<>();
+    private final TreeMap<Integer, ObservedNodeState> nodes = new TreeMap<>();
     private final Map<String, Integer> ownerByShardAndConfig = new HashMap<>();
     private final Map<Integer, Map<Long, Long>> hashes = new HashMap<>();
     private ShardMap latestMap;
@@ -75,7 +75,7 @@ final class ClusterInvariantChecker {
      *     large
      * @param coverage is notified of the migration phase of each shard
      */
-    ClusterInvariantChecker(ShardMap initialMap, boolean compareHashes, CoverageTracker coverage) {
+    ClusterInvariantChecker(ShardMap initialMap, boolean compareHashes, FaultCoverageTracker coverage) {
         this.coverage = coverage;
         this.shardCount = initialMap.shardGroups().length;
         this.latestMap = initialMap;
@@ -83,12 +83,12 @@ final class ClusterInvariantChecker {
     }
 
     /** Sets the listener that is called whenever a group's shard states or the latest shard map change. */
-    void onChange(Runnable listener) {
+    void setChangeListener(Runnable listener) {
         changeListener = listener;
     }
 
-    GroupView group(int groupId) {
-        return groups.computeIfAbsent(groupId, id -> new GroupView(shardCount));
+    ObservedGroupState group(int groupId) {
+        return groups.computeIfAbsent(groupId, id -> new ObservedGroupState(shardCount));
     }
 
     /** Returns the latest shard map that any controller replica has applied. */
@@ -102,13 +102,13 @@ final class ClusterInvariantChecker {
     }
 
     /** Returns the number of shard migrations completed so far. */
-    long completedMigrations() {
+    long completedMigrationCount() {
         return completedMigrations;
     }
 
     void checkNode(SimServer server) {
         NodeCore core = server.core();
-        NodeView view = nodes.computeIfAbsent(server.nodeId(), id -> new NodeView());
+        ObservedNodeState view = nodes.computeIfAbsent(server.nodeId(), id -> new ObservedNodeState());
         if (view.incarnation != server.incarnation()) {
             view.incarnation = server.incarnation();
             view.applied.clear();
@@ -120,12 +120,12 @@ final class ClusterInvariantChecker {
             view.revision = 0;
         }
         boolean changed = checkMapIsMonotonic(server, view);
-        for (int groupId : core.groups()) {
+        for (int groupId : core.localGroupIds()) {
             if (groupId == ShardMap.CONTROLLER) {
                 changed |= checkControllerMap(core.controller());
                 continue;
             }
-            KvMachine machine = core.machine(groupId);
+            KvStateMachine machine = core.stateMachine(groupId);
             long applied = machine.lastApplied();
             Long before = view.applied.put(groupId, applied);
             if (before == null || before != applied) {
@@ -140,8 +140,8 @@ final class ClusterInvariantChecker {
         }
     }
 
-    private boolean checkMapIsMonotonic(SimServer server, NodeView view) {
-        ShardMap map = server.core().map();
+    private boolean checkMapIsMonotonic(SimServer server, ObservedNodeState view) {
+        ShardMap map = server.core().shardMap();
         RuleViolationException.throwUnless(
                 map.number() >= view.number && map.revision() >= view.revision,
                 ClusterRule.CONFIGURATIONS_IN_ORDER,
@@ -158,7 +158,7 @@ final class ClusterInvariantChecker {
     }
 
     private boolean checkControllerMap(Controller controller) {
-        ShardMap map = controller.map();
+        ShardMap map = controller.shardMap();
         if (map.revision() <= latestMap.revision()) {
             return false;
         }
@@ -187,7 +187,7 @@ final class ClusterInvariantChecker {
         return true;
     }
 
-    private void reportMigrationPhase(int groupId, GroupView view, int shard) {
+    private void reportMigrationPhase(int groupId, ObservedGroupState view, int shard) {
         coverage.setMigrationPhase(
                 groupId,
                 shard,
@@ -210,7 +210,7 @@ final class ClusterInvariantChecker {
                 continue;
             }
             RuleViolationException.throwUnless(
-                    group(owner).serves(shard),
+                    group(owner).servesShard(shard),
                     ClusterRule.ONE_CHANGE_AT_A_TIME,
                     "configuration %d started while shard %d is %s in its owner, group %d",
                     map.number(),
@@ -220,7 +220,7 @@ final class ClusterInvariantChecker {
         }
     }
 
-    private void checkStateHash(SimServer server, int groupId, KvMachine machine, long applied) {
+    private void checkStateHash(SimServer server, int groupId, KvStateMachine machine, long applied) {
         Map<Long, Long> known = hashes.computeIfAbsent(groupId, id -> new HashMap<>());
         if (known.size() > MAX_CACHED_HASHES) {
             known.clear();
@@ -237,7 +237,7 @@ final class ClusterInvariantChecker {
     }
 
     /** Counts the rows of a shard by scanning the given replica. Returns 0 if the replica does not serve the shard. */
-    static long countRows(KvMachine machine, int shardId) {
+    static long countRows(KvStateMachine machine, int shardId) {
         long rows = 0;
         byte[] from = new byte[0];
         while (machine.scan(new Request.Scan(shardId, new byte[0], from, Limits.MAX_PAGE_ROWS))
@@ -252,8 +252,8 @@ final class ClusterInvariantChecker {
         return rows;
     }
 
-    private boolean updateGroupView(int groupId, KvMachine machine, long applied) {
-        GroupView view = group(groupId);
+    private boolean updateGroupView(int groupId, KvStateMachine machine, long applied) {
+        ObservedGroupState view = group(groupId);
         if (applied <= view.appliedIndex) {
             return false;
         }
@@ -276,7 +276,7 @@ final class ClusterInvariantChecker {
         return changed;
     }
 
-    private void checkSingleOwner(int groupId, GroupView view, int shard, ShardState now) {
+    private void checkSingleOwner(int groupId, ObservedGroupState view, int shard, ShardState now) {
         if (now.status() == ShardState.Status.SERVING) {
             Integer other = ownerByShardAndConfig.putIfAbsent(shard + "/" + now.configNumber(), groupId);
             RuleViolationException.throwUnless(
@@ -288,11 +288,11 @@ final class ClusterInvariantChecker {
                     shard,
                     now.configNumber());
         }
-        if (!view.serves(shard)) {
+        if (!view.servesShard(shard)) {
             return;
         }
         groups.forEach((otherId, other) -> RuleViolationException.throwUnless(
-                otherId == groupId || !other.serves(shard),
+                otherId == groupId || !other.servesShard(shard),
                 ClusterRule.ONE_OWNER,
                 "groups %d (index %d) and %d (index %d) serve shard %d: %s, %s",
                 groupId,

@@ -64,7 +64,7 @@ public final class FaultCoverage {
     private final long[][] runsByPair = new long[Operation.values().length][Fault.Kind.values().length];
     private long runs;
 
-    void addRun(CoverageTracker run) {
+    void addRun(FaultCoverageTracker run) {
         runs++;
         for (Operation operation : Operation.values()) {
             for (Fault.Kind fault : FAULT_KINDS) {

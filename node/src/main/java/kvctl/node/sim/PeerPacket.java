@@ -53,7 +53,7 @@ record PeerPacket(int groupId, byte[] bytes, Object payload) implements SimNetwo
 
     @Override
     public long digest() {
-        return Trace.mix(1, bytes);
+        return Trace.mixIntoHash(1, bytes);
     }
 
     @Override

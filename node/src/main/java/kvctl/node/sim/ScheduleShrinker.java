@@ -36,12 +36,12 @@ public record ScheduleShrinker(
      * @throws IllegalStateException if replaying the full schedule does not reproduce the failure, which indicates a
      *     bug in the simulator
      */
-    public static ScheduleShrinker shrink(ClusterRun.Options options, int maxRuns, BooleanSupplier stop) {
-        SeedResult first = ClusterRun.run(options, new FaultCoverage());
+    public static ScheduleShrinker shrink(ClusterSimulationRun.Options options, int maxRuns, BooleanSupplier stop) {
+        SeedResult first = ClusterSimulationRun.run(options, new FaultCoverage());
         if (!(first.violation() instanceof RuleViolationException violation)) {
             return null;
         }
-        FaultSchedule schedule = ClusterRun.recordFaultSchedule(options);
+        FaultSchedule schedule = ClusterSimulationRun.recordFaultSchedule(options);
         List<Integer> all = new ArrayList<>();
         for (FaultSchedule.InjectedFault row : schedule.injectedFaults()) {
             if (options.withOnlyFaults() == null || options.withOnlyFaults().contains(row.number())) {
@@ -66,11 +66,12 @@ public record ScheduleShrinker(
                 all.size(),
                 minimized.attempts(),
                 isMinimal,
-                ClusterRun.runWithTrace(options.withOnlyFaults(remaining), TRACE_ROWS));
+                ClusterSimulationRun.runWithTrace(options.withOnlyFaults(remaining), TRACE_ROWS));
     }
 
-    private static boolean violatesRule(ClusterRun.Options options, FaultSchedule schedule, ClusterRule rule) {
-        return ClusterRun.replay(options, schedule).violation() instanceof RuleViolationException violation
+    private static boolean violatesRule(
+            ClusterSimulationRun.Options options, FaultSchedule schedule, ClusterRule rule) {
+        return ClusterSimulationRun.replay(options, schedule).violation() instanceof RuleViolationException violation
                 && violation.rule() == rule;
     }
 

@@ -14,7 +14,7 @@ import kvctl.node.auth.KnownPeers;
 import kvctl.node.control.ControlMessage;
 import kvctl.node.core.NodeCore;
 import kvctl.node.core.PendingRequest;
-import kvctl.node.fault.SimFaults;
+import kvctl.node.fault.SimFaultInjector;
 import kvctl.node.loop.InboundMessage;
 import kvctl.node.migration.MigrationLimits;
 import kvctl.node.topology.Topology;
@@ -47,7 +47,7 @@ public final class SimServer extends SimProcess {
     private static final long RECONNECT_INTERVAL_MS = 500;
 
     /** Receives the lifecycle events and the outgoing Raft messages of a simulated node. */
-    interface Listener {
+    interface LifecycleListener {
         /** Called after the node has started and after each event-loop iteration. */
         void onIterationFinished(SimServer server);
 
@@ -84,7 +84,7 @@ public final class SimServer extends SimProcess {
     private final MigrationLimits migrationLimits;
     private final Topology.Node self;
     private final PacketSender sender;
-    private final Listener listener;
+    private final LifecycleListener listener;
     private final RandomGenerator rng;
     private MemoryDisk disk = new MemoryDisk();
     private KnownPeers peers = new KnownPeers();
@@ -96,7 +96,7 @@ public final class SimServer extends SimProcess {
     private NodeCore core;
 
     /** The faults injected by CLI commands. They are discarded when the process restarts. */
-    private SimFaults faults;
+    private SimFaultInjector faults;
 
     private boolean faultCommandsEnabled;
     private boolean isDiskFilled;
@@ -123,7 +123,7 @@ public final class SimServer extends SimProcess {
             MigrationLimits migrationLimits,
             Simulation simulation,
             PacketSender sender,
-            Listener listener) {
+            LifecycleListener listener) {
         super(simulation, nodeId, "n" + nodeId);
         this.topology = topology;
         this.migrationLimits = migrationLimits;
@@ -162,17 +162,17 @@ public final class SimServer extends SimProcess {
     @Override
     public void start() {
         beginStartup();
-        faults = new SimFaults(self.id(), self.name(), topology.nodes().size(), new FaultHost());
+        faults = new SimFaultInjector(self.id(), self.name(), topology.nodes().size(), new FaultHostAdapter());
         if (faultCommandsEnabled) {
-            faults.useReplicaClock();
+            faults.enableReplicaClock();
         }
         applyFullDiskFault();
-        runGuarded(() -> {
+        runStepHandlingFailures(() -> {
             StorageIdentity identity = new StorageIdentity(topology.cluster(), self.name(), self.id());
             storage = Storage.openSimulated(disk, identity, diskIncarnation, STORAGE_CONFIG);
             SplittableRandom random = new SplittableRandom(rng.nextLong());
             NodeCore.Dependencies ports =
-                    new NodeCore.Dependencies(storage, new PeerLinks(), random, this::processStats);
+                    new NodeCore.Dependencies(storage, new SimPeerTransport(), random, this::processStats);
             core = new NodeCore(topology, self.id(), migrationLimits, ports, nowMs());
             lastLeaderPollMs = nowMs();
             lastMaintenanceMs = nowMs();
@@ -193,7 +193,7 @@ public final class SimServer extends SimProcess {
         if (saving) {
             disk.tearNextWrite(rng);
             try {
-                core.save();
+                core.persistState();
             } catch (StorageException e) {
                 // Expected: the simulated power failure tears this write, just before the process dies.
             }
@@ -283,7 +283,7 @@ public final class SimServer extends SimProcess {
     // --- input ---
 
     void receive(int from, PeerPacket envelope) {
-        if (isUp() && !faults.faultRegistry().isCutFrom(from)) {
+        if (isUp() && !faults.faultRegistry().isLinkCutFrom(from)) {
             InboundMessage inbound = envelope.decode(from);
             execute(nowMs -> {
                 if (inbound.controlMessage() == null) {
@@ -312,14 +312,14 @@ public final class SimServer extends SimProcess {
     }
 
     /**
-     * Makes the node accept fault injection requests from its next start on; see {@link KvCluster#enableFaultCommands}.
+     * Makes the node accept fault injection requests from its next start on; see {@link SimKvCluster#enableFaultCommands}.
      */
     void enableFaultCommands() {
         faultCommandsEnabled = true;
     }
 
     /** Returns the command-injected faults of the running process, or of the last one if the node is down. */
-    SimFaults faults() {
+    SimFaultInjector faults() {
         return faults;
     }
 
@@ -350,21 +350,21 @@ public final class SimServer extends SimProcess {
 
     HelloReply createHelloReply() {
         return new HelloReply.Accepted(
-                Hello.VERSION, topology.cluster(), self.id(), self.name(), storage.incarnation(), core.map());
+                Hello.VERSION, topology.cluster(), self.id(), self.name(), storage.incarnation(), core.shardMap());
     }
 
     // --- event loop ---
 
     @Override
     protected void runIteration() {
-        runGuarded(() -> {
+        runStepHandlingFailures(() -> {
             long nowMs = faults.replicaTimeMs();
-            long skippedMs = faults.takeSkippedMs();
+            long skippedMs = faults.takeUncountedTimeMs();
             if (skippedMs > 0) {
                 core.reportSkippedTime(skippedMs);
             }
             processInputs(nowMs);
-            core.prepare(nowMs);
+            core.beginIteration(nowMs);
             flushOutbox();
             saving = core.hasUnsavedState();
             if (saving) {
@@ -384,7 +384,7 @@ public final class SimServer extends SimProcess {
             if (nowMs() - sinceMs < faults.syncDelayMs()) {
                 awaitSync(SLOW_SYNC_POLL_US, sinceMs);
             } else {
-                runGuarded(this::save);
+                runStepHandlingFailures(this::persistWrites);
             }
         });
     }
@@ -393,16 +393,16 @@ public final class SimServer extends SimProcess {
      * Persists the iteration's writes and then pauses briefly, so that the node can be killed between the sync and the
      * first message that depends on it.
      */
-    private void save() {
+    private void persistWrites() {
         saving = false;
         if (faults.shouldFailSyncs()) {
             disk.failNthSync(1);
         }
-        core.save();
+        core.persistState();
         awaitDisk(
                 1 + Simulation.sampleExponential(rng, diskMeanUs / 8),
                 () -> {},
-                () -> runGuarded(this::finishIteration));
+                () -> runStepHandlingFailures(this::finishIteration));
     }
 
     /**
@@ -417,7 +417,7 @@ public final class SimServer extends SimProcess {
     private void finishIteration() {
         markIdle();
         long nowMs = faults.replicaTimeMs();
-        core.finish(nowMs);
+        core.finishIteration(nowMs);
         flushOutbox();
         // Notify the listener before anything can fail, because peers are about to act on the messages just sent.
         listener.onIterationFinished(this);
@@ -427,7 +427,8 @@ public final class SimServer extends SimProcess {
             core.runMaintenance(nowMs);
         }
         long dueMs = core.nextDeadlineMs();
-        sleepUntil(faults.recordSleep(dueMs <= nowMs ? 0 : roundUpToTimerTick(Math.min(dueMs, nowMs + 1000)) - nowMs));
+        sleepUntil(faults.recordPlannedSleep(
+                dueMs <= nowMs ? 0 : roundUpToTimerTick(Math.min(dueMs, nowMs + 1000)) - nowMs));
     }
 
     private long roundUpToTimerTick(long dueMs) {
@@ -440,13 +441,13 @@ public final class SimServer extends SimProcess {
         }
         lastLeaderPollMs = nowMs;
         long leadersHash = 0;
-        for (int groupId : core.groups()) {
+        for (int groupId : core.localGroupIds()) {
             leadersHash =
                     leadersHash * 31 + groupId * 17L + core.status(groupId).leaderId();
         }
         if (leadersHash != lastLeadersHash) {
             lastLeadersHash = leadersHash;
-            core.refreshMap();
+            core.refreshLeaderHints();
         }
     }
 
@@ -454,7 +455,7 @@ public final class SimServer extends SimProcess {
      * Runs a step of the node. An injected disk failure crashes the process, while any other failure ends the
      * simulation run.
      */
-    private void runGuarded(Runnable step) {
+    private void runStepHandlingFailures(Runnable step) {
         try {
             step.run();
         } catch (StorageException e) {
@@ -485,15 +486,15 @@ public final class SimServer extends SimProcess {
      * directly on the disk is left unchanged.
      */
     private void applyFullDiskFault() {
-        long freeBytes = faults.faultRegistry().diskFaults().freeBytes(Long.MAX_VALUE);
+        long freeBytes = faults.faultRegistry().diskFaults().reportedFreeBytes(Long.MAX_VALUE);
         if (isDiskFilled || freeBytes == 0) {
             disk.setFreeBytes(freeBytes);
         }
         isDiskFilled = freeBytes == 0;
     }
 
-    /** Gives {@link SimFaults} access to this process's clock, disk and connections. */
-    private final class FaultHost implements SimFaults.Host {
+    /** Gives {@link SimFaultInjector} access to this process's clock, disk and connections. */
+    private final class FaultHostAdapter implements SimFaultInjector.SimulatedProcess {
         @Override
         public long nowMs() {
             return SimServer.this.nowMs();
@@ -516,7 +517,7 @@ public final class SimServer extends SimProcess {
         }
     }
 
-    private final class PeerLinks implements NodeCore.PeerTransport {
+    private final class SimPeerTransport implements NodeCore.PeerTransport {
         @Override
         public void send(int groupId, int to, Message message) {
             outbox.add(() -> {
@@ -536,7 +537,7 @@ public final class SimServer extends SimProcess {
         }
 
         @Override
-        public boolean isConnectedWithOtherDisk(int nodeId, long incarnation) {
+        public boolean isConnectedWithOtherIncarnation(int nodeId, long incarnation) {
             return connectedPeers.contains(nodeId) && peers.hasOtherIncarnation(nodeId, incarnation);
         }
 

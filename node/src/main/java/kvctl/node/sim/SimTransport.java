@@ -9,7 +9,7 @@ import java.util.random.RandomGenerator;
 import kvctl.client.Transport;
 import kvctl.node.core.PendingRequest;
 import kvctl.node.fault.FaultRegistry;
-import kvctl.node.fault.SimFaults;
+import kvctl.node.fault.SimFaultInjector;
 import kvctl.protocol.Frame;
 import kvctl.protocol.Hello;
 import kvctl.protocol.HelloReply;
@@ -61,7 +61,7 @@ final class SimTransport implements Transport {
     }
 
     /** Partitions the client from exactly the given nodes, in both directions. */
-    void partitionFrom(Set<Integer> nodeIds) {
+    void partitionFromNodes(Set<Integer> nodeIds) {
         unreachable.clear();
         unreachable.addAll(nodeIds);
     }
@@ -144,9 +144,9 @@ final class SimTransport implements Transport {
          * The simulated link that applies the node's injected faults to requests. Null until the server has accepted
          * the connection, and for a client that is not co-located with a node.
          */
-        private SimFaults.SimulatedLink requestPath;
+        private SimFaultInjector.SimulatedLink requestPath;
 
-        private SimFaults.SimulatedLink responsePath;
+        private SimFaultInjector.SimulatedLink responsePath;
         private long toServerUs;
         private long toClientUs;
         private boolean closed;
@@ -186,7 +186,7 @@ final class SimTransport implements Transport {
             sendToServer(() -> {
                 if (server.isUp()) {
                     long deadlineMs = server.nowMs() + frame.timeLeftMs();
-                    forwardVia(
+                    deliverThroughLink(
                             requestPath,
                             () -> server.submitRequest(new PendingRequest(
                                     this, frame.correlationId(), frame.request(), deadlineMs, FRAME_BYTES)));
@@ -195,7 +195,7 @@ final class SimTransport implements Transport {
             return true;
         }
 
-        private static void forwardVia(SimFaults.SimulatedLink path, Runnable delivery) {
+        private static void deliverThroughLink(SimFaultInjector.SimulatedLink path, Runnable delivery) {
             if (path == null) {
                 delivery.run();
             } else {
@@ -205,18 +205,19 @@ final class SimTransport implements Transport {
 
         @Override
         public void respond(PendingRequest pending, Response response) {
-            long digest = Trace.mix(
+            long digest = Trace.mixIntoHash(
                     pending.correlationId(), response.getClass().getName().length());
             simulation
                     .trace()
                     .addEvent(
                             simulation.nowUs(),
                             server.nodeId(),
-                            Trace.mix(digest, clientId),
+                            Trace.mixIntoHash(digest, clientId),
                             () -> "n" + server.nodeId() + " > c" + clientId + " "
                                     + TraceFormatter.format(pending.request()) + ": "
                                     + TraceFormatter.format(response));
-            forwardVia(responsePath, () -> sendToClient(() -> listener.answered(pending.correlationId(), response)));
+            deliverThroughLink(
+                    responsePath, () -> sendToClient(() -> listener.answered(pending.correlationId(), response)));
         }
 
         @Override
@@ -252,7 +253,7 @@ final class SimTransport implements Transport {
             if (!canSend(true)) {
                 return;
             }
-            toServerUs = Math.max(toServerUs, simulation.nowUs() + delayUs());
+            toServerUs = Math.max(toServerUs, simulation.nowUs() + sampleDelayUs());
             simulation.schedule(toServerUs - simulation.nowUs(), () -> {
                 if (!broken && canDeliver(true)) {
                     arrival.run();
@@ -264,7 +265,7 @@ final class SimTransport implements Transport {
             if (!canSend(false)) {
                 return;
             }
-            toClientUs = Math.max(toClientUs, simulation.nowUs() + delayUs());
+            toClientUs = Math.max(toClientUs, simulation.nowUs() + sampleDelayUs());
             simulation.schedule(toClientUs - simulation.nowUs(), () -> {
                 if (!closed && !stopped && canDeliver(false)) {
                     runCallback(arrival);
@@ -281,7 +282,7 @@ final class SimTransport implements Transport {
                 return false;
             }
             FaultRegistry activeFaults = server.faults().faultRegistry();
-            return isToServer ? activeFaults.isCutFrom(colocatedNodeId) : activeFaults.isCutTo(colocatedNodeId);
+            return isToServer ? activeFaults.isLinkCutFrom(colocatedNodeId) : activeFaults.isLinkCutTo(colocatedNodeId);
         }
 
         private boolean dropIfPartitioned(boolean isToServer) {
@@ -349,7 +350,7 @@ final class SimTransport implements Transport {
             });
         }
 
-        private long delayUs() {
+        private long sampleDelayUs() {
             return faults.delayMinUs() + Simulation.sampleExponential(linkRandom, faults.delayMeanUs());
         }
     }

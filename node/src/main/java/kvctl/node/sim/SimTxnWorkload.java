@@ -10,7 +10,7 @@ import kvctl.check.TxnOperation;
 import kvctl.check.TxnWorkload;
 import kvctl.client.KvClient;
 import kvctl.client.Reads;
-import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.KvStateMachine;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
@@ -46,9 +46,9 @@ final class SimTxnWorkload {
      */
     private static final long FAULTS_ACTIVE = -1;
 
-    private final KvCluster cluster;
+    private final SimKvCluster cluster;
     private final Simulation simulation;
-    private final ShardSwarm swarm;
+    private final ClusterRunParameters swarm;
     private final RandomGenerator random;
     private final TxnWorkload workload;
     private final List<KvClient> clients = new ArrayList<>();
@@ -65,15 +65,15 @@ final class SimTxnWorkload {
      *
      * @param clients the clients that send requests; every second one spreads its reads round-robin over all replicas
      */
-    SimTxnWorkload(KvCluster cluster, ShardSwarm swarm, List<KvCluster.Client> clients) {
+    SimTxnWorkload(SimKvCluster cluster, ClusterRunParameters swarm, List<SimKvCluster.Client> clients) {
         this.cluster = cluster;
         this.simulation = cluster.simulation();
         this.swarm = swarm;
         this.random = simulation.newRandom("txn load");
         this.workload = new TxnWorkload("", (swarm.load().keys() + 3) / 4, MAX_TTL_MS, this::nowNs);
         this.clients.add(cluster.newClient().kv());
-        for (KvCluster.Client client : clients) {
-            boolean atReplicas = readsAtReplicas(this.clients.size());
+        for (SimKvCluster.Client client : clients) {
+            boolean atReplicas = spreadsReadsOverReplicas(this.clients.size());
             this.clients.add(atReplicas ? client.kv().with(Reads.LINEARIZABLE.from(Reads.EACH)) : client.kv());
         }
         watchers.add(new WatchRecorder(cluster, KeyEvent.Scope.PREFIX, ""));
@@ -85,7 +85,7 @@ final class SimTxnWorkload {
                 });
     }
 
-    private static boolean readsAtReplicas(int client) {
+    private static boolean spreadsReadsOverReplicas(int client) {
         return client % 2 == 1;
     }
 
@@ -147,7 +147,8 @@ final class SimTxnWorkload {
         if (!TxnResultChecker.setsTtl(write)) {
             return;
         }
-        long lateMs = readsAtReplicas(clients.indexOf(client)) ? MAX_FOLLOWER_EXPIRY_LAG_MS : ROUNDING_TOLERANCE_MS;
+        long lateMs =
+                spreadsReadsOverReplicas(clients.indexOf(client)) ? MAX_FOLLOWER_EXPIRY_LAG_MS : ROUNDING_TOLERANCE_MS;
         long afterMs = disruptions != FAULTS_ACTIVE
                 ? durationOnSlowestClockMs(write.number()) + lateMs
                 : write.number() + random.nextInt(-20, 20);
@@ -158,7 +159,7 @@ final class SimTxnWorkload {
                         boolean isLate = disruptions == disruptionCount()
                                 && read.answer().value() != null
                                 && read.answer().version() == commit.answer().version();
-                        failAsyncUnless(
+                        scheduleViolationUnless(
                                 !isLate,
                                 "a key expired late although there was no fault: %s is followed by %s",
                                 commit,
@@ -173,9 +174,9 @@ final class SimTxnWorkload {
      */
     private long disruptionCount() {
         return cluster.servers().stream().mapToLong(SimServer::incarnation).sum()
-                + cluster.coverageTracker().voteRequestsSent()
+                + cluster.coverageTracker().voteRequestCount()
                 + cluster.invariantChecker().configurationCount()
-                + cluster.invariantChecker().completedMigrations();
+                + cluster.invariantChecker().completedMigrationCount();
     }
 
     /** Returns the virtual time that passes while the slowest node clock advances by {@code ttlMs}. */
@@ -190,17 +191,17 @@ final class SimTxnWorkload {
     private CompletableFuture<TxnOperation> getAndCheckExpiry(KvClient client, int process, String key) {
         byte[] bytes = SimWorkload.bytes(key);
         int shard = Shards.forKey(bytes, swarm.shards());
-        KvMachine newest = cluster.mostAdvancedReplica(shard);
+        KvStateMachine newest = cluster.mostAdvancedReplica(shard);
         long shardVersion = newest == null ? 0 : newest.shardVersion(shard);
         long liveVersion = newest != null
                         && newest.get(shard, new Request.Get(bytes)) instanceof Response.Value value
-                        && newest.clocks().remainingTtlMs(shard, bytes) > 0
+                        && newest.shardClocks().remainingTtlMs(shard, bytes) > 0
                 ? value.version()
                 : 0;
         return workload.get(client, process, key).whenComplete((read, thrown) -> {
             long version = read == null ? 0 : read.answer().version();
             boolean hasTtl = read != null && read.answer().number() > 0;
-            failAsyncUnless(
+            scheduleViolationUnless(
                     !hasTtl || version > shardVersion || version == liveVersion,
                     "%s returned a key that had already expired on a replica",
                     read);
@@ -211,7 +212,7 @@ final class SimTxnWorkload {
      * Reports an expiry violation if {@code holds} is false. The exception is thrown from a separate simulation event,
      * because a future's callback would swallow it.
      */
-    private void failAsyncUnless(boolean holds, String format, Object... args) {
+    private void scheduleViolationUnless(boolean holds, String format, Object... args) {
         if (!holds) {
             simulation.schedule(
                     0, () -> RuleViolationException.throwUnless(false, ClusterRule.GONE_AT_ITS_END, format, args));
@@ -240,7 +241,8 @@ final class SimTxnWorkload {
         for (String key : keys) {
             // Check expiry before the final reads, which would make the leaders expire any keys that they had missed.
             int shard = Shards.forKey(SimWorkload.bytes(key), swarm.shards());
-            long leftMs = cluster.mostAdvancedReplica(shard).clocks().remainingTtlMs(shard, SimWorkload.bytes(key));
+            long leftMs =
+                    cluster.mostAdvancedReplica(shard).shardClocks().remainingTtlMs(shard, SimWorkload.bytes(key));
             RuleViolationException.throwUnless(
                     leftMs > Limits.MAX_TTL_MS,
                     ClusterRule.GONE_AT_ITS_END,
@@ -263,7 +265,7 @@ final class SimTxnWorkload {
     }
 
     /** Returns the workload statistics for the run's report. */
-    List<SeedResult.Counter> counts() {
+    List<SeedResult.Counter> reportCounters() {
         List<SeedResult.Counter> counts = new ArrayList<>();
         List<TxnOperation> all = workload.operations();
         counts.add(new SeedResult.Counter("commits", countWithOutcome(all, TxnOperation.Outcome.COMMITTED)));
@@ -271,7 +273,7 @@ final class SimTxnWorkload {
         counts.add(new SeedResult.Counter("unknown", countWithOutcome(all, TxnOperation.Outcome.UNKNOWN)));
         counts.add(new SeedResult.Counter("gets", countWithOutcome(all, TxnOperation.Outcome.READ)));
         counts.add(new SeedResult.Counter("gets at expiry", expiryReads));
-        counts.addAll(WatchRecorder.counts(watchers));
+        counts.addAll(WatchRecorder.reportCounters(watchers));
         return counts;
     }
 

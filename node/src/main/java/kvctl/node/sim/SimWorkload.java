@@ -42,14 +42,14 @@ public final class SimWorkload {
         public static final Options DEFAULT = new Options(3, 8, 20, 0.4, 0.2);
     }
 
-    private final KvCluster cluster;
+    private final SimKvCluster cluster;
     private final Options options;
     private final RandomGenerator random;
     private final Recorder recorder;
     /** Sends reads directly to individual nodes. Null if all reads go through the client library. */
-    private DirectReader directReads;
+    private DirectReadChecker directReads;
 
-    private final List<KvCluster.Client> clients = new ArrayList<>();
+    private final List<SimKvCluster.Client> clients = new ArrayList<>();
     private final Map<String, Long> versions = new HashMap<>();
     private final Map<String, Integer> unknownWrites = new HashMap<>();
     private int lastProcessId;
@@ -59,7 +59,7 @@ public final class SimWorkload {
     private long unknownCount;
     private long failedCount;
 
-    public SimWorkload(KvCluster cluster, Options options) {
+    public SimWorkload(SimKvCluster cluster, Options options) {
         this.cluster = cluster;
         this.options = options;
         this.random = cluster.simulation().newRandom("load");
@@ -71,7 +71,7 @@ public final class SimWorkload {
 
     /** Makes the clients send half of their reads directly to a randomly chosen node. */
     SimWorkload withDirectReads(boolean useLeases) {
-        directReads = new DirectReader(cluster, useLeases);
+        directReads = new DirectReadChecker(cluster, useLeases);
         return this;
     }
 
@@ -86,7 +86,7 @@ public final class SimWorkload {
     }
 
     /** Returns the number of requests whose outcome is unknown. */
-    public long unknownCount() {
+    public long unknownOutcomeCount() {
         return unknownCount;
     }
 
@@ -95,7 +95,7 @@ public final class SimWorkload {
         return failedCount;
     }
 
-    List<KvCluster.Client> clients() {
+    List<SimKvCluster.Client> clients() {
         return clients;
     }
 
@@ -134,7 +134,7 @@ public final class SimWorkload {
         return clients.stream().allMatch(client -> client.kv().inFlight() == 0);
     }
 
-    private void scheduleNextRequest(KvCluster.Client client, int process, int startRound) {
+    private void scheduleNextRequest(SimKvCluster.Client client, int process, int startRound) {
         long thinkUs = Simulation.sampleExponential(random, options.thinkMs() * 1000);
         cluster.simulation().schedule(thinkUs, () -> {
             if (startRound == round) {
@@ -143,12 +143,12 @@ public final class SimWorkload {
         });
     }
 
-    private void sendNextRequest(KvCluster.Client client, int process) {
+    private void sendNextRequest(SimKvCluster.Client client, int process) {
         double roll = random.nextDouble();
         int number = random.nextInt(options.keys());
         boolean isGet = roll < options.getShare();
         boolean isOverwrite = !isGet && roll < options.getShare() + options.anyShare();
-        String key = currentKey((isOverwrite || isGet && random.nextBoolean() ? "k" : "a") + number);
+        String key = currentKeyAlias((isOverwrite || isGet && random.nextBoolean() ? "k" : "a") + number);
         FaultCoverage.Operation operation = isGet
                 ? FaultCoverage.Operation.GET
                 : isOverwrite ? randomWriteOperation() : FaultCoverage.Operation.APPEND;
@@ -182,7 +182,7 @@ public final class SimWorkload {
      * Returns the key to use in place of {@code key}. A key is retired after a few writes with an unknown outcome,
      * because each of them can double the linearizability checker's search space.
      */
-    private String currentKey(String key) {
+    private String currentKeyAlias(String key) {
         int generation = unknownWrites.getOrDefault(key, 0) / MAX_UNKNOWN_WRITES_PER_KEY;
         return generation == 0 ? key : key + "." + generation;
     }
@@ -201,7 +201,7 @@ public final class SimWorkload {
     }
 
     private CompletableFuture<Result> send(
-            FaultCoverage.Operation operation, KvCluster.Client client, int process, String key) {
+            FaultCoverage.Operation operation, SimKvCluster.Client client, int process, String key) {
         KvClient kv = client.kv();
         if (operation == FaultCoverage.Operation.GET) {
             return recorder.get(kv, process, bytes(key));
@@ -285,8 +285,8 @@ public final class SimWorkload {
         });
         History history = recorder.history();
         if (directReads != null) {
-            directReads.verify(history);
-            history = directReads.addReadsTo(history);
+            directReads.verifyStaleReads(history);
+            history = directReads.mergeReadsIntoHistory(history);
         }
         Verdict verdict = Linearizability.check(history, MAX_SEARCH_STEPS);
         RuleViolationException.throwUnless(verdict.kind() == Verdict.Kind.OK, ClusterRule.LINEARIZABLE, "%s", verdict);

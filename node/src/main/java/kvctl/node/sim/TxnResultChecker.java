@@ -62,9 +62,9 @@ final class TxnResultChecker {
                 found.verdict().kind() == Verdict.Kind.OK, ClusterRule.ALL_OR_NOTHING, "%s", found);
         for (WatchRecorder watcher : watchers) {
             history.operations().forEach(op -> checker.checkEventsDelivered(watcher, op));
-            watcher.completeRanges().forEach(range -> checker.checkEventSequence(watcher, range));
+            watcher.gapFreeRanges().forEach(range -> checker.checkEventSequence(watcher, range));
         }
-        watchers.get(0).completeRanges().forEach(checker::checkNoEarlyExpiry);
+        watchers.get(0).gapFreeRanges().forEach(checker::checkNoEarlyExpiry);
     }
 
     static boolean setsTtl(Txn.Write write) {
@@ -86,7 +86,7 @@ final class TxnResultChecker {
                 .forEach(op -> {
                     TxnOperation before = holders.put(op.tag(), op);
                     RuleViolationException.throwUnless(
-                            before == null || heldUntilNs(before) <= op.endNs(),
+                            before == null || lockValidUntilNs(before) <= op.endNs(),
                             ClusterRule.ONE_HOLDER,
                             "%s acquired a lock that is still held by %s",
                             op,
@@ -104,7 +104,7 @@ final class TxnResultChecker {
      * Returns the time until which the holder can rely on a lock: until its TTL elapses on the fastest clock, or until
      * a client tries to release the lock or change its TTL.
      */
-    private long heldUntilNs(TxnOperation acquisition) {
+    private long lockValidUntilNs(TxnOperation acquisition) {
         Txn.Write put = acquisition.txn().writes().get(0);
         long untilNs = history.clocks().earliestEndNs(acquisition.startNs(), put.number());
         for (TxnOperation op : history.operations()) {
@@ -127,12 +127,12 @@ final class TxnResultChecker {
         if (!isValue && !(op.outcome() == Outcome.COMMITTED && definitelyChangesData(op))) {
             return;
         }
-        List<KeyEvent> events = watcher.eventsAt(shardOf(op), op.answer().version());
+        List<KeyEvent> events = watcher.eventsAtVersion(shardOf(op), op.answer().version());
         if (events == null) {
             return;
         }
         boolean delivered = isValue
-                ? !watcher.covers(KeyEvent.Kind.PUT, SimWorkload.bytes(op.key()))
+                ? !watcher.watchesEvent(KeyEvent.Kind.PUT, SimWorkload.bytes(op.key()))
                         || events.stream()
                                 .anyMatch(
                                         event -> TxnOperation.text(event.key()).equals(op.key())
@@ -164,10 +164,10 @@ final class TxnResultChecker {
     private void checkEventSequence(WatchRecorder watcher, WatchRecorder.VersionRange range) {
         int shard = range.shard();
         for (long version = range.after() + 1; version <= range.upTo(); version++) {
-            List<KeyEvent> events = watcher.eventsAt(shard, version);
-            List<KeyEvent> allKeysEvents = allKeysWatcher.eventsAt(shard, version);
+            List<KeyEvent> events = watcher.eventsAtVersion(shard, version);
+            List<KeyEvent> allKeysEvents = allKeysWatcher.eventsAtVersion(shard, version);
             String problem = null;
-            if (events.isEmpty() ? watcher == allKeysWatcher : !hasMatchingCause(watcher, shard, events)) {
+            if (events.isEmpty() ? watcher == allKeysWatcher : !isExplainedByTxnOrExpiry(watcher, shard, events)) {
                 problem = "which no transaction or expiry explains";
             } else if (allKeysEvents != null
                     && !formatWatchedChanges(watcher, allKeysEvents).equals(formatWatchedChanges(watcher, events))) {
@@ -184,21 +184,22 @@ final class TxnResultChecker {
 
     private static List<String> formatWatchedChanges(WatchRecorder watcher, List<KeyEvent> events) {
         return TraceFormatter.format(events.stream()
-                .filter(event -> event.kind() != KeyEvent.Kind.MESSAGE && watcher.covers(event.kind(), event.key()))
+                .filter(event ->
+                        event.kind() != KeyEvent.Kind.MESSAGE && watcher.watchesEvent(event.kind(), event.key()))
                 .toList());
     }
 
-    private boolean hasMatchingCause(WatchRecorder watcher, int shard, List<KeyEvent> events) {
+    private boolean isExplainedByTxnOrExpiry(WatchRecorder watcher, int shard, List<KeyEvent> events) {
         KeyEvent first = events.get(0);
         if (first.kind() == KeyEvent.Kind.EXPIRE) {
-            return events.size() == 1 && watcher.covers(first.kind(), first.key());
+            return events.size() == 1 && watcher.watchesEvent(first.kind(), first.key());
         }
         Predicate<TxnOperation> matches = op -> eventsMatchTxn(watcher, op, events);
-        return commitsAt(shard, first.version()).stream().anyMatch(matches)
+        return txnsCommittedAtVersion(shard, first.version()).stream().anyMatch(matches)
                 || unknownTxns.stream().anyMatch(matches);
     }
 
-    private List<TxnOperation> commitsAt(int shard, long version) {
+    private List<TxnOperation> txnsCommittedAtVersion(int shard, long version) {
         return commits.getOrDefault(List.of((long) shard, version), List.of());
     }
 
@@ -209,7 +210,7 @@ final class TxnResultChecker {
     private static boolean eventsMatchTxn(WatchRecorder watcher, TxnOperation op, List<KeyEvent> events) {
         Map<String, Txn.Write> writes = new LinkedHashMap<>();
         for (Txn.Write write : op.txn().writes()) {
-            if (watcher.covers(eventKindOf(write), write.key())) {
+            if (watcher.watchesEvent(eventKindOf(write), write.key())) {
                 writes.putIfAbsent(TxnOperation.text(write.key()), write);
             }
         }
@@ -267,7 +268,7 @@ final class TxnResultChecker {
                                 version,
                                 notBeforeNs);
                     }
-                    commitsAt(range.shard(), version).stream()
+                    txnsCommittedAtVersion(range.shard(), version).stream()
                             .filter(TxnResultChecker::definitelyChangesData)
                             .forEach(op -> op.txn().writes().stream()
                                     .filter(TxnResultChecker::setsTtl)

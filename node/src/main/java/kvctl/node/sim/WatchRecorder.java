@@ -36,7 +36,7 @@ final class WatchRecorder {
      */
     record VersionRange(int shard, long after, long upTo) {}
 
-    private final KvCluster cluster;
+    private final SimKvCluster cluster;
     private final Simulation simulation;
     private final KvClient client;
     private final RandomGenerator random;
@@ -58,7 +58,7 @@ final class WatchRecorder {
     private long lostByRestart;
     private long lostBySnapshot;
 
-    WatchRecorder(KvCluster cluster, KeyEvent.Scope scope, String watched) {
+    WatchRecorder(SimKvCluster cluster, KeyEvent.Scope scope, String watched) {
         this.cluster = cluster;
         this.simulation = cluster.simulation();
         this.client = cluster.newWatchClient().kv();
@@ -75,14 +75,14 @@ final class WatchRecorder {
         watch = client.watch(scope, watched, null);
         watch.begun().whenComplete((unused, thrown) -> {
             if (thrown == null) {
-                rangeStart = position();
+                rangeStart = currentWatchPosition();
             }
             simulation.schedule(
                     thrown == null ? 0 : RETRY_DELAY_US, thrown == null ? this::requestNextEvents : this::start);
         });
     }
 
-    private long[] position() {
+    private long[] currentWatchPosition() {
         return Arrays.stream(watch.position().split("\\."))
                 .mapToLong(Long::parseLong)
                 .toArray();
@@ -149,7 +149,7 @@ final class WatchRecorder {
         }
         boolean restarted = cluster.servers().stream().anyMatch(server -> server.incarnation() > 1);
         boolean legitimate = failure.code() == KvException.Code.CONFLICT
-                && (restarted || cluster.coverageTracker().snapshotChunksSent() > 0);
+                && (restarted || cluster.coverageTracker().snapshotChunkCount() > 0);
         RuleViolationException.throwUnless(
                 legitimate,
                 ClusterRule.WATCH_TELLS_ALL,
@@ -159,13 +159,13 @@ final class WatchRecorder {
                 failure.getMessage());
         lostByRestart += restarted ? 1 : 0;
         lostBySnapshot += restarted ? 0 : 1;
-        closeRanges();
+        recordGapFreeRanges();
         paused = false;
         start();
     }
 
-    private void closeRanges() {
-        long[] rangeEnd = position();
+    private void recordGapFreeRanges() {
+        long[] rangeEnd = currentWatchPosition();
         for (int i = 0; i < shards.length; i++) {
             completeRanges.add(new VersionRange(shards[i], rangeStart[i], rangeEnd[i]));
         }
@@ -180,7 +180,7 @@ final class WatchRecorder {
         cluster.runFor(1); // The last events are still being delivered and may make this client pause.
         cluster.await("resumption of " + this, this::isCaughtUp, limitMs);
         finished = true;
-        closeRanges();
+        recordGapFreeRanges();
         watch.close();
     }
 
@@ -188,7 +188,7 @@ final class WatchRecorder {
         if (rangeStart == null || paused) {
             return false;
         }
-        long[] position = position();
+        long[] position = currentWatchPosition();
         return IntStream.range(0, shards.length)
                 .allMatch(i ->
                         position[i] == cluster.mostAdvancedReplica(shards[i]).shardVersion(shards[i]));
@@ -200,11 +200,11 @@ final class WatchRecorder {
         return Shards.forKey(key, received.size());
     }
 
-    boolean covers(KeyEvent.Kind kind, byte[] key) {
+    boolean watchesEvent(KeyEvent.Kind kind, byte[] key) {
         return scope.covers(watched, kind, key, 0);
     }
 
-    List<VersionRange> completeRanges() {
+    List<VersionRange> gapFreeRanges() {
         return completeRanges;
     }
 
@@ -217,7 +217,7 @@ final class WatchRecorder {
      * Returns the events of a shard version, which may be an empty list, or null if the version falls into a gap
      * between watches.
      */
-    List<KeyEvent> eventsAt(int shard, long version) {
+    List<KeyEvent> eventsAtVersion(int shard, long version) {
         EventBatch found = received.get(shard).get(version);
         if (found != null) {
             return found.eventsAt();
@@ -227,7 +227,7 @@ final class WatchRecorder {
         return isWithin ? List.of() : null;
     }
 
-    static List<SeedResult.Counter> counts(List<WatchRecorder> all) {
+    static List<SeedResult.Counter> reportCounters(List<WatchRecorder> all) {
         return List.of(
                 sumCounts(
                         "versions watched",

@@ -37,7 +37,7 @@ public record Program(String command, String folder, Protocol speaks, int startM
         HTTP;
 
         public String word() {
-            return TopologyValues.formatEnum(this);
+            return TopologyValueCodec.formatEnum(this);
         }
 
         /**
@@ -47,7 +47,7 @@ public record Program(String command, String folder, Protocol speaks, int startM
          *     the setting's name
          */
         public static Protocol of(String word) {
-            return TopologyValues.parseEnum(word, values());
+            return TopologyValueCodec.parseEnum(word, values());
         }
     }
 

@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
 import kvctl.protocol.ShardMap;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
 
 /**
@@ -71,8 +71,8 @@ public record Topology(
             String newHost = (hasPort ? address.substring(0, colon) : address).replaceAll("^\\[|]$", "");
             try {
                 return at(
-                        TopologyValues.parseHost(newHost),
-                        hasPort ? TopologyValues.parseInt(address.substring(colon + 1), 1, 65535) : port);
+                        TopologyValueCodec.parseHost(newHost),
+                        hasPort ? TopologyValueCodec.parseInt(address.substring(colon + 1), 1, 65535) : port);
             } catch (IllegalArgumentException e) {
                 return null;
             }
@@ -91,18 +91,18 @@ public record Topology(
          * name is reused.
          */
         public String firstName() {
-            return removed && name.endsWith(removedSuffix())
-                    ? name.substring(0, name.length() - removedSuffix().length())
+            return removed && name.endsWith(removedNameSuffix())
+                    ? name.substring(0, name.length() - removedNameSuffix().length())
                     : name;
         }
 
-        private Node releaseName(String reusedName) {
+        private Node renameIfNameReused(String reusedName) {
             return removed && name.equals(reusedName)
-                    ? new Node(id, name + removedSuffix(), host, port, settings, added, removed)
+                    ? new Node(id, name + removedNameSuffix(), host, port, settings, added, removed)
                     : this;
         }
 
-        private String removedSuffix() {
+        private String removedNameSuffix() {
             return ".removed-" + id;
         }
 
@@ -211,7 +211,7 @@ public record Topology(
         public static final Settings DEFAULT = new Settings(128L << 20, 10_000, 16L << 20, 100, 500, false);
 
         /** Returns a copy with fault injection enabled. */
-        Settings withFaults() {
+        Settings withFaultInjection() {
             return new Settings(heapBytes, snapshotEntries, snapshotBytes, heartbeatMs, electionMs, true);
         }
 
@@ -276,7 +276,7 @@ public record Topology(
     public static Topology read(Path file) {
         try {
             if (Files.size(file) > MAX_FILE_BYTES) {
-                throw TopologyException.of(file + " is larger than 1 MiB, so it can't be a topology.");
+                throw TopologyException.withSingleProblem(file + " is larger than 1 MiB, so it can't be a topology.");
             }
             Topology read = parse(file.getFileName().toString(), TextDecoder.readFile(file));
             return read.withService(
@@ -285,9 +285,9 @@ public record Topology(
             throw new TopologyException(List.of(new TopologyException.Problem(
                     file.getFileName().toString(), e.line(), e.column(), e.getMessage() + ".", "")));
         } catch (NoSuchFileException e) {
-            throw TopologyException.of("There is no file " + file + ".");
+            throw TopologyException.withSingleProblem("There is no file " + file + ".");
         } catch (IOException e) {
-            throw TopologyException.of("Can't read " + file + ": " + FileError.reason(e) + ".");
+            throw TopologyException.withSingleProblem("Can't read " + file + ": " + FileErrorMessages.reason(e) + ".");
         }
     }
 
@@ -309,7 +309,7 @@ public record Topology(
      * @throws TopologyException if the name is invalid or a number is out of range
      */
     public static Topology defaults(String name, int nodes, int groups, int basePort) {
-        check(isName(name), "'" + name + "' is not a valid cluster name: " + TopologyValues.NAME_RULE);
+        check(isName(name), "'" + name + "' is not a valid cluster name: " + TopologyValueCodec.NAME_RULE);
         check(
                 nodes >= 1 && nodes <= MAX_NODES,
                 "The number of nodes must be 1 to " + MAX_NODES + ", not " + nodes + ".");
@@ -320,7 +320,8 @@ public record Topology(
                 basePort >= 1 && basePort + nodes - 1 <= 65535,
                 "Ports " + basePort + " to " + (basePort + nodes - 1) + " are not all between 1 and 65535.");
         List<Node> nodeList = IntStream.rangeClosed(1, nodes)
-                .mapToObj(id -> new Node(id, "n" + id, DEFAULT_HOST, basePort + id - 1, Settings.DEFAULT.withFaults()))
+                .mapToObj(id ->
+                        new Node(id, "n" + id, DEFAULT_HOST, basePort + id - 1, Settings.DEFAULT.withFaultInjection()))
                 .toList();
         int replicas = groups == 1 && nodes >= 5 ? 5 : Math.min(nodes, 3);
         List<Group> groupList = new ArrayList<>();
@@ -357,7 +358,7 @@ public record Topology(
 
     /** Returns true if the text is a valid name for a cluster, node or group. */
     public static boolean isName(String text) {
-        return TopologyValues.NAME.matcher(text).matches();
+        return TopologyValueCodec.NAME.matcher(text).matches();
     }
 
     /** Returns the ids of the default controller nodes, which are the first three nodes, or all if there are fewer. */
@@ -371,7 +372,7 @@ public record Topology(
      * @throws TopologyException if the name is invalid
      */
     public Topology withCluster(String name) {
-        check(isName(name), "'" + name + "' is not a valid cluster name: " + TopologyValues.NAME_RULE);
+        check(isName(name), "'" + name + "' is not a valid cluster name: " + TopologyValueCodec.NAME_RULE);
         return new Topology(name, shards, nodes, controller, groups, service);
     }
 
@@ -391,7 +392,7 @@ public record Topology(
             }
         }
         List<String> names = nodes.stream().map(Node::name).toList();
-        throw TopologyException.of(
+        throw TopologyException.withSingleProblem(
                 "Cluster '" + cluster + "' has no node '" + name + "'." + TopologyReader.didYouMean(name, names));
     }
 
@@ -422,7 +423,7 @@ public record Topology(
         check(
                 id == all.size() + 1,
                 "Node '" + name + "' has the id " + id + ", but " + all.size() + " nodes are known here.");
-        all.replaceAll(node -> node.releaseName(name));
+        all.replaceAll(node -> node.renameIfNameReused(name));
         all.add(new Node(id, name, host, port, nodes.get(0).settings(), true, false));
         return new Topology(cluster, shards, all, controller, groups, service);
     }
@@ -515,7 +516,7 @@ public record Topology(
 
     private static void check(boolean condition, String message) {
         if (!condition) {
-            throw TopologyException.of(message);
+            throw TopologyException.withSingleProblem(message);
         }
     }
 }

@@ -44,7 +44,7 @@ public final class TopologyException extends RuntimeException {
         this.problems = List.copyOf(problems);
     }
 
-    static TopologyException of(String message) {
+    static TopologyException withSingleProblem(String message) {
         return new TopologyException(List.of(new Problem("", 0, 0, message, "")));
     }
 

@@ -21,12 +21,12 @@ import kvctl.node.topology.Topology.Service;
 import kvctl.node.topology.Topology.Settings;
 import kvctl.node.topology.Topology.StorageKind;
 import kvctl.node.topology.TopologyException.Problem;
-import kvctl.node.topology.TopologyTree.Field;
-import kvctl.node.topology.TopologyTree.Item;
-import kvctl.node.topology.TopologyTree.Mapping;
-import kvctl.node.topology.TopologyTree.Position;
-import kvctl.node.topology.TopologyTree.Scalar;
-import kvctl.node.topology.TopologyTree.Sequence;
+import kvctl.node.topology.YamlTree.Field;
+import kvctl.node.topology.YamlTree.Mapping;
+import kvctl.node.topology.YamlTree.Position;
+import kvctl.node.topology.YamlTree.Scalar;
+import kvctl.node.topology.YamlTree.Sequence;
+import kvctl.node.topology.YamlTree.YamlValue;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
 import kvctl.text.Confusables;
@@ -83,32 +83,32 @@ final class TopologyReader {
     Topology read() {
         Map<String, Field> top = parseFields(parseYaml(), "a topology", TOP_LEVEL_FIELDS);
         String cluster = top.containsKey("cluster")
-                ? parseValue(top, "cluster", "", TopologyValues::parseName)
-                : reportMissing("cluster", "");
+                ? parseValue(top, "cluster", "", TopologyValueCodec::parseName)
+                : reportMissingField("cluster", "");
         if (top.containsKey("program")) {
-            return parseProgramTopology(cluster, top);
+            return parseExternalProgramTopology(cluster, top);
         }
         int shards = parseValue(
                 top,
                 "shards",
                 Topology.DEFAULT_SHARDS,
-                text -> TopologyValues.parseInt(text, Topology.MIN_SHARDS, Topology.MAX_SHARDS));
+                text -> TopologyValueCodec.parseInt(text, Topology.MIN_SHARDS, Topology.MAX_SHARDS));
         Map<String, Field> commonFields = parseOptionalSection(top, "node", "'node'", SETTINGS_FIELDS);
         List<Node> nodes = parseNodes(
                 top, parseSettings(commonFields, Settings.DEFAULT), !commonFields.containsKey("faults"), NODE_FIELDS);
-        nodes.forEach(node -> recordNameReuse(node, nodes));
+        nodes.forEach(node -> recordReusedNodeName(node, nodes));
         List<Integer> controller = top.containsKey("controller")
                 ? parseReplicaList(top.get("controller"), "'controller'")
                 : Topology.firstNodes(nodes.size());
         List<Group> groups = parseGroups(top);
-        Service service = parseService(top);
+        Service service = parseServiceSettings(top);
         if (!problems.isEmpty()) {
             throw buildException();
         }
         return new Topology(cluster, shards, nodes, controller, groups, service);
     }
 
-    private Topology parseProgramTopology(String cluster, Map<String, Field> top) {
+    private Topology parseExternalProgramTopology(String cluster, Map<String, Field> top) {
         for (Field field : top.values()) {
             if (List.of(TOP_LEVEL_FIELDS).contains(field.name())
                     && !FIELDS_ALLOWED_WITH_PROGRAM.contains(field.name())) {
@@ -118,14 +118,14 @@ final class TopologyReader {
             }
         }
         List<Node> nodes = parseNodes(top, Settings.DEFAULT, true, "port");
-        Program program = parseProgram(top);
+        Program program = parseExternalProgram(top);
         if (!problems.isEmpty()) {
             throw buildException();
         }
         return new Topology(cluster, 1, nodes, List.of(), List.of(), Service.DEFAULT).running(program);
     }
 
-    private Program parseProgram(Map<String, Field> top) {
+    private Program parseExternalProgram(Map<String, Field> top) {
         Field field = top.get("program");
         Map<String, Field> entries = field.value() instanceof Scalar
                 ? Map.of("run", field)
@@ -141,11 +141,11 @@ final class TopologyReader {
                         entries,
                         "start_within",
                         Program.START_MS,
-                        text -> TopologyValues.parseDurationMs(text, 100, Program.START_MAX_MS)),
+                        text -> TopologyValueCodec.parseDurationMs(text, 100, Program.START_MAX_MS)),
                 new HttpPaths(
-                        parseHttpTemplate(entries, "get", HttpPaths.DEFAULT.get()),
-                        parseHttpTemplate(entries, "put", HttpPaths.DEFAULT.put()),
-                        parseHttpTemplate(entries, "delete", HttpPaths.DEFAULT.delete())));
+                        parseHttpPathTemplate(entries, "get", HttpPaths.DEFAULT.get()),
+                        parseHttpPathTemplate(entries, "put", HttpPaths.DEFAULT.put()),
+                        parseHttpPathTemplate(entries, "delete", HttpPaths.DEFAULT.delete())));
         String mismatch = program.misfit("speaks: ");
         if (command.isBlank()) {
             reportProblem(field.position(), "'program' needs its command, such as 'run: ./my-raft'.");
@@ -160,27 +160,34 @@ final class TopologyReader {
         return program;
     }
 
-    private String parseHttpTemplate(Map<String, Field> fields, String name, String fallback) {
+    private String parseHttpPathTemplate(Map<String, Field> fields, String name, String fallback) {
         return parseValue(fields, name, fallback, text -> HttpPaths.parseTemplate(text, fallback));
     }
 
-    private Service parseService(Map<String, Field> top) {
+    private Service parseServiceSettings(Map<String, Field> top) {
         Service defaults = Service.DEFAULT;
         return new Service(
                 parseValue(
-                        top, "read", defaults.read(), text -> TopologyValues.parseEnum(text, Freshness.Level.values())),
-                parseValue(top, "ack", defaults.ack(), text -> TopologyValues.parseEnum(text, Ack.values())),
+                        top,
+                        "read",
+                        defaults.read(),
+                        text -> TopologyValueCodec.parseEnum(text, Freshness.Level.values())),
+                parseValue(top, "ack", defaults.ack(), text -> TopologyValueCodec.parseEnum(text, Ack.values())),
                 parseValue(
                         top,
                         "storage",
                         defaults.storage(),
-                        text -> TopologyValues.parseEnum(text, StorageKind.values())),
-                parseValue(top, "redis", defaults.redis(), text -> TopologyValues.parseEnum(text, RedisRoute.values())),
+                        text -> TopologyValueCodec.parseEnum(text, StorageKind.values())),
+                parseValue(
+                        top,
+                        "redis",
+                        defaults.redis(),
+                        text -> TopologyValueCodec.parseEnum(text, RedisRoute.values())),
                 parseValue(
                         top,
                         "answer_within",
                         defaults.answerMs(),
-                        t -> TopologyValues.parseDurationMs(t, 100, 600_000)),
+                        t -> TopologyValueCodec.parseDurationMs(t, 100, 600_000)),
                 parseValue(top, "tls", defaults.tls(), Function.identity()),
                 parseValue(top, "tokens", defaults.tokens(), Function.identity()),
                 top.containsKey("names") ? parseHostNames(top.get("names")) : defaults.names(),
@@ -189,7 +196,7 @@ final class TopologyReader {
 
     private List<String> parseHostNames(Field field) {
         List<String> names = new ArrayList<>();
-        for (Item item : field.value() instanceof Sequence sequence ? sequence.items() : List.of(field.value())) {
+        for (YamlValue item : field.value() instanceof Sequence sequence ? sequence.items() : List.of(field.value())) {
             if (item instanceof Scalar scalar
                     && scalar.text() != null
                     && scalar.text().matches("[A-Za-z0-9._-]{1,253}")) {
@@ -205,17 +212,17 @@ final class TopologyReader {
 
     private Mapping parseYaml() {
         try {
-            Item root = TopologyTree.read(
+            YamlValue root = YamlTree.read(
                     Arrays.stream(lines).map(TopologyReader::normalizeLine).collect(Collectors.joining("\n")));
             if (root instanceof Mapping mapping) {
                 return mapping;
             }
             Position at = root == null ? new Position(1, 1) : root.position();
-            if (!reportConfusable(lines.length)) {
+            if (!reportLookalikeCharacter(lines.length)) {
                 reportProblem(at, "a topology begins with fields such as 'cluster: demo', 'nodes:' and 'groups:'.");
             }
-        } catch (TopologyTree.SyntaxException e) {
-            if (!reportConfusable(e.position().line())) {
+        } catch (YamlTree.SyntaxException e) {
+            if (!reportLookalikeCharacter(e.position().line())) {
                 reportProblem(e.position(), "this is not valid YAML: " + firstLine(e.getMessage()) + ".");
             }
         }
@@ -280,14 +287,14 @@ final class TopologyReader {
      * Reports the first Unicode lookalike of a colon, quote or bracket up to {@code lastLine}, and returns true if
      * there is one. The YAML parser reads past such a character and reports a misleading error further on.
      */
-    private boolean reportConfusable(int lastLine) {
+    private boolean reportLookalikeCharacter(int lastLine) {
         for (int i = 0; i < Math.min(lastLine, lines.length); i++) {
             String bare = QUOTED_STRING
                     .matcher(stripComment(normalizeLine(lines[i])))
                     .replaceAll(text -> "x".repeat(text.group().length()));
             int confusable = Confusables.indexOfConfusable(bare);
             if (confusable >= 0) {
-                String advice = Confusables.formatAdvice(bare.charAt(confusable)) + ".";
+                String advice = Confusables.formatCorrectionHint(bare.charAt(confusable)) + ".";
                 problems.add(new Problem(fileName, i + 1, confusable + 1, advice, lines[i]));
                 return true;
             }
@@ -322,11 +329,11 @@ final class TopologyReader {
             Map<String, Field> entries = field.value() instanceof Scalar s && s.text() == null
                     ? Map.of()
                     : parseFields(field.value(), "node '" + name + "'", allowed);
-            String host = parseValue(entries, "host", Topology.DEFAULT_HOST, TopologyValues::parseHost);
+            String host = parseValue(entries, "host", Topology.DEFAULT_HOST, TopologyValueCodec::parseHost);
             int port = parseValue(entries, "port", Math.min(basePort + id - 1, 65535), TopologyReader::parsePort);
             String address =
                     (host.equals("localhost") ? Topology.DEFAULT_HOST : host.toLowerCase(Locale.ROOT)) + ":" + port;
-            boolean removed = parseValue(entries, "removed", false, TopologyValues::parseBoolean);
+            boolean removed = parseValue(entries, "removed", false, TopologyValueCodec::parseBoolean);
             String portOwner = removed ? null : ports.putIfAbsent(address, name);
             if (portOwner != null) {
                 Position at = entries.containsKey("port")
@@ -337,8 +344,8 @@ final class TopologyReader {
                         "port " + port + " of node '" + name + "' is already used by node '" + portOwner + "' on "
                                 + host + ".");
             }
-            Settings fallback = faultsOnLoopback && isLoopback(host) ? settings.withFaults() : settings;
-            boolean added = parseValue(entries, "added", false, TopologyValues::parseBoolean);
+            Settings fallback = faultsOnLoopback && isLoopback(host) ? settings.withFaultInjection() : settings;
+            boolean added = parseValue(entries, "added", false, TopologyValueCodec::parseBoolean);
             nodes.add(new Node(id, name, host, port, parseSettings(entries, fallback), added, removed));
         }
         return nodes;
@@ -350,7 +357,7 @@ final class TopologyReader {
      * addresses are exempt, because their topology file may instead describe the desired state of a running cluster
      * ({@code cluster up --apply}).
      */
-    private void recordNameReuse(Node removed, List<Node> nodes) {
+    private void recordReusedNodeName(Node removed, List<Node> nodes) {
         for (Node node : nodes) {
             boolean reusesName = node.added() && node.name().equals(removed.firstName());
             if (removed.removed() && !removed.added() && reusesName && !isLoopback(node.host())) {
@@ -368,7 +375,7 @@ final class TopologyReader {
     }
 
     private static int parsePort(String text) {
-        return TopologyValues.parseInt(text, 1, 65535);
+        return TopologyValueCodec.parseInt(text, 1, 65535);
     }
 
     /** Parses the node settings in {@code entries}, and takes the missing ones from {@code defaults}. */
@@ -379,22 +386,25 @@ final class TopologyReader {
                         entries,
                         "heap",
                         defaults.heapBytes(),
-                        t -> TopologyValues.parseSize(t, MIN_HEAP_BYTES, MAX_HEAP_BYTES)),
+                        t -> TopologyValueCodec.parseSize(t, MIN_HEAP_BYTES, MAX_HEAP_BYTES)),
                 parseValue(snapshot, "entries", defaults.snapshotEntries(), t ->
-                        (long) TopologyValues.parseInt(t, 1, 1_000_000_000)),
+                        (long) TopologyValueCodec.parseInt(t, 1, 1_000_000_000)),
                 parseValue(
                         snapshot,
                         "bytes",
                         defaults.snapshotBytes(),
-                        t -> TopologyValues.parseSize(t, 1 << 10, 1L << 32)),
+                        t -> TopologyValueCodec.parseSize(t, 1 << 10, 1L << 32)),
                 parseValue(
                         entries,
                         "heartbeat",
                         defaults.heartbeatMs(),
-                        t -> TopologyValues.parseDurationMs(t, 1, 10_000)),
+                        t -> TopologyValueCodec.parseDurationMs(t, 1, 10_000)),
                 parseValue(
-                        entries, "election", defaults.electionMs(), t -> TopologyValues.parseDurationMs(t, 10, 60_000)),
-                parseValue(entries, "faults", defaults.faults(), TopologyValues::parseBoolean));
+                        entries,
+                        "election",
+                        defaults.electionMs(),
+                        t -> TopologyValueCodec.parseDurationMs(t, 10, 60_000)),
+                parseValue(entries, "faults", defaults.faults(), TopologyValueCodec::parseBoolean));
         Field timing = entries.getOrDefault("election", entries.get("heartbeat"));
         if (timing != null && settings.electionMs() < 2 * settings.heartbeatMs()) {
             reportProblem(
@@ -437,7 +447,7 @@ final class TopologyReader {
                     context + " has " + sequence.items().size() + " replicas; at most " + Topology.MAX_REPLICAS
                             + " are allowed.");
         }
-        for (Item item : sequence.items()) {
+        for (YamlValue item : sequence.items()) {
             String name = item instanceof Scalar scalar ? scalar.text() : null;
             Integer id = name == null ? null : nodeIds.get(name);
             if (name == null) {
@@ -467,7 +477,7 @@ final class TopologyReader {
     private Collection<Field> parseNamedEntries(Map<String, Field> top, String name, int maxEntries) {
         Field field = top.get(name);
         if (field == null) {
-            return reportMissing(name, List.of());
+            return reportMissingField(name, List.of());
         }
         if (!(field.value() instanceof Mapping mapping)) {
             reportProblem(
@@ -482,10 +492,10 @@ final class TopologyReader {
         }
         Collection<Field> fields = indexFieldsByName(mapping).values();
         for (Field each : fields) {
-            if (!TopologyValues.NAME.matcher(each.name()).matches()) {
+            if (!TopologyValueCodec.NAME.matcher(each.name()).matches()) {
                 reportProblem(
                         each.position(),
-                        "'" + each.name() + "' is not a valid name: " + TopologyValues.NAME_RULE + ".");
+                        "'" + each.name() + "' is not a valid name: " + TopologyValueCodec.NAME_RULE + ".");
             }
         }
         return fields;
@@ -501,7 +511,7 @@ final class TopologyReader {
      * Returns the fields of a mapping with a fixed set of keys, and reports unknown keys. A field without a value is
      * treated as absent.
      */
-    private Map<String, Field> parseFields(Item item, String context, String... allowed) {
+    private Map<String, Field> parseFields(YamlValue item, String context, String... allowed) {
         if (!(item instanceof Mapping mapping)) {
             reportProblem(item.position(), context + " must have fields: " + String.join(", ", allowed) + ".");
             return Map.of();
@@ -561,7 +571,7 @@ final class TopologyReader {
         }
     }
 
-    private <T> T reportMissing(String name, T fallback) {
+    private <T> T reportMissingField(String name, T fallback) {
         reportProblem(new Position(1, 1), "missing field '" + name + "'.");
         return fallback;
     }

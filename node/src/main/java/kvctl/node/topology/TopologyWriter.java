@@ -28,7 +28,7 @@ final class TopologyWriter {
 
     static String write(Topology topology) {
         Map<String, Object> top =
-                topology.program() == null ? storeTopologyToMap(topology) : programTopologyToMap(topology);
+                topology.program() == null ? kvStoreTopologyToMap(topology) : externalProgramTopologyToMap(topology);
         StringWriter text = new StringWriter();
         try (JsonGenerator out = YAML.createGenerator(text)) {
             writeValue(out, top);
@@ -38,7 +38,7 @@ final class TopologyWriter {
         return text.toString();
     }
 
-    private static Map<String, Object> programTopologyToMap(Topology topology) {
+    private static Map<String, Object> externalProgramTopologyToMap(Topology topology) {
         Map<String, Object> top = new LinkedHashMap<>();
         top.put("cluster", topology.cluster());
         Map<String, Object> nodes = new LinkedHashMap<>();
@@ -47,7 +47,7 @@ final class TopologyWriter {
         Map<String, Object> program = new LinkedHashMap<>();
         program.put("run", topology.program().command());
         program.put("folder", topology.program().folder());
-        program.put("speaks", TopologyValues.formatEnum(topology.program().speaks()));
+        program.put("speaks", TopologyValueCodec.formatEnum(topology.program().speaks()));
         program.put("start_within", topology.program().startMs() + "ms");
         if (topology.program().speaks() == Program.Protocol.HTTP) {
             HttpPaths paths = topology.program().paths();
@@ -59,7 +59,7 @@ final class TopologyWriter {
         return top;
     }
 
-    private static Map<String, Object> storeTopologyToMap(Topology topology) {
+    private static Map<String, Object> kvStoreTopologyToMap(Topology topology) {
         Settings common = topology.nodes().get(0).settings();
         Map<String, Object> top = new LinkedHashMap<>();
         top.put("cluster", topology.cluster());
@@ -88,7 +88,7 @@ final class TopologyWriter {
         }
         top.put("groups", groups);
         top.put("node", settingsToMap(common));
-        putServiceFields(top, topology.service());
+        putServiceSettings(top, topology.service());
         return top;
     }
 
@@ -115,11 +115,11 @@ final class TopologyWriter {
         }
     }
 
-    private static void putServiceFields(Map<String, Object> top, Service service) {
-        top.put("read", TopologyValues.formatEnum(service.read()));
-        top.put("ack", TopologyValues.formatEnum(service.ack()));
-        top.put("storage", TopologyValues.formatEnum(service.storage()));
-        top.put("redis", TopologyValues.formatEnum(service.redis()));
+    private static void putServiceSettings(Map<String, Object> top, Service service) {
+        top.put("read", TopologyValueCodec.formatEnum(service.read()));
+        top.put("ack", TopologyValueCodec.formatEnum(service.ack()));
+        top.put("storage", TopologyValueCodec.formatEnum(service.storage()));
+        top.put("redis", TopologyValueCodec.formatEnum(service.redis()));
         top.put("answer_within", service.answerMs() + "ms");
         if (!service.tls().isEmpty()) {
             top.put("tls", service.tls());
@@ -139,9 +139,9 @@ final class TopologyWriter {
     private static Map<String, Object> settingsToMap(Settings settings) {
         Map<String, Object> snapshot = new LinkedHashMap<>();
         snapshot.put("entries", settings.snapshotEntries());
-        snapshot.put("bytes", TopologyValues.formatSize(settings.snapshotBytes()));
+        snapshot.put("bytes", TopologyValueCodec.formatSize(settings.snapshotBytes()));
         Map<String, Object> out = new LinkedHashMap<>();
-        out.put("heap", TopologyValues.formatSize(settings.heapBytes()));
+        out.put("heap", TopologyValueCodec.formatSize(settings.heapBytes()));
         out.put("snapshot", snapshot);
         out.put("heartbeat", settings.heartbeatMs() + "ms");
         out.put("election", settings.electionMs() + "ms");

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import kvctl.text.Tokens;
+import kvctl.text.AccessTokenParser;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -15,8 +15,10 @@ final class TokensTest {
     @Test
     void firstTokenIsSentAndAllTokensAreAccepted() {
         String admin = "\n new admin \r\n\nold admin\r\n";
-        AccessPolicy access = AccessPolicy.of(admin, "new data\nold data");
-        assertThat(access.peerToken()).isEqualTo(Tokens.parseFirst(admin)).isEqualTo("new admin");
+        AccessPolicy access = AccessPolicy.fromTokens(admin, "new data\nold data");
+        assertThat(access.peerToken())
+                .isEqualTo(AccessTokenParser.parseFirst(admin))
+                .isEqualTo("new admin");
         assertThat(access.dataToken()).isEqualTo("new data");
         assertThat(access.roleOf("new admin")).isEqualTo(AccessPolicy.Role.ADMIN);
         assertThat(access.roleOf("old admin")).isEqualTo(AccessPolicy.Role.ADMIN);
@@ -27,13 +29,15 @@ final class TokensTest {
     @Test
     void commentLineIsNotAToken() {
         String admin = "# since May\nnew\n#old\n";
-        AccessPolicy access = AccessPolicy.of(admin, "# since May\ndata\n");
-        assertThat(access.peerToken()).isEqualTo(Tokens.parseFirst(admin)).isEqualTo("new");
+        AccessPolicy access = AccessPolicy.fromTokens(admin, "# since May\ndata\n");
+        assertThat(access.peerToken())
+                .isEqualTo(AccessTokenParser.parseFirst(admin))
+                .isEqualTo("new");
         assertThat(access.roleOf("# since May")).isEqualTo(AccessPolicy.Role.NOBODY);
         assertThat(access.roleOf("#old")).isEqualTo(AccessPolicy.Role.NOBODY);
-        assertThat(AccessPolicy.of("#alone\n", "").peerToken())
+        assertThat(AccessPolicy.fromTokens("#alone\n", "").peerToken())
                 .as("the only line")
-                .isEqualTo(Tokens.parseFirst("#alone\n"))
+                .isEqualTo(AccessTokenParser.parseFirst("#alone\n"))
                 .isEqualTo("#alone");
     }
 
@@ -49,7 +53,7 @@ final class TokensTest {
 
     @Test
     void emptyLineIsNotAToken() {
-        AccessPolicy access = AccessPolicy.of("a\n\nb\n", "c\n \nd\n");
+        AccessPolicy access = AccessPolicy.fromTokens("a\n\nb\n", "c\n \nd\n");
         assertThat(access.roleOf("")).isEqualTo(AccessPolicy.Role.NOBODY);
         assertThat(access.roleOf("a\n\nb")).isEqualTo(AccessPolicy.Role.NOBODY);
     }

@@ -33,7 +33,7 @@ class DiskWatermarksTest {
     private int deadNodeId;
 
     private void updateFreeSpace(long freeBytes) {
-        watermarks.updateLocalLevel(freeBytes, map, nowMs);
+        watermarks.updateLocalSpaceLevel(freeBytes, map, nowMs);
     }
 
     private String findFullNode() {
@@ -62,18 +62,18 @@ class DiskWatermarksTest {
     void inMemoryNodeAlwaysAcceptsDeletesAndSnapshots() {
         DiskWatermarks memory = new DiskWatermarks(1, 4_000, true, (to, message) -> {});
         Message chunk = new Message.InstallSnapshot(1, 2, 9, 1, 1, 0, new byte[9], false, 0, 1);
-        memory.updateLocalLevel(0, map, nowMs);
+        memory.updateLocalSpaceLevel(0, map, nowMs);
         assertThat(memory.findFullNode(map, 1, false, id -> true)).isEqualTo("n1");
         assertThat(memory.findFullNode(map, 1, true, id -> true)).isNull();
-        assertThat(memory.canAccept(chunk)).isTrue();
-        memory.recordPeerLevel(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.LITTLE));
-        assertThat(memory.shouldSend(2, chunk)).isTrue();
+        assertThat(memory.hasSpaceForMessage(chunk)).isTrue();
+        memory.recordPeerSpaceLevel(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.LITTLE));
+        assertThat(memory.shouldSendRaftMessage(2, chunk)).isTrue();
         nowMs += DiskWatermarks.PARTIAL_SNAPSHOT_TIMEOUT_MS;
-        memory.updateLocalLevel(0, map, nowMs);
+        memory.updateLocalSpaceLevel(0, map, nowMs);
         assertThat(memory.shouldDropPartialSnapshots()).isFalse();
         updateFreeSpace(0);
         assertThat(watermarks.findFullNode(map, 1, true, id -> true)).isEqualTo("n1");
-        assertThat(watermarks.canAccept(chunk)).isFalse();
+        assertThat(watermarks.hasSpaceForMessage(chunk)).isFalse();
     }
 
     @Test
@@ -82,25 +82,25 @@ class DiskWatermarksTest {
         updateFreeSpace(PLENTY_FREE_BYTES);
         nowMs += DiskWatermarks.RECOVERY_DELAY_MS - 1;
         updateFreeSpace(PLENTY_FREE_BYTES);
-        assertThat(watermarks.levelOf(1)).isEqualTo(DiskWatermarks.Level.LITTLE);
+        assertThat(watermarks.freeSpaceLevelOf(1)).isEqualTo(DiskWatermarks.Level.LITTLE);
         updateFreeSpace(LOW_FREE_BYTES);
         nowMs += 1;
         updateFreeSpace(PLENTY_FREE_BYTES);
-        assertThat(watermarks.levelOf(1)).isEqualTo(DiskWatermarks.Level.LITTLE);
+        assertThat(watermarks.freeSpaceLevelOf(1)).isEqualTo(DiskWatermarks.Level.LITTLE);
         updateFreeSpace(0);
-        assertThat(watermarks.levelOf(1)).isEqualTo(DiskWatermarks.Level.NONE);
+        assertThat(watermarks.freeSpaceLevelOf(1)).isEqualTo(DiskWatermarks.Level.NONE);
         nowMs += DiskWatermarks.RECOVERY_DELAY_MS;
         updateFreeSpace(PLENTY_FREE_BYTES);
-        assertThat(watermarks.levelOf(1)).isEqualTo(DiskWatermarks.Level.ENOUGH);
+        assertThat(watermarks.freeSpaceLevelOf(1)).isEqualTo(DiskWatermarks.Level.ENOUGH);
     }
 
     @Test
     void groupAcceptsWritesIfLeaderAndMajorityHaveSpace() {
         updateFreeSpace(PLENTY_FREE_BYTES);
         assertThat(findFullNode()).isNull();
-        watermarks.recordPeerLevel(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.NONE));
+        watermarks.recordPeerSpaceLevel(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.NONE));
         assertThat(findFullNode()).isNull();
-        watermarks.recordPeerLevel(3, new ControlMessage.RoomLeft(DiskWatermarks.Level.LITTLE));
+        watermarks.recordPeerSpaceLevel(3, new ControlMessage.RoomLeft(DiskWatermarks.Level.LITTLE));
         assertThat(findFullNode()).isEqualTo("n2");
         assertThat(watermarks.findFullNode(map, 1, true, id -> id != deadNodeId))
                 .isNull();
@@ -125,7 +125,7 @@ class DiskWatermarksTest {
         assertThat(findFullNode())
                 .as("no node is full, so detecting a lost quorum is left to the leader")
                 .isNull();
-        watermarks.recordPeerLevel(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.NONE));
+        watermarks.recordPeerSpaceLevel(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.NONE));
         assertThat(findFullNode()).isEqualTo("n2");
     }
 
@@ -134,41 +134,42 @@ class DiskWatermarksTest {
         Message snapshot = new Message.InstallSnapshot(1, 2, 1, 1, 1, 0, new byte[1], false, 0, 1);
         Message entries = appendEntries(List.of(Entry.command(1, 1, new byte[100])));
         updateFreeSpace(PLENTY_FREE_BYTES);
-        assertThat(watermarks.canAccept(snapshot)).isTrue();
+        assertThat(watermarks.hasSpaceForMessage(snapshot)).isTrue();
         updateFreeSpace(LOW_FREE_BYTES);
-        assertThat(watermarks.canAccept(snapshot)).isFalse();
-        assertThat(watermarks.canAccept(entries)).isTrue();
+        assertThat(watermarks.hasSpaceForMessage(snapshot)).isFalse();
+        assertThat(watermarks.hasSpaceForMessage(entries)).isTrue();
         updateFreeSpace(0);
         int accepted = 0;
-        while (watermarks.canAccept(entries)) {
+        while (watermarks.hasSpaceForMessage(entries)) {
             accepted++;
         }
         assertThat(accepted)
                 .isBetween(
                         100,
                         (int) DiskWatermarks.DISK_LOW_WATERMARK_BYTES / DiskWatermarks.CRITICAL_BUDGET_DIVISOR / 4096);
-        assertThat(watermarks.canAccept(appendEntries(List.of(Entry.noop(1, 1)))))
+        assertThat(watermarks.hasSpaceForMessage(appendEntries(List.of(Entry.noop(1, 1)))))
                 .isTrue();
-        assertThat(watermarks.canAccept(appendEntries(List.of()))).isTrue();
-        assertThat(watermarks.canAccept(snapshot)).isFalse();
+        assertThat(watermarks.hasSpaceForMessage(appendEntries(List.of()))).isTrue();
+        assertThat(watermarks.hasSpaceForMessage(snapshot)).isFalse();
         nowMs += DiskWatermarks.RECOVERY_DELAY_MS;
         updateFreeSpace(PLENTY_FREE_BYTES);
         updateFreeSpace(0);
-        assertThat(watermarks.canAccept(entries)).isTrue();
+        assertThat(watermarks.hasSpaceForMessage(entries)).isTrue();
     }
 
     @Test
     void entriesToFullNodeAreRateLimited() {
         Message entries = appendEntries(List.of(Entry.command(1, 1, new byte[100])));
         updateFreeSpace(PLENTY_FREE_BYTES);
-        watermarks.recordPeerLevel(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.NONE));
-        assertThat(watermarks.shouldSend(2, entries)).isTrue();
-        assertThat(watermarks.shouldSend(2, entries)).isFalse();
-        assertThat(watermarks.shouldSend(2, appendEntries(List.of()))).isTrue();
-        assertThat(watermarks.shouldSend(3, entries)).isTrue();
+        watermarks.recordPeerSpaceLevel(2, new ControlMessage.RoomLeft(DiskWatermarks.Level.NONE));
+        assertThat(watermarks.shouldSendRaftMessage(2, entries)).isTrue();
+        assertThat(watermarks.shouldSendRaftMessage(2, entries)).isFalse();
+        assertThat(watermarks.shouldSendRaftMessage(2, appendEntries(List.of())))
+                .isTrue();
+        assertThat(watermarks.shouldSendRaftMessage(3, entries)).isTrue();
         nowMs += 1000;
         updateFreeSpace(PLENTY_FREE_BYTES);
-        assertThat(watermarks.shouldSend(2, entries)).isTrue();
+        assertThat(watermarks.shouldSendRaftMessage(2, entries)).isTrue();
     }
 
     private static Message appendEntries(List<Entry> entries) {

@@ -1,8 +1,8 @@
 package kvctl.node.controller;
 
-import static kvctl.node.controller.ControllerFixture.joinChange;
-import static kvctl.node.controller.ControllerFixture.leaveChange;
-import static kvctl.node.controller.ControllerFixture.moveChange;
+import static kvctl.node.controller.ControllerFixture.newJoinChange;
+import static kvctl.node.controller.ControllerFixture.newLeaveChange;
+import static kvctl.node.controller.ControllerFixture.newMoveChange;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -22,81 +22,83 @@ class ChangeValidationTest {
 
     @Test
     void joinWithDuplicateNameOrNoGroupsIsRejected() {
-        assertBadRequest(joinChange("g1"), "Group 'g1' already exists; choose another name.");
-        assertBadRequest(joinChange("controller"), "Group 'controller' already exists; choose another name.");
-        assertBadRequest(joinChange("a", "b", "a"), "The join names group 'a' twice.");
-        assertBadRequest(joinChange(), "A join needs at least one group.");
+        assertBadRequest(newJoinChange("g1"), "Group 'g1' already exists; choose another name.");
+        assertBadRequest(newJoinChange("controller"), "Group 'controller' already exists; choose another name.");
+        assertBadRequest(newJoinChange("a", "b", "a"), "The join names group 'a' twice.");
+        assertBadRequest(newJoinChange(), "A join needs at least one group.");
     }
 
     @Test
     void joinWithInvalidNameIsRejected() {
-        assertBadRequest(joinChange(""), "''" + NAME_RULE);
-        assertBadRequest(joinChange("-a"), "'-a'" + NAME_RULE);
-        assertBadRequest(joinChange("a b"), "'a b'" + NAME_RULE);
-        assertBadRequest(joinChange("a\nb\u2028"), "'a?b?'" + NAME_RULE);
-        assertBadRequest(joinChange("x".repeat(64)), "'" + "x".repeat(64) + "'" + NAME_RULE);
-        assertBadRequest(joinChange("x".repeat(65)), "'" + "x".repeat(64) + "...'" + NAME_RULE);
-        assertThat(fixture.applyChange(joinChange("x".repeat(63)))).isInstanceOf(Response.Reconfigured.class);
+        assertBadRequest(newJoinChange(""), "''" + NAME_RULE);
+        assertBadRequest(newJoinChange("-a"), "'-a'" + NAME_RULE);
+        assertBadRequest(newJoinChange("a b"), "'a b'" + NAME_RULE);
+        assertBadRequest(newJoinChange("a\nb\u2028"), "'a?b?'" + NAME_RULE);
+        assertBadRequest(newJoinChange("x".repeat(64)), "'" + "x".repeat(64) + "'" + NAME_RULE);
+        assertBadRequest(newJoinChange("x".repeat(65)), "'" + "x".repeat(64) + "...'" + NAME_RULE);
+        assertThat(fixture.applyChange(newJoinChange("x".repeat(63)))).isInstanceOf(Response.Reconfigured.class);
     }
 
     @Test
     void joinWithInvalidNodesIsRejected() {
-        assertBadRequest(joinChange("a", 1, 1, 42), "Group 'a' can't use node 42: there is no such node.");
-        assertBadRequest(joinChange("a", 1, 1, 2, 1), "Node 'n1' is listed twice for group 'a'.");
-        assertBadRequest(joinChange("a", 1), "Group 'a' must have 1 to 9 nodes, not 0.");
+        assertBadRequest(newJoinChange("a", 1, 1, 42), "Group 'a' can't use node 42: there is no such node.");
+        assertBadRequest(newJoinChange("a", 1, 1, 2, 1), "Node 'n1' is listed twice for group 'a'.");
+        assertBadRequest(newJoinChange("a", 1), "Group 'a' must have 1 to 9 nodes, not 0.");
         assertBadRequest(
-                joinChange("a", 1, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10), "Group 'a' must have 1 to 9 nodes, not 10.");
-        assertThat(fixture.applyChange(joinChange("a", 1, 1, 2, 3, 4, 5, 6, 7, 8, 9)))
+                newJoinChange("a", 1, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10), "Group 'a' must have 1 to 9 nodes, not 10.");
+        assertThat(fixture.applyChange(newJoinChange("a", 1, 1, 2, 3, 4, 5, 6, 7, 8, 9)))
                 .isInstanceOf(Response.Reconfigured.class);
     }
 
     @Test
     void joinWithInvalidWeightIsRejected() {
-        assertBadRequest(joinChange("a", 0, 1), "The weight of group 'a' must be a whole number from 1, not 0.");
+        assertBadRequest(newJoinChange("a", 0, 1), "The weight of group 'a' must be a whole number from 1, not 0.");
     }
 
     @Test
     void joinBeyondGroupLimitIsRejected() {
         assertBadRequest(
-                joinChange(groupNames(255)),
+                newJoinChange(groupNames(255)),
                 "A cluster can have at most 256 groups; it has 2, and 255 more are too many.");
-        assertThat(fixture.applyAndMigrate(joinChange(groupNames(254))).groups())
+        assertThat(fixture.applyAndMigrate(newJoinChange(groupNames(254))).groups())
                 .hasSize(256);
         assertBadRequest(
-                joinChange("one-more"), "A cluster can have at most 256 groups; it has 256, and 1 more are too many.");
+                newJoinChange("one-more"),
+                "A cluster can have at most 256 groups; it has 256, and 1 more are too many.");
         assertBadRequest(
-                leaveChange("nobody"),
+                newLeaveChange("nobody"),
                 "There is no group 'nobody'; the groups are g1, g2, a1, a2, a3, a4, a5, a6 and 248 more.");
     }
 
     @Test
     void leaveOfUnknownOrDuplicateGroupIsRejected() {
-        assertBadRequest(leaveChange("g3"), "There is no group 'g3'; the groups are g1, g2.");
-        assertBadRequest(leaveChange("controller"), "There is no group 'controller'; the groups are g1, g2.");
-        assertBadRequest(leaveChange("g1", "g1"), "The leave names group 'g1' twice.");
-        assertBadRequest(leaveChange(), "A leave needs at least one group.");
+        assertBadRequest(newLeaveChange("g3"), "There is no group 'g3'; the groups are g1, g2.");
+        assertBadRequest(newLeaveChange("controller"), "There is no group 'controller'; the groups are g1, g2.");
+        assertBadRequest(newLeaveChange("g1", "g1"), "The leave names group 'g1' twice.");
+        assertBadRequest(newLeaveChange(), "A leave needs at least one group.");
     }
 
     @Test
     void leaveOfLastGroupIsRejected() {
         assertBadRequest(
-                leaveChange("g2", "g1"), "No group is left to take 16 shards from g1, g2; join another group first.");
-        fixture.applyAndMigrate(leaveChange("g2"));
-        assertBadRequest(leaveChange("g1"), "No group is left to take 16 shards from g1; join another group first.");
+                newLeaveChange("g2", "g1"),
+                "No group is left to take 16 shards from g1, g2; join another group first.");
+        fixture.applyAndMigrate(newLeaveChange("g2"));
+        assertBadRequest(newLeaveChange("g1"), "No group is left to take 16 shards from g1; join another group first.");
     }
 
     @Test
     void moveWithUnknownShardOrGroupIsRejected() {
-        assertBadRequest(moveChange(0, "g3"), "There is no group 'g3'; the groups are g1, g2.");
-        assertBadRequest(moveChange(16, "g1"), "There is no shard 16; shards are 0 to 15.");
-        assertThat(new ControllerFixture(4, 0).applyChange(moveChange(0, "g1")))
+        assertBadRequest(newMoveChange(0, "g3"), "There is no group 'g3'; the groups are g1, g2.");
+        assertBadRequest(newMoveChange(16, "g1"), "There is no shard 16; shards are 0 to 15.");
+        assertThat(new ControllerFixture(4, 0).applyChange(newMoveChange(0, "g1")))
                 .isEqualTo(rejection(Response.Code.BAD_REQUEST, "There is no group 'g1'."));
     }
 
     @Test
     void moveToCurrentOwnerCreatesNoConfiguration() {
         byte[] before = fixture.stateBytes();
-        Response.Reconfigured reply = (Response.Reconfigured) fixture.applyChange(moveChange(0, "g1"));
+        Response.Reconfigured reply = (Response.Reconfigured) fixture.applyChange(newMoveChange(0, "g1"));
         assertThat(reply.before())
                 .isSameAs(reply.after())
                 .isSameAs(fixture.controller().latestConfiguration());
@@ -106,10 +108,10 @@ class ChangeValidationTest {
 
     @Test
     void G3_changeWithWrongExpectedConfigurationIsRejected() {
-        fixture.applyAndMigrate(joinChange("g3"));
+        fixture.applyAndMigrate(newJoinChange("g3"));
         for (long expected : new long[] {1, 3, -1}) {
             Response reply =
-                    fixture.apply(Controller.encodeReconfigure(fixture.newRequest(expected, joinChange("g4"))));
+                    fixture.apply(Controller.encodeReconfigure(fixture.newRequest(expected, newJoinChange("g4"))));
             assertThat(reply)
                     .isEqualTo(rejection(
                             Response.Code.CONFLICT,
@@ -117,39 +119,39 @@ class ChangeValidationTest {
                                     + "; look at it with kvctl query, then try " + "again."));
         }
         assertThat(fixture.controller().latestConfiguration().number()).isEqualTo(2);
-        assertThat(fixture.apply(Controller.encodeReconfigure(fixture.newRequest(2, joinChange("g4")))))
+        assertThat(fixture.apply(Controller.encodeReconfigure(fixture.newRequest(2, newJoinChange("g4")))))
                 .isInstanceOf(Response.Reconfigured.class);
     }
 
     @Test
     void G1_changeDuringShardMigrationIsRejected() {
-        fixture.applyChange(leaveChange("g2"));
+        fixture.applyChange(newLeaveChange("g2"));
         fixture.applyAll(Controller.encodeShardMoved(9, 2), Controller.encodeShardMoved(11, 2));
         String waitHint = " to finish. Wait for them with kvctl wait migrated, then try again.";
-        assertConflict(joinChange("g3"), "Configuration 2 still has 6 of 8 moves" + waitHint);
-        assertConflict(moveChange(0, "g1"), "Configuration 2 still has 6 of 8 moves" + waitHint);
-        assertBadRequest(moveChange(16, "g1"), "There is no shard 16; shards are 0 to 15.");
+        assertConflict(newJoinChange("g3"), "Configuration 2 still has 6 of 8 moves" + waitHint);
+        assertConflict(newMoveChange(0, "g1"), "Configuration 2 still has 6 of 8 moves" + waitHint);
+        assertBadRequest(newMoveChange(16, "g1"), "There is no shard 16; shards are 0 to 15.");
         fixture.applyAll(IntStream.of(8, 10, 12, 13, 14)
                 .mapToObj(shard -> Controller.encodeShardMoved(shard, 2))
                 .toArray(byte[][]::new));
-        assertConflict(joinChange("g3"), "Configuration 2 still has 1 of 8 moves" + waitHint.replace("them", "it"));
+        assertConflict(newJoinChange("g3"), "Configuration 2 still has 1 of 8 moves" + waitHint.replace("them", "it"));
         fixture.apply(Controller.encodeShardMoved(15, 2));
-        assertThat(fixture.applyChange(joinChange("g3"))).isInstanceOf(Response.Reconfigured.class);
+        assertThat(fixture.applyChange(newJoinChange("g3"))).isInstanceOf(Response.Reconfigured.class);
     }
 
     @Test
     void oversizedOrDryRunRequestIsNeverProposed() {
-        Request.Reconfigure tooLong = fixture.newRequest(joinChange("x".repeat(70_000)));
+        Request.Reconfigure tooLong = fixture.newRequest(newJoinChange("x".repeat(70_000)));
         assertThatThrownBy(() -> Controller.encodeReconfigure(tooLong))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageStartingWith("A change can have at most 65536 bytes, not 70");
-        Request.Reconfigure plan = new Request.Reconfigure(1, 1, 0, true, joinChange("g3"));
+        Request.Reconfigure plan = new Request.Reconfigure(1, 1, 0, true, newJoinChange("g3"));
         assertThatThrownBy(() -> Controller.encodeReconfigure(plan)).isInstanceOf(IllegalArgumentException.class);
     }
 
     @Test
     void undecodableCommandIsNeverProposed() {
-        for (Change change : List.of(joinChange("a", -3, 1), joinChange("a", 1, -1), moveChange(-1, "g1"))) {
+        for (Change change : List.of(newJoinChange("a", -3, 1), newJoinChange("a", 1, -1), newMoveChange(-1, "g1"))) {
             Request.Reconfigure request = fixture.newRequest(change);
             assertThatThrownBy(() -> Controller.encodeReconfigure(request))
                     .isInstanceOf(IllegalArgumentException.class)
@@ -185,7 +187,7 @@ class ChangeValidationTest {
     /** Asserts that the change is rejected both as a dry run and when applied, and that the state is unchanged. */
     private void assertRejected(Change change, Response.Code code, String message) {
         byte[] before = fixture.stateBytes();
-        assertThat(fixture.controller().plan(fixture.newRequest(change))).isEqualTo(rejection(code, message));
+        assertThat(fixture.controller().dryRun(fixture.newRequest(change))).isEqualTo(rejection(code, message));
         assertThat(fixture.applyChange(change)).isEqualTo(rejection(code, message));
         assertThat(fixture.stateBytes()).isEqualTo(before);
     }

@@ -93,7 +93,7 @@ public final class ControllerFixture {
     List<Object> apply(List<Entry> entries) {
         long last = entries.get(entries.size() - 1).index();
         if (last > lastSaved) {
-            storage.save(List.of(new Store.Save(ShardMap.CONTROLLER, null, null, entries, null)));
+            storage.save(List.of(new Store.StateUpdate(ShardMap.CONTROLLER, null, null, entries, null)));
             lastSaved = last;
         }
         log.addAll(entries);
@@ -149,7 +149,7 @@ public final class ControllerFixture {
                 sink.write(chunk);
             }
             Store.LogStart start = new Store.LogStart(source.lastIncludedIndex(), source.lastIncludedTerm());
-            storage.save(List.of(new Store.Save(ShardMap.CONTROLLER, null, start, List.of(), sink)));
+            storage.save(List.of(new Store.StateUpdate(ShardMap.CONTROLLER, null, start, List.of(), sink)));
             lastSaved = start.index();
             lastRandom = other.lastRandom;
         }
@@ -158,13 +158,13 @@ public final class ControllerFixture {
     /** Returns the encoded shard map and latest configuration, which determine the outcome of the next change. */
     byte[] stateBytes() {
         BytesWriter bytes = new BytesWriter();
-        ShardMapCodec.write(bytes, controller.map());
+        ShardMapCodec.write(bytes, controller.shardMap());
         ConfigurationCodec.write(bytes, controller.latestConfiguration());
         return bytes.toBytes();
     }
 
     /** Applies entries without first saving them to the Raft log. */
-    void applyUnsaved(List<Entry> entries) {
+    void applyWithoutLogging(List<Entry> entries) {
         storage.applyAtomically(() -> controller.apply(entries));
     }
 
@@ -198,21 +198,21 @@ public final class ControllerFixture {
         return ((Response.ConfigurationReply) controller.configuration(number)).configuration();
     }
 
-    static Change joinChange(String... names) {
+    static Change newJoinChange(String... names) {
         return new Change.Join(Arrays.stream(names)
                 .map(name -> new Change.NewGroup(name, List.of(4, 5, 6), 1))
                 .toList());
     }
 
-    static Change joinChange(String name, int weight, Integer... nodeIds) {
+    static Change newJoinChange(String name, int weight, Integer... nodeIds) {
         return new Change.Join(List.of(new Change.NewGroup(name, List.of(nodeIds), weight)));
     }
 
-    static Change leaveChange(String... names) {
+    static Change newLeaveChange(String... names) {
         return new Change.Leave(List.of(names));
     }
 
-    static Change moveChange(int shardId, String group) {
+    static Change newMoveChange(int shardId, String group) {
         return new Change.Move(shardId, group);
     }
 }

@@ -1,8 +1,8 @@
 package kvctl.node.controller;
 
-import static kvctl.node.controller.ControllerFixture.joinChange;
-import static kvctl.node.controller.ControllerFixture.leaveChange;
-import static kvctl.node.controller.ControllerFixture.moveChange;
+import static kvctl.node.controller.ControllerFixture.newJoinChange;
+import static kvctl.node.controller.ControllerFixture.newLeaveChange;
+import static kvctl.node.controller.ControllerFixture.newMoveChange;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
@@ -30,13 +30,13 @@ class ControllerScenarioTest {
     @Test
     void singleJoinsAndLeavesKeepShardsBalanced() {
         assertBalancedGroups();
-        fixture.applyAndMigrate(joinChange("a"));
+        fixture.applyAndMigrate(newJoinChange("a"));
         assertBalancedGroups("a");
-        fixture.applyAndMigrate(joinChange("b"));
+        fixture.applyAndMigrate(newJoinChange("b"));
         assertBalancedGroups("a", "b");
-        fixture.applyAndMigrate(leaveChange("a"));
+        fixture.applyAndMigrate(newLeaveChange("a"));
         assertBalancedGroups("b");
-        fixture.applyAndMigrate(joinChange("a"));
+        fixture.applyAndMigrate(newJoinChange("a"));
         assertBalancedGroups("b", "a");
     }
 
@@ -44,12 +44,12 @@ class ControllerScenarioTest {
     void historicalConfigurationsAreIdenticalOnEveryReplica() {
         List<Configuration> history = new ArrayList<>();
         history.add(fixture.controller().latestConfiguration());
-        history.add(fixture.applyAndMigrate(joinChange("a")));
-        history.add(fixture.applyAndMigrate(joinChange("b")));
-        history.add(fixture.applyAndMigrate(moveChange(0, "b")));
-        history.add(fixture.applyAndMigrate(leaveChange("a")));
-        history.add(fixture.applyAndMigrate(joinChange("c", "d")));
-        history.add(fixture.applyAndMigrate(leaveChange("b", "d")));
+        history.add(fixture.applyAndMigrate(newJoinChange("a")));
+        history.add(fixture.applyAndMigrate(newJoinChange("b")));
+        history.add(fixture.applyAndMigrate(newMoveChange(0, "b")));
+        history.add(fixture.applyAndMigrate(newLeaveChange("a")));
+        history.add(fixture.applyAndMigrate(newJoinChange("c", "d")));
+        history.add(fixture.applyAndMigrate(newLeaveChange("b", "d")));
         for (ControllerFixture replica : replayOnReplicas()) {
             for (Configuration configuration : history) {
                 assertThat(replica.controller().configuration(configuration.number()))
@@ -61,11 +61,11 @@ class ControllerScenarioTest {
 
     @Test
     void explicitMovesPinShardsToGroups() {
-        fixture.applyAndMigrate(joinChange("a", "b"));
+        fixture.applyAndMigrate(newJoinChange("a", "b"));
         for (int shard = 0; shard < SHARDS; shard++) {
             long number = fixture.controller().latestConfiguration().number();
             String group = shard < SHARDS / 2 ? "b" : "a"; // the group that does not own the shard
-            Configuration after = fixture.applyAndMigrate(moveChange(shard, group));
+            Configuration after = fixture.applyAndMigrate(newMoveChange(shard, group));
             assertThat(after.number()).isEqualTo(number + 1);
             for (int pinned = 0; pinned <= shard; pinned++) {
                 assertThat(after.shardGroups()[pinned])
@@ -73,7 +73,7 @@ class ControllerScenarioTest {
             }
         }
         fixture.restart();
-        assertThat(fixture.controller().map().shardGroups()).containsExactly(2, 2, 2, 2, 2, 1, 1, 1, 1, 1);
+        assertThat(fixture.controller().shardMap().shardGroups()).containsExactly(2, 2, 2, 2, 2, 1, 1, 1, 1, 1);
     }
 
     /**
@@ -116,7 +116,7 @@ class ControllerScenarioTest {
         private int step;
 
         Client(int x) {
-            steps = List.of(joinChange("x" + (x + 1000)), joinChange("x" + x), leaveChange("x" + (x + 1000)));
+            steps = List.of(newJoinChange("x" + (x + 1000)), newJoinChange("x" + x), newLeaveChange("x" + (x + 1000)));
         }
 
         boolean isDone() {
@@ -141,15 +141,15 @@ class ControllerScenarioTest {
 
     @Test
     void joinsAndLeavesMoveNoShardBetweenRemainingGroups() {
-        fixture.applyAndMigrate(joinChange("a", "b"));
+        fixture.applyAndMigrate(newJoinChange("a", "b"));
         for (int i = 1; i <= 5; i++) {
             Configuration before = fixture.controller().latestConfiguration();
-            Configuration after = fixture.applyAndMigrate(joinChange("new" + i));
+            Configuration after = fixture.applyAndMigrate(newJoinChange("new" + i));
             assertNoMovesBetweenRemainingGroups(before, after);
         }
         for (int i = 1; i <= 5; i++) {
             Configuration before = fixture.controller().latestConfiguration();
-            Configuration after = fixture.applyAndMigrate(leaveChange("new" + i));
+            Configuration after = fixture.applyAndMigrate(newLeaveChange("new" + i));
             assertNoMovesBetweenRemainingGroups(before, after);
         }
         assertBalancedGroups("a", "b");
@@ -157,30 +157,30 @@ class ControllerScenarioTest {
 
     @Test
     void multiGroupJoinsAndLeavesKeepShardsBalanced() {
-        fixture.applyAndMigrate(joinChange("a", "b"));
+        fixture.applyAndMigrate(newJoinChange("a", "b"));
         assertBalancedGroups("a", "b");
-        fixture.applyAndMigrate(joinChange("c", "d", "e"));
+        fixture.applyAndMigrate(newJoinChange("c", "d", "e"));
         assertBalancedGroups("a", "b", "c", "d", "e");
-        fixture.applyAndMigrate(leaveChange("a", "c"));
+        fixture.applyAndMigrate(newLeaveChange("a", "c"));
         assertBalancedGroups("b", "d", "e");
         Configuration before = fixture.controller().latestConfiguration();
-        Configuration after = fixture.applyAndMigrate(joinChange("f", "g", "h", "i", "j", "k", "l", "m", "n"));
+        Configuration after = fixture.applyAndMigrate(newJoinChange("f", "g", "h", "i", "j", "k", "l", "m", "n"));
         assertBalancedGroups("b", "d", "e", "f", "g", "h", "i", "j", "k", "l", "m", "n");
         assertNoMovesBetweenRemainingGroups(before, after);
-        Configuration left = fixture.applyAndMigrate(leaveChange("f", "g", "h", "i", "j", "k", "l", "m", "n"));
+        Configuration left = fixture.applyAndMigrate(newLeaveChange("f", "g", "h", "i", "j", "k", "l", "m", "n"));
         assertBalancedGroups("b", "d", "e");
         assertNoMovesBetweenRemainingGroups(after, left);
     }
 
     @Test
     void nextLeaderHasIdenticalConfiguration() {
-        fixture.applyAndMigrate(joinChange("a", "b", "c"));
-        fixture.applyChange(leaveChange("a", "b"));
+        fixture.applyAndMigrate(newJoinChange("a", "b", "c"));
+        fixture.applyChange(newLeaveChange("a", "b"));
         fixture.apply(Controller.encodeShardMoved(0, 3));
         for (ControllerFixture next : replayOnReplicas()) {
-            assertThat(next.controller().map())
+            assertThat(next.controller().shardMap())
                     .usingRecursiveComparison()
-                    .isEqualTo(fixture.controller().map());
+                    .isEqualTo(fixture.controller().shardMap());
             next.completeMigrations();
             assertBalancedGroups(next, "c");
         }
@@ -225,14 +225,15 @@ class ControllerScenarioTest {
             long number = reference.controller().latestConfiguration().number();
             byte[] command = switch (random.nextInt(10)) {
                 case 0 ->
-                    Controller.encodeReconfigure(reference.newRequest(joinChange(name, 1 + random.nextInt(3), 1, 2)));
-                case 1 -> Controller.encodeReconfigure(reference.newRequest(leaveChange(name)));
+                    Controller.encodeReconfigure(
+                            reference.newRequest(newJoinChange(name, 1 + random.nextInt(3), 1, 2)));
+                case 1 -> Controller.encodeReconfigure(reference.newRequest(newLeaveChange(name)));
                 case 2 ->
                     Controller.encodeReconfigure(
-                            reference.newRequest(number, moveChange(random.nextInt(SHARDS), name)));
-                case 3 -> Controller.encodeReconfigure(reference.newRequest(number - 1, joinChange(name)));
+                            reference.newRequest(number, newMoveChange(random.nextInt(SHARDS), name)));
+                case 3 -> Controller.encodeReconfigure(reference.newRequest(number - 1, newJoinChange(name)));
                 case 4 ->
-                    Controller.encodeMigrationControl(new Request.SteerMoves(
+                    Controller.encodeMigrationSettings(new Request.SteerMoves(
                             random.nextBoolean() ? null : random.nextBoolean(), random.nextInt(3) - 1));
                 case 5 ->
                     commands.isEmpty()
@@ -248,15 +249,15 @@ class ControllerScenarioTest {
 
     @Test
     void S2_replicaRestoredFromSnapshotContinuesWithSameState() {
-        fixture.applyAndMigrate(joinChange("a", "b", "c"));
-        byte[] repeated = Controller.encodeReconfigure(fixture.newRequest(leaveChange("b")));
+        fixture.applyAndMigrate(newJoinChange("a", "b", "c"));
+        byte[] repeated = Controller.encodeReconfigure(fixture.newRequest(newLeaveChange("b")));
         Response response = fixture.apply(repeated);
-        fixture.apply(Controller.encodeMigrationControl(new Request.SteerMoves(true, 77)));
+        fixture.apply(Controller.encodeMigrationSettings(new Request.SteerMoves(true, 77)));
         fixture.apply(Controller.encodeShardMoved(8, 3));
 
         ControllerFixture other = new ControllerFixture(SHARDS, 0);
-        other.applyAndMigrate(joinChange("old"));
-        other.controller().map();
+        other.applyAndMigrate(newJoinChange("old"));
+        other.controller().shardMap();
         other.installSnapshotFrom(fixture, 50);
         assertThat(other.dumpRows()).isEqualTo(fixture.dumpRows());
         for (int round = 0; round < 2; round++) {
@@ -268,20 +269,21 @@ class ControllerScenarioTest {
         }
         fixture.completeMigrations();
         other.completeMigrations();
-        assertThat(other.applyAndMigrate(joinChange("d")).group("d").groupId()).isEqualTo(4);
-        fixture.applyAndMigrate(joinChange("d"));
+        assertThat(other.applyAndMigrate(newJoinChange("d")).group("d").groupId())
+                .isEqualTo(4);
+        fixture.applyAndMigrate(newJoinChange("d"));
         assertThat(other.stateBytes()).isEqualTo(fixture.stateBytes());
     }
 
     @Test
     void restartPreservesMigrationsInProgress() {
-        fixture.applyAndMigrate(joinChange("a", "b"));
-        fixture.applyChange(leaveChange("a"));
+        fixture.applyAndMigrate(newJoinChange("a", "b"));
+        fixture.applyChange(newLeaveChange("a"));
         fixture.apply(Controller.encodeShardMoved(0, 3));
         byte[] before = fixture.stateBytes();
         fixture.restart();
         assertThat(fixture.stateBytes()).isEqualTo(before);
-        assertThat(fixture.controller().map().moves()).isEqualTo(4);
+        assertThat(fixture.controller().shardMap().moves()).isEqualTo(4);
         fixture.completeMigrations();
         assertBalancedGroups("b");
     }
@@ -314,7 +316,7 @@ class ControllerScenarioTest {
     private static void assertBalancedGroups(ControllerFixture fixture, String... names) {
         Configuration latest = fixture.controller().latestConfiguration();
         assertThat(latest.groups()).extracting(Configuration.Group::name).containsExactlyInAnyOrder(names);
-        ShardMap map = fixture.controller().map();
+        ShardMap map = fixture.controller().shardMap();
         assertThat(map.dataGroups()).extracting(ShardMap.Group::name).containsExactlyInAnyOrder(names);
         assertThat(map.moves()).isZero();
         assertThat(map.shardGroups()).isEqualTo(latest.shardGroups());

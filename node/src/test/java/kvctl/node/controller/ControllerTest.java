@@ -1,8 +1,8 @@
 package kvctl.node.controller;
 
-import static kvctl.node.controller.ControllerFixture.joinChange;
-import static kvctl.node.controller.ControllerFixture.leaveChange;
-import static kvctl.node.controller.ControllerFixture.moveChange;
+import static kvctl.node.controller.ControllerFixture.newJoinChange;
+import static kvctl.node.controller.ControllerFixture.newLeaveChange;
+import static kvctl.node.controller.ControllerFixture.newMoveChange;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -27,14 +27,14 @@ class ControllerTest {
         assertThat(latest.number()).isEqualTo(1);
         assertThat(latest.shardGroups()).containsExactly(1, 1, 1, 1, 2, 2, 2, 2);
         assertThat(latest.groups()).extracting(Configuration.Group::name).containsExactly("g1", "g2");
-        assertThat(fixture.controller().map()).usingRecursiveComparison().isEqualTo(fixture.initialMap());
+        assertThat(fixture.controller().shardMap()).usingRecursiveComparison().isEqualTo(fixture.initialMap());
         assertThat(fixture.controller().configuration(1)).isEqualTo(new Response.ConfigurationReply(latest, 0));
         assertThat(fixture.controller().lastApplied()).isZero();
     }
 
     @Test
     void joiningGroupReceivesItsShardsOneByOne() {
-        Response.Reconfigured reply = (Response.Reconfigured) fixture.applyChange(joinChange("g3", 1, 7, 8));
+        Response.Reconfigured reply = (Response.Reconfigured) fixture.applyChange(newJoinChange("g3", 1, 7, 8));
         assertThat(reply.before().number()).isEqualTo(1);
         assertThat(reply.after().number()).isEqualTo(2);
         assertThat(reply.after().shardGroups()).containsExactly(1, 1, 1, 3, 2, 2, 2, 3);
@@ -45,7 +45,7 @@ class ControllerTest {
         assertThat(reply.why())
                 .isEqualTo("g3 must get 2 shards and can have them only from others: 2 moves are the fewest.");
 
-        ShardMap map = fixture.controller().map();
+        ShardMap map = fixture.controller().shardMap();
         assertThat(map.revision()).isEqualTo(1);
         assertThat(map.number()).isEqualTo(2);
         assertThat(map.shardGroups()).containsExactly(1, 1, 1, 1, 2, 2, 2, 2);
@@ -55,7 +55,7 @@ class ControllerTest {
         assertThat(remainingMoves(2)).isEqualTo(2);
 
         assertThat(fixture.apply(Controller.encodeShardMoved(7, 2))).isEqualTo(new Response.Ok());
-        map = fixture.controller().map();
+        map = fixture.controller().shardMap();
         assertThat(map.revision()).isEqualTo(2);
         assertThat(map.shardGroups()).containsExactly(1, 1, 1, 1, 2, 2, 2, 3);
         assertThat(map.movingTo()).containsExactly(0, 0, 0, 3, 0, 0, 0, 0);
@@ -67,54 +67,55 @@ class ControllerTest {
 
     @Test
     void G11_leavingGroupStaysInMapUntilAllShardsHaveMigrated() {
-        fixture.applyAndMigrate(joinChange("g3"));
-        Response.Reconfigured reply = (Response.Reconfigured) fixture.applyChange(leaveChange("g3"));
+        fixture.applyAndMigrate(newJoinChange("g3"));
+        Response.Reconfigured reply = (Response.Reconfigured) fixture.applyChange(newLeaveChange("g3"));
         assertThat(reply.after().groups()).extracting(Configuration.Group::name).containsExactly("g1", "g2");
         assertThat(reply.why()).isEqualTo("g3 leaves 2 shards that must go to others: 2 moves are the fewest.");
-        assertThat(fixture.controller().map().group("g3")).isNotNull();
+        assertThat(fixture.controller().shardMap().group("g3")).isNotNull();
         fixture.apply(Controller.encodeShardMoved(3, 3));
-        assertThat(fixture.controller().map().group("g3")).isNotNull();
+        assertThat(fixture.controller().shardMap().group("g3")).isNotNull();
         fixture.apply(Controller.encodeShardMoved(7, 3));
-        assertThat(fixture.controller().map().group("g3")).isNull();
-        assertThat(fixture.controller().map().moves()).isZero();
+        assertThat(fixture.controller().shardMap().group("g3")).isNull();
+        assertThat(fixture.controller().shardMap().moves()).isZero();
     }
 
     @Test
     void leavingGroupWithoutShardsIsRemovedImmediately() {
         ControllerFixture small = new ControllerFixture(2, 2);
-        assertThat(small.applyAndMigrate(joinChange("g3")).shardGroups()).containsExactly(1, 2);
-        assertThat(small.applyAndMigrate(leaveChange("g3")).groups()).hasSize(2);
-        assertThat(small.controller().map().group("g3")).isNull();
-        Response.Reconfigured reply = (Response.Reconfigured) small.applyChange(joinChange("g3"));
+        assertThat(small.applyAndMigrate(newJoinChange("g3")).shardGroups()).containsExactly(1, 2);
+        assertThat(small.applyAndMigrate(newLeaveChange("g3")).groups()).hasSize(2);
+        assertThat(small.controller().shardMap().group("g3")).isNull();
+        Response.Reconfigured reply = (Response.Reconfigured) small.applyChange(newJoinChange("g3"));
         assertThat(reply.why()).isEmpty();
     }
 
     @Test
     void M6_groupIdsAreNeverReused() {
-        fixture.applyAndMigrate(joinChange("g3", "g4"));
-        fixture.applyAndMigrate(leaveChange("g3", "g4"));
+        fixture.applyAndMigrate(newJoinChange("g3", "g4"));
+        fixture.applyAndMigrate(newLeaveChange("g3", "g4"));
         fixture.restart();
-        Configuration after = fixture.applyAndMigrate(joinChange("g3", "again"));
+        Configuration after = fixture.applyAndMigrate(newJoinChange("g3", "again"));
         assertThat(after.group("g3").groupId()).isEqualTo(5);
         assertThat(after.group("again").groupId()).isEqualTo(6);
     }
 
     @Test
     void weightGivenAtJoinDeterminesShardShare() {
-        Configuration after = fixture.applyAndMigrate(joinChange("big", 2, 1, 2));
+        Configuration after = fixture.applyAndMigrate(newJoinChange("big", 2, 1, 2));
         assertThat(after.shardGroups()).containsExactly(1, 1, 3, 3, 2, 2, 3, 3);
-        assertThat(fixture.applyAndMigrate(leaveChange("g2")).shardGroups()).containsExactly(1, 1, 3, 3, 1, 3, 3, 3);
+        assertThat(fixture.applyAndMigrate(newLeaveChange("g2")).shardGroups()).containsExactly(1, 1, 3, 3, 1, 3, 3, 3);
     }
 
     @Test
     void manualShardMovePersistsUntilNextRebalance() {
-        Response.Reconfigured reply = (Response.Reconfigured) fixture.applyChange(moveChange(0, "g2"));
+        Response.Reconfigured reply = (Response.Reconfigured) fixture.applyChange(newMoveChange(0, "g2"));
         assertThat(reply.after().number()).isEqualTo(2);
         assertThat(reply.after().shardGroups()).containsExactly(2, 1, 1, 1, 2, 2, 2, 2);
         assertThat(reply.why()).isEqualTo("Shard 0 goes to g2, and nothing else moves: 1 move.");
         fixture.completeMigrations();
-        assertThat(fixture.applyAndMigrate(moveChange(1, "g2")).shardGroups()).containsExactly(2, 2, 1, 1, 2, 2, 2, 2);
-        Response.Reconfigured rebalanced = (Response.Reconfigured) fixture.applyChange(joinChange("g3"));
+        assertThat(fixture.applyAndMigrate(newMoveChange(1, "g2")).shardGroups())
+                .containsExactly(2, 2, 1, 1, 2, 2, 2, 2);
+        Response.Reconfigured rebalanced = (Response.Reconfigured) fixture.applyChange(newJoinChange("g3"));
         assertThat(rebalanced.after().shardGroups()).containsExactly(2, 2, 1, 1, 2, 3, 3, 3);
         assertThat(rebalanced.why())
                 .isEqualTo("In a balanced configuration 5 of 8 shards can stay where they are, not more:"
@@ -124,18 +125,18 @@ class ControllerTest {
     @Test
     void firstGroupsReceiveAllUnassignedShards() {
         ControllerFixture empty = new ControllerFixture(3, 0);
-        Response.Reconfigured reply = (Response.Reconfigured) empty.applyChange(joinChange("a", "b"));
+        Response.Reconfigured reply = (Response.Reconfigured) empty.applyChange(newJoinChange("a", "b"));
         assertThat(reply.after().shardGroups()).containsExactly(1, 1, 2);
         assertThat(reply.why()).isEqualTo("3 shards have no group yet: 3 moves are the fewest.");
-        assertThat(empty.controller().map().shardGroups()).containsExactly(0, 0, 0);
-        assertThat(empty.controller().map().movingTo()).containsExactly(1, 1, 2);
+        assertThat(empty.controller().shardMap().shardGroups()).containsExactly(0, 0, 0);
+        assertThat(empty.controller().shardMap().movingTo()).containsExactly(1, 1, 2);
     }
 
     @Test
     void duplicateAndStaleMigrationReportsAreIgnored() {
-        fixture.applyAndMigrate(joinChange("g3"));
-        fixture.applyChange(leaveChange("g3"));
-        ShardMap before = fixture.controller().map();
+        fixture.applyAndMigrate(newJoinChange("g3"));
+        fixture.applyChange(newLeaveChange("g3"));
+        ShardMap before = fixture.controller().shardMap();
         for (byte[] command : List.of(
                 Controller.encodeShardMoved(3, 2), // this report belongs to an older configuration
                 Controller.encodeShardMoved(3, 4),
@@ -143,9 +144,9 @@ class ControllerTest {
                 Controller.encodeShardMoved(4000, 3))) {
             assertThat(fixture.apply(command)).isEqualTo(new Response.Ok());
         }
-        assertThat(fixture.controller().map()).isSameAs(before);
+        assertThat(fixture.controller().shardMap()).isSameAs(before);
         fixture.applyAll(Controller.encodeShardMoved(3, 3), Controller.encodeShardMoved(3, 3));
-        assertThat(fixture.controller().map().revision()).isEqualTo(before.revision() + 5);
+        assertThat(fixture.controller().shardMap().revision()).isEqualTo(before.revision() + 5);
         assertThat(remainingMoves(3)).isEqualTo(1);
         assertThat(fixture.controller().isMigrationPending(-1, 3)).isFalse();
         assertThat(fixture.controller().isMigrationPending(5000, 3)).isFalse();
@@ -153,10 +154,10 @@ class ControllerTest {
 
     @Test
     void retryGetsOriginalResponseDespiteLaterChanges() {
-        byte[] request = Controller.encodeReconfigure(fixture.newRequest(1, joinChange("g3")));
+        byte[] request = Controller.encodeReconfigure(fixture.newRequest(1, newJoinChange("g3")));
         Response first = fixture.apply(request);
         fixture.completeMigrations();
-        fixture.applyAndMigrate(leaveChange("g1"));
+        fixture.applyAndMigrate(newLeaveChange("g1"));
         long number = fixture.controller().latestConfiguration().number();
         for (int round = 0; round < 2; round++) {
             assertThat(fixture.apply(request)).usingRecursiveComparison().isEqualTo(first);
@@ -168,7 +169,7 @@ class ControllerTest {
 
     @Test
     void retryInSameBatchChangesNothing() {
-        byte[] request = Controller.encodeReconfigure(fixture.newRequest(joinChange("g3")));
+        byte[] request = Controller.encodeReconfigure(fixture.newRequest(newJoinChange("g3")));
         List<Object> replies = fixture.applyAll(request, request);
         assertThat(replies.get(1)).usingRecursiveComparison().isEqualTo(replies.get(0));
         assertThat(fixture.controller().latestConfiguration().number()).isEqualTo(2);
@@ -176,8 +177,8 @@ class ControllerTest {
 
     @Test
     void rejectedRequestIsEvaluatedAgainOnRetry() {
-        fixture.applyChange(joinChange("g3"));
-        byte[] request = Controller.encodeReconfigure(fixture.newRequest(joinChange("g4")));
+        fixture.applyChange(newJoinChange("g3"));
+        byte[] request = Controller.encodeReconfigure(fixture.newRequest(newJoinChange("g4")));
         assertThat(fixture.apply(request)).isInstanceOf(Response.Refused.class);
         fixture.completeMigrations();
         assertThat(fixture.apply(request)).isInstanceOf(Response.Reconfigured.class);
@@ -185,9 +186,9 @@ class ControllerTest {
 
     @Test
     void planReturnsSameResponseWithoutChangingState() {
-        Request.Reconfigure request = fixture.newRequest(1, joinChange("g3"));
+        Request.Reconfigure request = fixture.newRequest(1, newJoinChange("g3"));
         byte[] before = fixture.stateBytes();
-        Response plan = fixture.controller().plan(request);
+        Response plan = fixture.controller().dryRun(request);
         assertThat(fixture.stateBytes()).isEqualTo(before);
         assertThat(fixture.apply(Controller.encodeReconfigure(request)))
                 .usingRecursiveComparison()
@@ -196,7 +197,7 @@ class ControllerTest {
 
     @Test
     void queryForUnknownConfigurationIsRejected() {
-        fixture.applyAndMigrate(joinChange("g3"));
+        fixture.applyAndMigrate(newJoinChange("g3"));
         for (long number : new long[] {3, 999, -1}) {
             assertThat(fixture.controller().configuration(number))
                     .isEqualTo(new Response.Refused(
@@ -214,28 +215,28 @@ class ControllerTest {
         assertMigrationControl(true, 5000, new ShardMap.Steering(true, 5000), 3);
         fixture.restart();
         assertMigrationControl(false, -7, new ShardMap.Steering(false, 5000), 5);
-        fixture.applyChange(joinChange("g3"));
+        fixture.applyChange(newJoinChange("g3"));
         assertMigrationControl(null, 0, ShardMap.Steering.FREE, 7);
     }
 
     private void assertMigrationControl(Boolean paused, long bytesPerS, ShardMap.Steering expected, long revision) {
-        Response reply = fixture.apply(Controller.encodeMigrationControl(new Request.SteerMoves(paused, bytesPerS)));
+        Response reply = fixture.apply(Controller.encodeMigrationSettings(new Request.SteerMoves(paused, bytesPerS)));
         assertThat(reply).isEqualTo(new Response.Ok());
-        assertThat(fixture.controller().map().steering()).isEqualTo(expected);
-        assertThat(fixture.controller().map().revision()).isEqualTo(revision);
+        assertThat(fixture.controller().shardMap().steering()).isEqualTo(expected);
+        assertThat(fixture.controller().shardMap().revision()).isEqualTo(revision);
     }
 
     @Test
     void shardMapInstanceIsCachedUntilStateChanges() {
-        ShardMap map = fixture.controller().map();
+        ShardMap map = fixture.controller().shardMap();
         fixture.apply(List.of(Entry.noop(1, 1)));
-        fixture.applyChange(joinChange("g1"));
-        assertThat(fixture.controller().map().revision()).isZero();
-        ShardMap later = fixture.controller().map();
+        fixture.applyChange(newJoinChange("g1"));
+        assertThat(fixture.controller().shardMap().revision()).isZero();
+        ShardMap later = fixture.controller().shardMap();
         assertThat(later).usingRecursiveComparison().isEqualTo(map);
-        assertThat(fixture.controller().map()).isSameAs(later);
-        fixture.applyChange(joinChange("g3"));
-        assertThat(fixture.controller().map()).isNotSameAs(later);
+        assertThat(fixture.controller().shardMap()).isSameAs(later);
+        fixture.applyChange(newJoinChange("g3"));
+        assertThat(fixture.controller().shardMap()).isNotSameAs(later);
         assertThat(later.movingTo()).containsOnly(0);
     }
 
@@ -251,7 +252,7 @@ class ControllerTest {
 
     @Test
     void gapInLogFailsStateMachine() {
-        assertThatThrownBy(() -> fixture.applyUnsaved(List.of(Entry.noop(2, 1))))
+        assertThatThrownBy(() -> fixture.applyWithoutLogging(List.of(Entry.noop(2, 1))))
                 .hasStackTraceContaining("entries follow each other");
     }
 
@@ -265,17 +266,17 @@ class ControllerTest {
 
     @Test
     void corruptRowsFailStateMachine() {
-        fixture.applyAndMigrate(joinChange("g3"));
-        fixture.applyAndMigrate(joinChange("g4"));
-        fixture.applyAndMigrate(joinChange("g5"));
+        fixture.applyAndMigrate(newJoinChange("g3"));
+        fixture.applyAndMigrate(newJoinChange("g4"));
+        fixture.applyAndMigrate(newJoinChange("g5"));
         fixture.restart();
-        fixture.corruptRow("configurations", ControllerRows.key(1));
+        fixture.corruptRow("configurations", ControllerRows.encodeKey(1));
         assertThatThrownBy(() -> fixture.controller().configuration(1))
                 .hasMessageContaining("configuration 1 is corrupt");
-        fixture.copyRow("configurations", ControllerRows.key(3), ControllerRows.key(2));
+        fixture.copyRow("configurations", ControllerRows.encodeKey(3), ControllerRows.encodeKey(2));
         assertThatThrownBy(() -> fixture.controller().configuration(2))
                 .hasMessageContaining("configuration 2 is corrupt");
-        fixture.corruptRow("state", ControllerRows.key(0));
+        fixture.corruptRow("state", ControllerRows.encodeKey(0));
         assertThatThrownBy(fixture::restart).hasMessageContaining("the state is corrupt");
     }
 

@@ -39,9 +39,9 @@ class NodeCoreTest {
 
     private void advanceAndRunIteration(long ms) {
         nowMs += ms;
-        core.prepare(nowMs);
-        core.save();
-        core.finish(nowMs);
+        core.beginIteration(nowMs);
+        core.persistState();
+        core.finishIteration(nowMs);
         core.runMaintenance(nowMs);
     }
 

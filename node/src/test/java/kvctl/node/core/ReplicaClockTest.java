@@ -9,41 +9,41 @@ class ReplicaClockTest {
     @Test
     void C9_processPauseAdvancesClockByAtMostMaxStep() {
         ReplicaClock clock = new ReplicaClock(1000, 0, ms -> ms);
-        assertThat(clock.read(1050, 50)).isEqualTo(1050);
-        long after = clock.read(61_050, 50);
+        assertThat(clock.advanceAndGetMs(1050, 50)).isEqualTo(1050);
+        long after = clock.advanceAndGetMs(61_050, 50);
         assertThat(after).isEqualTo(1050 + 50 + ReplicaClock.MAX_STEP_MS);
-        assertThat(clock.read(61_060, 0)).isEqualTo(after + 10);
+        assertThat(clock.advanceAndGetMs(61_060, 0)).isEqualTo(after + 10);
     }
 
     @Test
     void C8_injectedForwardJumpIsLimitedToMaxStep() {
         long[] ahead = {0};
         ReplicaClock clock = new ReplicaClock(1000, 0, ms -> ms + ahead[0]);
-        assertThat(clock.read(1010, 10)).isEqualTo(1010);
+        assertThat(clock.advanceAndGetMs(1010, 10)).isEqualTo(1010);
         ahead[0] = 3_600_000;
-        assertThat(clock.read(1020, 10)).isEqualTo(1020 + ReplicaClock.MAX_STEP_MS);
+        assertThat(clock.advanceAndGetMs(1020, 10)).isEqualTo(1020 + ReplicaClock.MAX_STEP_MS);
     }
 
     @Test
     void sleepAndShortDelaysAreCountedInFull() {
         ReplicaClock clock = new ReplicaClock(0, 0, ms -> ms);
-        assertThat(clock.read(1000, 1000)).isEqualTo(1000);
-        assertThat(clock.read(1199, 0)).isEqualTo(1199);
-        assertThat(clock.read(1210, 1000)).as("woken early").isEqualTo(1210);
+        assertThat(clock.advanceAndGetMs(1000, 1000)).isEqualTo(1000);
+        assertThat(clock.advanceAndGetMs(1199, 0)).isEqualTo(1199);
+        assertThat(clock.advanceAndGetMs(1210, 1000)).as("woken early").isEqualTo(1210);
     }
 
     @Test
     void C8_clockJumpsDoNotDelayTimers() {
         long[] jumpMs = {0};
         ReplicaClock clock = new ReplicaClock(1000, 0, realMs -> realMs + jumpMs[0]);
-        assertThat(clock.read(1010, 0)).isEqualTo(1010);
+        assertThat(clock.advanceAndGetMs(1010, 0)).isEqualTo(1010);
         jumpMs[0] = -3_600_000;
-        assertThat(clock.read(1020, 0)).as("an hour back").isEqualTo(1010);
-        assertThat(clock.read(1030, 0)).isEqualTo(1020);
+        assertThat(clock.advanceAndGetMs(1020, 0)).as("an hour back").isEqualTo(1010);
+        assertThat(clock.advanceAndGetMs(1030, 0)).isEqualTo(1020);
         jumpMs[0] = 3_600_000;
-        long ahead = clock.read(1040, 0);
+        long ahead = clock.advanceAndGetMs(1040, 0);
         assertThat(ahead).as("two hours ahead").isEqualTo(1020 + ReplicaClock.MAX_STEP_MS);
-        assertThat(clock.read(1050, 0)).isEqualTo(ahead + 10);
+        assertThat(clock.advanceAndGetMs(1050, 0)).isEqualTo(ahead + 10);
     }
 
     /** Leases and staleness bounds must include the time that the replica clock skips. */
@@ -51,13 +51,13 @@ class ReplicaClockTest {
     void C7_skippedTimeIsReportedOnce() {
         long[] jumpMs = {0};
         ReplicaClock clock = new ReplicaClock(1000, 0, realMs -> realMs + jumpMs[0]);
-        clock.read(1190, 0);
+        clock.advanceAndGetMs(1190, 0);
         assertThat(clock.takeSkippedMs()).isZero();
-        clock.read(61_190, 50);
+        clock.advanceAndGetMs(61_190, 50);
         assertThat(clock.takeSkippedMs()).isEqualTo(60_000 - 50 - ReplicaClock.MAX_STEP_MS);
         assertThat(clock.takeSkippedMs()).isZero();
         jumpMs[0] = -5000;
-        clock.read(61_190, 0);
+        clock.advanceAndGetMs(61_190, 0);
         assertThat(clock.takeSkippedMs()).as("the real elapsed time is unknown").isEqualTo(5000);
     }
 

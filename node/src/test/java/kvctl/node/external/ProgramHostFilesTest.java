@@ -7,8 +7,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.LongSummaryStatistics;
+import kvctl.node.external.ExternalProgramDiagnostic.Kind;
 import kvctl.node.external.LoggedMessage.Outcome;
-import kvctl.node.external.ProgramDiagnostic.Kind;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -21,9 +21,9 @@ final class ProgramHostFilesTest {
 
     @Test
     void messageLogRetainsAtLeastOneFullBlock() throws Exception {
-        MessageLog log = new MessageLog(directory);
+        MaelstromMessageLog log = new MaelstromMessageLog(directory);
         MaelstromMessage message = new MaelstromMessage("n1", "n2", "t", "{}");
-        int total = 2 * MessageLog.MESSAGES_PER_BLOCK + 10;
+        int total = 2 * MaelstromMessageLog.MESSAGES_PER_BLOCK + 10;
         for (int i = 0; i < total; i++) {
             log.append(log.nextSequenceNumber(), 1, "n1", message, Outcome.ARRIVED);
         }
@@ -31,15 +31,15 @@ final class ProgramHostFilesTest {
         LongSummaryStatistics numbers =
                 readLoggedMessages().stream().mapToLong(LoggedMessage::number).summaryStatistics();
         assertThat(numbers.getMax()).isEqualTo(total);
-        assertThat(numbers.getCount()).isEqualTo(MessageLog.MESSAGES_PER_BLOCK + 11);
-        assertThat(new MessageLog(directory).nextSequenceNumber())
+        assertThat(numbers.getCount()).isEqualTo(MaelstromMessageLog.MESSAGES_PER_BLOCK + 11);
+        assertThat(new MaelstromMessageLog(directory).nextSequenceNumber())
                 .as("first sequence number after a restart")
                 .isGreaterThan(total);
     }
 
     @Test
     void tabsAndNewlinesInMessagesDoNotCorruptLogLines() throws Exception {
-        MessageLog log = new MessageLog(directory);
+        MaelstromMessageLog log = new MaelstromMessageLog(directory);
         log.append(
                 1,
                 1,
@@ -55,7 +55,7 @@ final class ProgramHostFilesTest {
 
     private List<LoggedMessage> readLoggedMessages() throws Exception {
         List<LoggedMessage> messages = new ArrayList<>();
-        for (Path file : MessageLog.listFiles(directory)) {
+        for (Path file : MaelstromMessageLog.listFiles(directory)) {
             Files.readAllLines(file).forEach(line -> messages.add(LoggedMessage.parse(line)));
         }
         return messages;
@@ -63,21 +63,21 @@ final class ProgramHostFilesTest {
 
     @Test
     void firstRaftViolationIsNeverEvictedByLaterDiagnostics() throws Exception {
-        DiagnosticLog diagnostics = new DiagnosticLog(directory);
-        assertThat(diagnostics.add(new ProgramDiagnostic(0, "n1", Kind.OUTPUT, "a\tb\n\u001b[2J")))
+        ProgramDiagnosticLog diagnostics = new ProgramDiagnosticLog(directory);
+        assertThat(diagnostics.add(new ExternalProgramDiagnostic(0, "n1", Kind.OUTPUT, "a\tb\n\u001b[2J")))
                 .isTrue();
-        assertThat(diagnostics.add(new ProgramDiagnostic(1, "n1", Kind.OUTPUT, "again")))
+        assertThat(diagnostics.add(new ExternalProgramDiagnostic(1, "n1", Kind.OUTPUT, "again")))
                 .isFalse();
-        assertThat(ProgramDiagnostic.read(directory))
+        assertThat(ExternalProgramDiagnostic.read(directory))
                 .singleElement()
-                .extracting(ProgramDiagnostic::text)
+                .extracting(ExternalProgramDiagnostic::text)
                 .asString()
                 .doesNotContain("\u001b");
         for (int i = 1; i <= 300; i++) {
-            diagnostics.add(new ProgramDiagnostic(i * 10_000L, "n1", Kind.RAFT, "break " + i));
+            diagnostics.add(new ExternalProgramDiagnostic(i * 10_000L, "n1", Kind.RAFT, "break " + i));
         }
-        List<String> texts = ProgramDiagnostic.read(directory).stream()
-                .map(ProgramDiagnostic::text)
+        List<String> texts = ExternalProgramDiagnostic.read(directory).stream()
+                .map(ExternalProgramDiagnostic::text)
                 .toList();
         assertThat(texts).hasSize(100).startsWith("break 1").endsWith("break 300");
     }

@@ -62,7 +62,7 @@ final class ProgramRequestsTest {
         "13,false",
         "1000,false"
     })
-    void errorCodesAreDefiniteAsSpecifiedByMaelstrom(int code, boolean isDefinite) {
+    void errorCodesMapToDefiniteOrIndefiniteFailuresAsInMaelstrom(int code, boolean isDefinite) {
         MaelstromMessage reply = MaelstromMessage.of(
                 "n1", "c1", MaelstromMessage.newBody("error").put("code", code));
         Response response = LinKvCodec.decodeReply(PUT, "write", reply, reply.bodyAsJson());

@@ -34,7 +34,7 @@ class DelayedMessageQueueTest {
         }
     }
 
-    private static List<Integer> numbers(int count) {
+    private static List<Integer> integerRange(int count) {
         return IntStream.range(0, count).boxed().toList();
     }
 
@@ -63,7 +63,7 @@ class DelayedMessageQueueTest {
             enqueueMessages(rules, 100);
             queue.deliverDue(rules, 0, each::add);
         }
-        assertThat(delivered).isEqualTo(first).isNotEqualTo(numbers(100));
+        assertThat(delivered).isEqualTo(first).isNotEqualTo(integerRange(100));
     }
 
     @Test
@@ -74,7 +74,7 @@ class DelayedMessageQueueTest {
         assertThat(delivered).isEmpty();
         assertThat(queue.nextDueMs(rules)).isEqualTo(80);
         queue.deliverDue(rules, 80, delivered::add);
-        assertThat(delivered).isEqualTo(numbers(100));
+        assertThat(delivered).isEqualTo(integerRange(100));
         assertThat(queue.nextDueMs(rules)).isEqualTo(Long.MAX_VALUE);
     }
 
@@ -99,7 +99,7 @@ class DelayedMessageQueueTest {
         for (long now = 0; now <= 100; now++) {
             queue.deliverDue(rules, now, delivered::add);
         }
-        assertThat(delivered).isEqualTo(numbers(100));
+        assertThat(delivered).isEqualTo(integerRange(100));
     }
 
     @Test
@@ -121,8 +121,8 @@ class DelayedMessageQueueTest {
         assertThat(delivered).as("the others keep their order").isSorted();
         queue.deliverDue(rules, 50, delivered::add);
         assertThat(delivered)
-                .isNotEqualTo(numbers(MESSAGE_COUNT))
-                .containsExactlyInAnyOrderElementsOf(numbers(MESSAGE_COUNT));
+                .isNotEqualTo(integerRange(MESSAGE_COUNT))
+                .containsExactlyInAnyOrderElementsOf(integerRange(MESSAGE_COUNT));
         assertThat(queue.isEmpty()).isTrue();
     }
 
@@ -134,7 +134,7 @@ class DelayedMessageQueueTest {
         assertThat(delivered).isEmpty();
         assertThat(queue.nextDueMs(rules)).as("only a heal releases it").isEqualTo(Long.MAX_VALUE);
         queue.deliverDue(null, 1_000_000, delivered::add);
-        assertThat(delivered).isEqualTo(numbers(100));
+        assertThat(delivered).isEqualTo(integerRange(100));
     }
 
     @Test
@@ -160,17 +160,17 @@ class DelayedMessageQueueTest {
             }
         }
         assertThat(links.get(0).size()).isEqualTo((int) (DelayedMessageQueue.MAX_LINK_BYTES / (size + 64)));
-        assertThat(faults.delayedBytes().get())
+        assertThat(faults.delayedBytesCounter().get())
                 .isBetween(DelayedMessageQueue.MAX_TOTAL_BYTES - 2L * size, DelayedMessageQueue.MAX_TOTAL_BYTES);
         int queued = links.stream().mapToInt(DelayedMessageQueue::size).sum();
         assertThat(activeFaults.get(0).overflowCount()).isEqualTo(10_000 - queued);
         assertThat(activeFaults.get(0).hitCount()).isEqualTo(10_000);
         links.forEach(link -> link.deliverDue(null, 0, delivered::add));
         assertThat(delivered).hasSize(queued);
-        assertThat(faults.delayedBytes().get()).isZero();
+        assertThat(faults.delayedBytesCounter().get()).isZero();
         links.forEach(link -> link.enqueue(rules, 1, size, 0));
         links.forEach(DelayedMessageQueue::clear);
-        assertThat(faults.delayedBytes().get()).isZero();
+        assertThat(faults.delayedBytesCounter().get()).isZero();
     }
 
     @Test

@@ -19,7 +19,7 @@ class PartitionFilterTest {
         try {
             NioSocketChannel channel = new NioSocketChannel();
             threads.register(channel).sync();
-            PartitionFilter filter = PartitionFilter.forOutbound(new FaultRegistry(1, 2, true), 2);
+            PartitionFilter filter = PartitionFilter.forOutboundConnection(new FaultRegistry(1, 2, true), 2);
             channel.pipeline().addLast(filter);
             channel.close().sync();
             assertThat(channel.isOpen()).isFalse();

@@ -46,7 +46,7 @@ final class PrometheusFormatterTest {
 
     private static String formatSampleMetrics(NodeStatus... peerStatuses) {
         NodeMetrics metrics = new NodeMetrics();
-        metrics.recordEvent(NodeMetrics.Event.LOG_COMPACTED);
+        metrics.recordEvent(NodeMetrics.CountedEvent.LOG_COMPACTED);
         metrics.loopStalls().add(400_000_000);
         metrics.commitLatency().add(300_000);
         metrics.commitLatency().add(10_000_000_000L);

@@ -18,10 +18,10 @@ final class ReleasedMetricsTest {
             String[] tokens = line.split("[ {]", -1);
             if (line.startsWith("# TYPE ")) {
                 family = tokens[2];
-                metrics.add(family, List.of("type " + tokens[3]));
+                metrics.addCurrentNames(family, List.of("type " + tokens[3]));
             } else if (!line.startsWith("#")) {
-                metrics.add(family, List.of("sample " + tokens[0]));
-                metrics.add(
+                metrics.addCurrentNames(family, List.of("sample " + tokens[0]));
+                metrics.addCurrentNames(
                         family,
                         LABEL.matcher(line)
                                 .results()
@@ -29,6 +29,6 @@ final class ReleasedMetricsTest {
                                 .toList());
             }
         }
-        metrics.verify();
+        metrics.assertNoneRemoved();
     }
 }

@@ -49,12 +49,12 @@ class CommandEncodingTest {
     @Test
     void migrationCommandEncodingIsStable() {
         HexFormat hex = HexFormat.of();
-        assertThat(hex.formatHex(KvMachine.encodeCopy(300, 7, 2))).isEqualTo("05" + "ac02" + "07" + "02");
-        assertThat(hex.formatHex(KvMachine.encodeFreeze(300, 7))).isEqualTo("06" + "ac02" + "07");
-        assertThat(hex.formatHex(KvMachine.encodeInstall(KvMachine.emptyChunk(300, 7), 2)))
+        assertThat(hex.formatHex(KvStateMachine.encodeCopyCommand(300, 7, 2))).isEqualTo("05" + "ac02" + "07" + "02");
+        assertThat(hex.formatHex(KvStateMachine.encodeFreezeCommand(300, 7))).isEqualTo("06" + "ac02" + "07");
+        assertThat(hex.formatHex(KvStateMachine.encodeInstallCommand(KvStateMachine.createEmptyShardChunk(300, 7), 2)))
                 .isEqualTo("07" + "ac02" + "07" + "02" + "ac02" + "07" + "00" + "03020000" + "01" + "00" + "00" + "00"
                         + "12" + "b9d21041" + "05" + "0000000000" + "0000000000000000");
-        assertThat(hex.formatHex(KvMachine.encodeDrop(300, 7))).isEqualTo("08" + "ac02" + "07");
+        assertThat(hex.formatHex(KvStateMachine.encodeDropCommand(300, 7))).isEqualTo("08" + "ac02" + "07");
         assertThat(MigrationCommand.matchesOpcode(WriteCommand.encode(WRITES.get(3), SHARD)))
                 .isFalse();
         assertThat(MigrationCommand.matchesOpcode(new byte[] {9})).isFalse();

@@ -19,7 +19,7 @@ import kvctl.storage.StorageConfig;
 import kvctl.storage.StorageIdentity;
 
 /**
- * A test fixture that runs one replica's {@link KvMachine} on an in-memory disk. Tests feed it log entries directly,
+ * A test fixture that runs one replica's {@link KvStateMachine} on an in-memory disk. Tests feed it log entries directly,
  * without Raft.
  */
 final class KvFixture {
@@ -32,7 +32,7 @@ final class KvFixture {
     private final int sessionsPerShard;
     private final SortedSet<Integer> initialShards;
     private Storage storage;
-    private KvMachine machine;
+    private KvStateMachine machine;
     private long lastSaved;
     private int batchCount;
     private long term = 1;
@@ -40,7 +40,7 @@ final class KvFixture {
 
     /** Creates a replica whose group owns all shards. */
     KvFixture() {
-        this(KvMachine.MAX_SESSIONS_PER_SHARD);
+        this(KvStateMachine.MAX_SESSIONS_PER_SHARD);
     }
 
     KvFixture(int sessionsPerShard) {
@@ -57,11 +57,11 @@ final class KvFixture {
     private void open() {
         storage = Storage.openSimulated(disk, new StorageIdentity("cluster", "n1", 1), 1, StorageConfig.DEFAULT);
         storage.restore(groupId);
-        machine = new KvMachine(
+        machine = new KvStateMachine(
                 groupId,
                 storage.tables(groupId),
                 initialShards,
-                new RecentEvents(EVENT_BYTES),
+                new WatchEventBuffer(EVENT_BYTES),
                 () -> nowMs,
                 sessionsPerShard);
     }
@@ -71,7 +71,7 @@ final class KvFixture {
         nowMs += ms;
     }
 
-    KvMachine machine() {
+    KvStateMachine machine() {
         return machine;
     }
 
@@ -101,7 +101,7 @@ final class KvFixture {
     }
 
     static byte[] encodeWrite(Request.Write write) {
-        return KvMachine.encodeWrite(write, Shards.forKey(write.key(), SHARDS));
+        return KvStateMachine.encodeWrite(write, Shards.forKey(write.key(), SHARDS));
     }
 
     List<Entry> entriesForCommands(List<byte[]> commands) {
@@ -120,7 +120,7 @@ final class KvFixture {
     List<Object> apply(List<Entry> entries) {
         long last = entries.isEmpty() ? 0 : entries.get(entries.size() - 1).index();
         if (last > lastSaved) {
-            storage.save(List.of(new Store.Save(groupId, null, null, entries, null)));
+            storage.save(List.of(new Store.StateUpdate(groupId, null, null, entries, null)));
             lastSaved = last;
         }
         List<Object> replies = new ArrayList<>();
@@ -160,7 +160,7 @@ final class KvFixture {
                 sink.write(chunk);
             }
             Store.LogStart start = new Store.LogStart(source.lastIncludedIndex(), source.lastIncludedTerm());
-            storage.save(List.of(new Store.Save(groupId, null, start, List.of(), sink)));
+            storage.save(List.of(new Store.StateUpdate(groupId, null, start, List.of(), sink)));
             lastSaved = start.index();
         }
     }
@@ -186,11 +186,11 @@ final class KvFixture {
         return new String(bytes, StandardCharsets.UTF_8);
     }
 
-    static Request.Tag tag(long session, long seq) {
-        return tag(session, seq, 1);
+    static Request.Tag requestId(long session, long seq) {
+        return requestId(session, seq, 1);
     }
 
-    static Request.Tag tag(long session, long seq, long answeredBelow) {
+    static Request.Tag requestId(long session, long seq, long answeredBelow) {
         return new Request.Tag(session, 1000 + session, seq, answeredBelow);
     }
 
@@ -210,11 +210,11 @@ final class KvFixture {
         return new Request.Cas(tag, bytes(key), expectedVersion, bytes(value));
     }
 
-    static Response.Written written(long version, int valueBytes, long index) {
+    static Response.Written writtenResponse(long version, int valueBytes, long index) {
         return new Response.Written(version, valueBytes, GROUP, index);
     }
 
-    static Response.Unchanged unchanged(long version, long shardVersion, long index) {
+    static Response.Unchanged unchangedResponse(long version, long shardVersion, long index) {
         return new Response.Unchanged(version, shardVersion, GROUP, index);
     }
 }

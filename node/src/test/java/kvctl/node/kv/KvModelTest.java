@@ -44,7 +44,7 @@ class KvModelTest {
             this.id = id;
         }
 
-        Request.Tag nextTag(int shard, Random random) {
+        Request.Tag nextRequestId(int shard, Random random) {
             if (!sessionMs.containsKey(shard) || random.nextInt(40) == 0) {
                 sessionMs.put(shard, 1L + random.nextInt(1000));
                 nextSeq.put(shard, 1L + random.nextInt(3));
@@ -137,11 +137,11 @@ class KvModelTest {
                 next = KvFixture.bytes((old == null ? "" : KvFixture.string(old)) + KvFixture.string(append.value()));
             } else if (write instanceof Request.Cas cas) {
                 if (cas.expectedVersion() != version) {
-                    return KvFixture.unchanged(version, counters.getOrDefault(shard, 0L), index);
+                    return KvFixture.unchangedResponse(version, counters.getOrDefault(shard, 0L), index);
                 }
                 next = cas.value();
             } else if (old == null) {
-                return KvFixture.unchanged(0, counters.getOrDefault(shard, 0L), index);
+                return KvFixture.unchangedResponse(0, counters.getOrDefault(shard, 0L), index);
             }
             long newVersion = counters.merge(shard, 1L, Long::sum);
             if (next == null) {
@@ -151,7 +151,7 @@ class KvModelTest {
                 values.put(key, next);
                 versions.put(key, newVersion);
             }
-            return KvFixture.written(newVersion, next == null ? 0 : next.length, index);
+            return KvFixture.writtenResponse(newVersion, next == null ? 0 : next.length, index);
         }
     }
 
@@ -215,7 +215,7 @@ class KvModelTest {
         for (int i = random.nextInt(6); i > 0; i--) {
             String key = "k" + random.nextInt(KEYS);
             Client client = clients.get(random.nextInt(CLIENTS));
-            Request.Tag tag = client.nextTag(KvFixture.shardOf(key), random);
+            Request.Tag tag = client.nextRequestId(KvFixture.shardOf(key), random);
             String value = "<" + nextValue++ + ">";
             Request.Write write = switch (random.nextInt(8)) {
                 case 0 -> KvFixture.put(tag, key, value);

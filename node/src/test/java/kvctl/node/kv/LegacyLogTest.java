@@ -2,7 +2,7 @@ package kvctl.node.kv;
 
 import static kvctl.node.kv.KvFixture.bytes;
 import static kvctl.node.kv.KvFixture.put;
-import static kvctl.node.kv.KvFixture.tag;
+import static kvctl.node.kv.KvFixture.requestId;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.HexFormat;
@@ -33,9 +33,9 @@ class LegacyLogTest {
         for (String restore : RESTORES) {
             replica.applyOne(HexFormat.of().parseHex(restore));
         }
-        replica.apply(put(tag(2, 1), "{a}3", "x"), put(tag(2, 1), "{a}3", "reused id"));
+        replica.apply(put(requestId(2, 1), "{a}3", "x"), put(requestId(2, 1), "{a}3", "reused id"));
         Txn persist = Txn.of(Txn.Write.persist(bytes("{a}1")));
-        replica.applyOne(new TxnCommand(KvFixture.shardOf("{a}"), tag(2, 2), 20, persist).encode());
+        replica.applyOne(new TxnCommand(KvFixture.shardOf("{a}"), requestId(2, 2), 20, persist).encode());
 
         assertThat(((Response.Value) replica.get("{a}1")).version()).isEqualTo(7);
         assertThat(replica.machine().stateHash()).isEqualTo(RELEASED_STATE_HASH);

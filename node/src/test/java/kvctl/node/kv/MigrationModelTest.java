@@ -89,7 +89,7 @@ class MigrationModelTest {
     }
 
     private void migrate(TwoReplicaGroup from, TwoReplicaGroup to, long configNumber) {
-        propose(from, KvMachine.encodeCopy(MOVED_SHARD, configNumber, to.id));
+        propose(from, KvStateMachine.encodeCopyCommand(MOVED_SHARD, configNumber, to.id));
         int roundsUntilFreeze = random.nextInt(40);
         List<ShardChunk> inFlight = new ArrayList<>();
         for (int round = 0; !to.leader.machine().serves(MOVED_SHARD); round++) {
@@ -98,7 +98,7 @@ class MigrationModelTest {
             replayStaleCommand();
             sendRandomWrites(from);
             if (roundsUntilFreeze-- == 0) {
-                propose(from, KvMachine.encodeFreeze(MOVED_SHARD, configNumber));
+                propose(from, KvStateMachine.encodeFreezeCommand(MOVED_SHARD, configNumber));
             }
             transferChunks(from, to, configNumber, inFlight);
             if (!pendingDrops.isEmpty() && random.nextInt(20) == 0) {
@@ -124,7 +124,7 @@ class MigrationModelTest {
         }
         assertMatchesReference(to);
         pendingDrops.add(() -> {
-            propose(from, KvMachine.encodeDrop(MOVED_SHARD, configNumber));
+            propose(from, KvStateMachine.encodeDropCommand(MOVED_SHARD, configNumber));
             assertThat(from.shardState(MOVED_SHARD).status()).as(label).isEqualTo(ShardState.Status.GONE);
             for (String table : List.of("kv", "sessions", "changes", "touched")) {
                 assertThat(shardRows(from.leader, table)).as(label).isEmpty();
@@ -149,7 +149,7 @@ class MigrationModelTest {
         for (int i = random.nextInt(3); i > 0 && !inFlight.isEmpty(); i--) {
             boolean newest = random.nextInt(3) > 0;
             ShardChunk picked = inFlight.get(newest ? inFlight.size() - 1 : random.nextInt(inFlight.size()));
-            propose(to, KvMachine.encodeInstall(picked, from.id));
+            propose(to, KvStateMachine.encodeInstallCommand(picked, from.id));
         }
     }
 

@@ -6,15 +6,15 @@ import static kvctl.node.kv.KvFixture.cas;
 import static kvctl.node.kv.KvFixture.delete;
 import static kvctl.node.kv.KvFixture.encodeWrite;
 import static kvctl.node.kv.KvFixture.put;
-import static kvctl.node.kv.KvFixture.tag;
+import static kvctl.node.kv.KvFixture.requestId;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
 import kvctl.node.kv.command.DeduplicatedCommand;
+import kvctl.node.kv.command.ShardUpgradeCommand;
 import kvctl.node.kv.command.TxnCommand;
-import kvctl.node.kv.command.UpgradeCommand;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
 import kvctl.protocol.Txn;
@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 class RequestIdReuseTest {
     private static final int SHARD = KvFixture.shardOf("{a}");
     private static final byte[] KEY = bytes("{a}k");
-    private static final Request.Tag ID = tag(1, 1);
+    private static final Request.Tag ID = requestId(1, 1);
 
     private final KvFixture fixture = new KvFixture();
 
@@ -61,9 +61,9 @@ class RequestIdReuseTest {
     @Test
     void E14_onlyTheSameWriteGetsTheOriginalResult() {
         for (int first = 0; first < differentWrites(ID, 1).size(); first++) {
-            for (Request.Tag id : List.of(tag(1, first + 1), Request.Tag.named(first, 0, 1000))) {
+            for (Request.Tag id : List.of(requestId(1, first + 1), Request.Tag.named(first, 0, 1000))) {
                 Response original = fixture.applyOne(
-                        UpgradeCommand.wrap(differentWrites(id, 1).get(first)));
+                        ShardUpgradeCommand.wrap(differentWrites(id, 1).get(first)));
                 long version = fixture.machine().shardVersion(SHARD);
                 List<byte[]> others = new ArrayList<>(differentWrites(id, 2));
                 byte[] retry = others.remove(first);
@@ -78,25 +78,25 @@ class RequestIdReuseTest {
     void fingerprintsSurviveRestartSnapshotAndMigration() {
         for (int seq = 9; seq > 0; seq--) {
             // Write out of order, and write more results than a session's initial capacity.
-            fixture.applyOne(UpgradeCommand.wrap(encodeWrite(put(tag(1, seq), "{a}k", "" + seq))));
+            fixture.applyOne(ShardUpgradeCommand.wrap(encodeWrite(put(requestId(1, seq), "{a}k", "" + seq))));
         }
         fixture.restart();
         KvFixture follower = new KvFixture();
         follower.installSnapshotFrom(fixture, 1 << 20);
-        KvFixture target = new KvFixture(2, KvMachine.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
-        follower.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
-        follower.applyOne(KvMachine.encodeFreeze(SHARD, 2));
-        target.applyOne(
-                KvMachine.encodeInstall(follower.machine().readChunk(SHARD, 2, new byte[0], 1 << 20), KvFixture.GROUP));
+        KvFixture target = new KvFixture(2, KvStateMachine.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
+        follower.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
+        follower.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
+        target.applyOne(KvStateMachine.encodeInstallCommand(
+                follower.machine().readChunk(SHARD, 2, new byte[0], 1 << 20), KvFixture.GROUP));
 
         for (KvFixture replica : List.of(fixture, target)) {
             for (int seq = 1; seq <= 9; seq++) {
-                assertRejectedAsReuse(replica.applyOne(put(tag(1, seq), "{a}k", "x")));
-                Response retried = replica.applyOne(put(tag(1, seq), "{a}k", "" + seq));
+                assertRejectedAsReuse(replica.applyOne(put(requestId(1, seq), "{a}k", "x")));
+                Response retried = replica.applyOne(put(requestId(1, seq), "{a}k", "" + seq));
                 assertThat(((Response.Written) retried).version()).isEqualTo(10 - seq);
             }
-            replica.applyOne(put(tag(2, 1), "{a}k", "y"));
-            assertRejectedAsReuse(replica.applyOne(put(tag(2, 1), "{a}k", "z")));
+            replica.applyOne(put(requestId(2, 1), "{a}k", "y"));
+            assertRejectedAsReuse(replica.applyOne(put(requestId(2, 1), "{a}k", "z")));
         }
     }
 
@@ -105,27 +105,28 @@ class RequestIdReuseTest {
         int count = differentWrites(ID, 1).size();
         List<Response> originals = new ArrayList<>();
         for (int i = 0; i < count; i++) {
-            originals.add(fixture.applyOne(differentWrites(tag(1, i + 1), 1).get(i)));
+            originals.add(
+                    fixture.applyOne(differentWrites(requestId(1, i + 1), 1).get(i)));
         }
-        fixture.applyOne(UpgradeCommand.wrap(encodeWrite(put(tag(1, count + 1), "{a}k", "new"))));
+        fixture.applyOne(ShardUpgradeCommand.wrap(encodeWrite(put(requestId(1, count + 1), "{a}k", "new"))));
         fixture.restart();
         for (int i = 0; i < count; i++) {
-            assertThat(fixture.applyOne(differentWrites(tag(1, i + 1), 2).get(i)))
+            assertThat(fixture.applyOne(differentWrites(requestId(1, i + 1), 2).get(i)))
                     .isEqualTo(originals.get(i));
         }
         assertRejectedAsReuse(fixture.applyOne(encodeTxn(ID, 3, Txn.of(Txn.Write.incr(KEY, 5)))));
         assertRejectedAsReuse(fixture.applyOne(put(ID, "{a}k", "of another size")));
-        assertRejectedAsReuse(fixture.applyOne(put(tag(1, count), "{a}k", "1")));
+        assertRejectedAsReuse(fixture.applyOne(put(requestId(1, count), "{a}k", "1")));
     }
 
     @Test
     void usedRequestIdIsNotAcknowledgedBeforeReplication() {
-        assertThat(fixture.machine().willTakeEffect(put(ID, "{a}k", "1"), SHARD))
+        assertThat(fixture.machine().isWriteCertainToSucceed(put(ID, "{a}k", "1"), SHARD))
                 .isTrue();
         fixture.applyOne(put(ID, "{a}k", "1"));
-        assertThat(fixture.machine().willTakeEffect(put(ID, "{a}k", "2"), SHARD))
+        assertThat(fixture.machine().isWriteCertainToSucceed(put(ID, "{a}k", "2"), SHARD))
                 .isFalse();
-        assertThat(fixture.machine().willTakeEffect(put(tag(1, 2), "{a}k", "2"), SHARD))
+        assertThat(fixture.machine().isWriteCertainToSucceed(put(requestId(1, 2), "{a}k", "2"), SHARD))
                 .isTrue();
     }
 
@@ -134,7 +135,7 @@ class RequestIdReuseTest {
     void fingerprintsAreStable() {
         assertThat(differentWrites(ID, 1).stream()
                         .map(DeduplicatedCommand::decode)
-                        .map(Fingerprints::of))
+                        .map(WriteFingerprints::of))
                 .startsWith(-952563550)
                 .endsWith(-464363654);
     }

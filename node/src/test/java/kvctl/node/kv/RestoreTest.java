@@ -4,10 +4,10 @@ import static kvctl.node.kv.KvFixture.SHARDS;
 import static kvctl.node.kv.KvFixture.bytes;
 import static kvctl.node.kv.KvFixture.delete;
 import static kvctl.node.kv.KvFixture.put;
+import static kvctl.node.kv.KvFixture.requestId;
 import static kvctl.node.kv.KvFixture.shardOf;
-import static kvctl.node.kv.KvFixture.tag;
-import static kvctl.node.kv.KvFixture.unchanged;
-import static kvctl.node.kv.KvFixture.written;
+import static kvctl.node.kv.KvFixture.unchangedResponse;
+import static kvctl.node.kv.KvFixture.writtenResponse;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -42,25 +42,25 @@ class RestoreTest {
 
     @Test
     void restoredKeysGetNewVersionsAndLaterWritesGetHigherOnes() {
-        assertThat(replica.applyOne(encodeRestore(tag(1, 1), 50))).isEqualTo(written(50, 0, 1));
-        assertThat(replica.applyOne(encodeRestore(tag(1, 2), 50, row("{a}1", "x", 7), row("{a}2", "", 50))))
-                .isEqualTo(written(52, 2, 2));
+        assertThat(replica.applyOne(encodeRestore(requestId(1, 1), 50))).isEqualTo(writtenResponse(50, 0, 1));
+        assertThat(replica.applyOne(encodeRestore(requestId(1, 2), 50, row("{a}1", "x", 7), row("{a}2", "", 50))))
+                .isEqualTo(writtenResponse(52, 2, 2));
         assertThat(replica.getString("{a}1")).isEqualTo("x");
         assertThat(versionOf("{a}1")).isEqualTo(51);
         assertThat(versionOf("{a}2")).isEqualTo(52);
         assertThat(replica.machine().keyCount(SHARD)).isEqualTo(2);
         assertThat(replica.machine().sizeBytes(SHARD)).isEqualTo(9);
-        assertThat(replica.applyOne(put(tag(2, 1), "{a}3", "new"))).isEqualTo(written(53, 3, 3));
+        assertThat(replica.applyOne(put(requestId(2, 1), "{a}3", "new"))).isEqualTo(writtenResponse(53, 3, 3));
         replica.restart();
         assertThat(versionOf("{a}1")).isEqualTo(51);
     }
 
     @Test
-    void T6_restoreFailsOlderWatchesAndNewerWatchSeesRestoredKeys() {
+    void T6_restoreInvalidatesOldWatchesAndNewWatchesSeeRestoredKeys() {
         Request.Watch watch = new Request.Watch(SHARD, KeyEvent.Scope.PREFIX, new byte[0], 0, 0);
-        replica.apply(put(tag(2, 1), "{a}1", "mine"));
-        replica.applyOne(encodeRestore(tag(1, 1), 50));
-        replica.applyOne(encodeRestore(tag(1, 2), 50, row("{a}1", "old", 7), row("{a}2", "old", 8)));
+        replica.apply(put(requestId(2, 1), "{a}1", "mine"));
+        replica.applyOne(encodeRestore(requestId(1, 1), 50));
+        replica.applyOne(encodeRestore(requestId(1, 2), 50, row("{a}1", "old", 7), row("{a}2", "old", 8)));
         assertThat(((Response.Refused) replica.machine().readEvents(watch, 1)).code())
                 .isEqualTo(Response.Code.CONFLICT);
         assertThat(((Response.Events) replica.machine().readEvents(watch, 50)).events())
@@ -70,33 +70,33 @@ class RestoreTest {
 
     @Test
     void restoreDoesNotOverwriteExistingKeys() {
-        replica.apply(put(tag(2, 1), "{a}1", "mine"));
-        assertThat(replica.applyOne(encodeRestore(tag(1, 1), 50))).isEqualTo(unchanged(1, 50, 2));
-        assertThat(replica.applyOne(encodeRestore(tag(1, 2), 50, row("{a}1", "old", 7), row("{a}2", "old", 8))))
-                .isEqualTo(written(51, 1, 3));
+        replica.apply(put(requestId(2, 1), "{a}1", "mine"));
+        assertThat(replica.applyOne(encodeRestore(requestId(1, 1), 50))).isEqualTo(unchangedResponse(1, 50, 2));
+        assertThat(replica.applyOne(encodeRestore(requestId(1, 2), 50, row("{a}1", "old", 7), row("{a}2", "old", 8))))
+                .isEqualTo(writtenResponse(51, 1, 3));
         assertThat(replica.getString("{a}1")).isEqualTo("mine");
         assertThat(replica.getString("{a}2")).isEqualTo("old");
     }
 
     @Test
     void E1_retriedRestoreDoesNotRecreateDeletedKey() {
-        byte[] rows = encodeRestore(tag(1, 1), 50, row("{a}1", "x", 7));
+        byte[] rows = encodeRestore(requestId(1, 1), 50, row("{a}1", "x", 7));
         Response first = replica.applyOne(rows);
-        replica.apply(delete(tag(2, 1), "{a}1"));
+        replica.apply(delete(requestId(2, 1), "{a}1"));
         assertThat(replica.applyOne(rows)).isEqualTo(first);
         assertThat(replica.getString("{a}1")).isNull();
     }
 
     @Test
     void G6_keysRestoredDuringMigrationReachTargetGroup() {
-        KvFixture target = new KvFixture(2, KvMachine.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
-        replica.apply(put(tag(2, 1), "{a}1", "before"));
-        replica.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        KvFixture target = new KvFixture(2, KvStateMachine.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
+        replica.apply(put(requestId(2, 1), "{a}1", "before"));
+        replica.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         ShardChunk chunk = replica.machine().readChunk(SHARD, 2, new byte[0], 1 << 20);
-        target.applyOne(KvMachine.encodeInstall(chunk, KvFixture.GROUP));
-        replica.applyOne(encodeRestore(tag(1, 1), 50, row("{a}2", "restored", 7)));
-        replica.applyOne(KvMachine.encodeFreeze(SHARD, 2));
-        target.applyOne(KvMachine.encodeInstall(
+        target.applyOne(KvStateMachine.encodeInstallCommand(chunk, KvFixture.GROUP));
+        replica.applyOne(encodeRestore(requestId(1, 1), 50, row("{a}2", "restored", 7)));
+        replica.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
+        target.applyOne(KvStateMachine.encodeInstallCommand(
                 replica.machine().readChunk(SHARD, 2, chunk.endCursor(), 1 << 20), KvFixture.GROUP));
         assertThat(target.getString("{a}1")).isEqualTo("before");
         assertThat(target.getString("{a}2")).isEqualTo("restored");
@@ -111,28 +111,30 @@ class RestoreTest {
                 row("{a}", "without a version", 0),
                 row("", "without a key", 1),
                 row("{a}", "x".repeat(Limits.MAX_VALUE_BYTES + 1), 1))) {
-            assertThatThrownBy(() -> encodeRestore(tag(1, 1), 50, invalid))
+            assertThatThrownBy(() -> encodeRestore(requestId(1, 1), 50, invalid))
                     .isInstanceOf(IllegalArgumentException.class)
                     .hasMessageStartingWith("Shard " + SHARD + " can't be restored: ");
         }
         Response.Row large = row("{a}1", "x".repeat(3 << 20), 1);
-        assertThatThrownBy(() -> encodeRestore(tag(1, 1), 50, large, large)).hasMessageContaining("the limit is");
-        assertThat(encodeRestore(tag(1, 1), 50, row("{a}1", "x".repeat(Limits.MAX_VALUE_BYTES), 1)))
+        assertThatThrownBy(() -> encodeRestore(requestId(1, 1), 50, large, large))
+                .hasMessageContaining("the limit is");
+        assertThat(encodeRestore(requestId(1, 1), 50, row("{a}1", "x".repeat(Limits.MAX_VALUE_BYTES), 1)))
                 .hasSizeGreaterThan(Limits.MAX_VALUE_BYTES);
     }
 
     @Test
     void shardViewIsUnaffectedByLaterWrites() {
         for (int i = 0; i < 10; i++) {
-            replica.apply(put(tag(1, i + 1), "{a}" + i, "before"));
+            replica.apply(put(requestId(1, i + 1), "{a}" + i, "before"));
         }
-        try (ShardView view = replica.machine().openView(SHARD)) {
+        try (ShardView view = replica.machine().openShardView(SHARD)) {
             for (int i = 0; i < 10; i++) {
                 replica.apply(
-                        put(tag(2, 2 * i + 1), "{a}" + i, "after"), put(tag(2, 2 * i + 2), "{a}new" + i, "after"));
+                        put(requestId(2, 2 * i + 1), "{a}" + i, "after"),
+                        put(requestId(2, 2 * i + 2), "{a}new" + i, "after"));
                 replica.runMaintenance();
             }
-            replica.apply(delete(tag(3, 1), "{a}3"));
+            replica.apply(delete(requestId(3, 1), "{a}3"));
             Response.Page page = view.readPage(new byte[0]);
             assertThat(page.shardVersion()).isEqualTo(10);
             assertThat(page.more()).isFalse();
@@ -141,8 +143,8 @@ class RestoreTest {
                     .allSatisfy(row -> assertThat(KvFixture.string(row.value())).isEqualTo("before"));
             assertThat(view.readPage(bytes("{a}5")).rows()).hasSize(5);
         }
-        replica.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
-        replica.applyOne(KvMachine.encodeFreeze(SHARD, 2));
-        assertThat(replica.machine().openView(SHARD)).as("served no more").isNull();
+        replica.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
+        replica.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
+        assertThat(replica.machine().openShardView(SHARD)).as("served no more").isNull();
     }
 }

@@ -5,8 +5,8 @@ import static kvctl.node.kv.KvFixture.bytes;
 import static kvctl.node.kv.KvFixture.cas;
 import static kvctl.node.kv.KvFixture.delete;
 import static kvctl.node.kv.KvFixture.put;
+import static kvctl.node.kv.KvFixture.requestId;
 import static kvctl.node.kv.KvFixture.shardOf;
-import static kvctl.node.kv.KvFixture.tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -32,31 +32,32 @@ class ShardMigrationTest {
     private static final Response OK = new Response.Ok();
 
     private final KvFixture source = new KvFixture();
-    private final KvFixture target = new KvFixture(2, KvMachine.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
+    private final KvFixture target = new KvFixture(2, KvStateMachine.MAX_SESSIONS_PER_SHARD, new TreeSet<>());
 
     @Test
     void onlyWritesCertainToSucceedAreAcknowledgedBeforeReplication() {
         KvFixture fixture = new KvFixture(2);
-        Request.Write put = put(tag(1, 2), "{a}", "1");
-        assertThat(fixture.machine().willTakeEffect(put, SHARD)).isTrue();
-        assertThat(fixture.machine().willTakeEffect(delete(tag(1, 2), "{a}"), SHARD))
+        Request.Write put = put(requestId(1, 2), "{a}", "1");
+        assertThat(fixture.machine().isWriteCertainToSucceed(put, SHARD)).isTrue();
+        assertThat(fixture.machine().isWriteCertainToSucceed(delete(requestId(1, 2), "{a}"), SHARD))
                 .isTrue();
-        assertThat(fixture.machine().willTakeEffect(new Request.Delete(tag(1, 2), bytes("{a}"), 5), SHARD))
+        assertThat(fixture.machine()
+                        .isWriteCertainToSucceed(new Request.Delete(requestId(1, 2), bytes("{a}"), 5), SHARD))
                 .isFalse();
-        assertThat(fixture.machine().willTakeEffect(cas(tag(1, 2), "{a}", 0, "1"), SHARD))
+        assertThat(fixture.machine().isWriteCertainToSucceed(cas(requestId(1, 2), "{a}", 0, "1"), SHARD))
                 .isFalse();
-        fixture.apply(put(tag(1, 1), "{a}", "x".repeat(3 << 20)));
-        assertThat(fixture.machine().willTakeEffect(append(tag(1, 2), "{a}", "y"), SHARD))
+        fixture.apply(put(requestId(1, 1), "{a}", "x".repeat(3 << 20)));
+        assertThat(fixture.machine().isWriteCertainToSucceed(append(requestId(1, 2), "{a}", "y"), SHARD))
                 .as("concurrent appends could make the value too large")
                 .isFalse();
-        fixture.apply(put(tag(2, 1), "{a}", "1"), put(tag(3, 1), "{a}", "1"));
-        assertThat(fixture.machine().willTakeEffect(put, SHARD))
+        fixture.apply(put(requestId(2, 1), "{a}", "1"), put(requestId(3, 1), "{a}", "1"));
+        assertThat(fixture.machine().isWriteCertainToSucceed(put, SHARD))
                 .as("its session has been evicted")
                 .isFalse();
-        Request.Write other = put(tag(4, 1), "{a}", "1");
-        assertThat(fixture.machine().willTakeEffect(other, SHARD)).isTrue();
-        fixture.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
-        assertThat(fixture.machine().willTakeEffect(other, SHARD))
+        Request.Write other = put(requestId(4, 1), "{a}", "1");
+        assertThat(fixture.machine().isWriteCertainToSucceed(other, SHARD)).isTrue();
+        fixture.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
+        assertThat(fixture.machine().isWriteCertainToSucceed(other, SHARD))
                 .as("the shard may be frozen first")
                 .isFalse();
     }
@@ -90,11 +91,13 @@ class ShardMigrationTest {
 
     @Test
     void shardPassesThroughAllMigrationStates() {
-        source.apply(put(tag(1, 1), "{a}1", "12345"), put(tag(1, 2), "{b}", "stays"));
-        assertThat(source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2))).isEqualTo(OK);
-        assertThat(source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2))).isEqualTo(OK);
+        source.apply(put(requestId(1, 1), "{a}1", "12345"), put(requestId(1, 2), "{b}", "stays"));
+        assertThat(source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2)))
+                .isEqualTo(OK);
+        assertThat(source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2)))
+                .isEqualTo(OK);
         assertState(source, ShardState.Status.COPYING, 2, 2);
-        assertThat(source.applyOne(append(tag(1, 3), "{a}1", "6"))).isInstanceOf(Response.Written.class);
+        assertThat(source.applyOne(append(requestId(1, 3), "{a}1", "6"))).isInstanceOf(Response.Written.class);
         assertThat(source.getString("{a}1")).isEqualTo("123456");
         assertThat(source.machine().shardState(SHARD).totalBytes()).isEqualTo(10);
 
@@ -102,18 +105,20 @@ class ShardMigrationTest {
         assertThat(chunk.changesLeft()).isZero();
         assertThat(chunk.isLast()).isFalse();
         assertThat(chunk.copiedBytes()).isEqualTo(10);
-        assertThat(target.applyOne(KvMachine.encodeInstall(chunk, KvFixture.GROUP)))
+        assertThat(target.applyOne(KvStateMachine.encodeInstallCommand(chunk, KvFixture.GROUP)))
                 .isEqualTo(OK);
         assertState(target, ShardState.Status.RECEIVING, 2, KvFixture.GROUP);
         assertThat(target.machine().shardState(SHARD).copiedBytes()).isEqualTo(10);
         assertThat(target.machine().shardState(SHARD).keys()).isZero();
 
-        assertThat(source.applyOne(KvMachine.encodeFreeze(SHARD, 2))).isEqualTo(OK);
-        assertThat(source.applyOne(KvMachine.encodeFreeze(SHARD, 2))).isEqualTo(OK);
+        assertThat(source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2)))
+                .isEqualTo(OK);
+        assertThat(source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2)))
+                .isEqualTo(OK);
         assertState(source, ShardState.Status.FROZEN, 2, 2);
         ShardChunk last = readChunk(targetCursor());
         assertThat(last.isLast()).isTrue();
-        assertThat(target.applyOne(KvMachine.encodeInstall(last, KvFixture.GROUP)))
+        assertThat(target.applyOne(KvStateMachine.encodeInstallCommand(last, KvFixture.GROUP)))
                 .isEqualTo(OK);
         assertState(target, ShardState.Status.SERVING, 2, 0);
         assertThat(target.machine().shardState(SHARD).cursor()).isEmpty();
@@ -121,8 +126,8 @@ class ShardMigrationTest {
         assertThat(target.machine().shardState(SHARD).bytes()).isEqualTo(10);
         assertThat(target.getString("{a}1")).isEqualTo("123456");
 
-        assertThat(source.applyOne(KvMachine.encodeDrop(SHARD, 2))).isEqualTo(OK);
-        assertThat(source.applyOne(KvMachine.encodeDrop(SHARD, 2))).isEqualTo(OK);
+        assertThat(source.applyOne(KvStateMachine.encodeDropCommand(SHARD, 2))).isEqualTo(OK);
+        assertThat(source.applyOne(KvStateMachine.encodeDropCommand(SHARD, 2))).isEqualTo(OK);
         assertState(source, ShardState.Status.GONE, 2, 0);
         assertThat(source.machine().shardState(SHARD).keys()).isZero();
         assertThat(source.getString("{b}")).isEqualTo("stays");
@@ -133,20 +138,23 @@ class ShardMigrationTest {
 
     @Test
     void shardWithoutPreviousOwnerStartsEmpty() {
-        byte[] install = KvMachine.encodeInstall(KvMachine.emptyChunk(SHARD, 5), 0);
+        byte[] install = KvStateMachine.encodeInstallCommand(KvStateMachine.createEmptyShardChunk(SHARD, 5), 0);
         assertThat(target.applyOne(install)).isEqualTo(OK);
         assertState(target, ShardState.Status.SERVING, 5, 0);
-        assertThat(target.applyOne(put(tag(1, 1), "{a}", "x"))).isEqualTo(new Response.Written(1, 1, 2, 2));
+        assertThat(target.applyOne(put(requestId(1, 1), "{a}", "x"))).isEqualTo(new Response.Written(1, 1, 2, 2));
         assertThat(target.applyOne(install)).isEqualTo(OK);
         assertThat(target.getString("{a}")).isEqualTo("x");
     }
 
     @Test
     void writeCounterIsLocalToEachReplica() {
-        source.apply(put(tag(1, 1), "{a}1", "x"), put(tag(1, 1), "{a}1", "x"), put(tag(1, 2), "{a}2", "x"));
+        source.apply(
+                put(requestId(1, 1), "{a}1", "x"),
+                put(requestId(1, 1), "{a}1", "x"),
+                put(requestId(1, 2), "{a}2", "x"));
         assertThat(source.machine().shardState(SHARD).writes()).isEqualTo(2);
         KvFixture replica = new KvFixture();
-        replica.apply(put(tag(1, 1), "{a}1", "x"));
+        replica.apply(put(requestId(1, 1), "{a}1", "x"));
         replica.installSnapshotFrom(source, 100);
         assertThat(replica.machine().shardState(SHARD).writes()).isEqualTo(1);
         source.restart();
@@ -155,30 +163,31 @@ class ShardMigrationTest {
 
     @Test
     void G4_E2_writeAfterFreezeIsNeitherAppliedNorCached() {
-        source.apply(append(tag(1, 1), "{a}", "x"));
-        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        source.apply(append(requestId(1, 1), "{a}", "x"));
+        source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         // Apply the freeze and the write in one batch, as happens when a write is proposed before the freeze has been
         // applied.
-        List<Object> replies = source.apply(source.entriesForCommands(
-                List.of(KvMachine.encodeFreeze(SHARD, 2), KvFixture.encodeWrite(append(tag(1, 2), "{a}", "y")))));
+        List<Object> replies = source.apply(source.entriesForCommands(List.of(
+                KvStateMachine.encodeFreezeCommand(SHARD, 2),
+                KvFixture.encodeWrite(append(requestId(1, 2), "{a}", "y")))));
         assertWrongGroup(replies.get(1));
-        assertWrongGroup(source.applyOne(append(tag(1, 1), "{a}", "x")));
-        assertWrongGroup(target.applyOne(append(tag(1, 2), "{a}", "y")));
+        assertWrongGroup(source.applyOne(append(requestId(1, 1), "{a}", "x")));
+        assertWrongGroup(target.applyOne(append(requestId(1, 2), "{a}", "y")));
         finishMigration();
-        assertWrongGroup(source.applyOne(append(tag(1, 2), "{a}", "y")));
+        assertWrongGroup(source.applyOne(append(requestId(1, 2), "{a}", "y")));
         // A rejection by the source group means that the write was not applied, so the target group may apply it.
-        assertThat(target.applyOne(append(tag(1, 2), "{a}", "y"))).isInstanceOf(Response.Written.class);
+        assertThat(target.applyOne(append(requestId(1, 2), "{a}", "y"))).isInstanceOf(Response.Written.class);
         assertThat(target.getString("{a}")).isEqualTo("xy");
     }
 
     @Test
     void G4_writeToShardBeingReceivedHasNoEffect() {
-        source.apply(append(tag(1, 1), "{a}", "x"));
-        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
-        target.applyOne(KvMachine.encodeInstall(readChunk(START), KvFixture.GROUP));
-        assertWrongGroup(target.applyOne(append(tag(1, 2), "{a}", "y")));
+        source.apply(append(requestId(1, 1), "{a}", "x"));
+        source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
+        target.applyOne(KvStateMachine.encodeInstallCommand(readChunk(START), KvFixture.GROUP));
+        assertWrongGroup(target.applyOne(append(requestId(1, 2), "{a}", "y")));
         assertWrongGroup(target.get("{a}"));
-        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         finishMigration();
         assertThat(target.getString("{a}")).isEqualTo("x");
         assertThat(target.machine().cachedSessionCount()).isZero();
@@ -186,12 +195,12 @@ class ShardMigrationTest {
 
     @Test
     void G5_C5_frozenShardRejectsReads() {
-        source.apply(put(tag(1, 1), "{a}", "x"), put(tag(1, 2), "{b}", "y"));
-        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        source.apply(put(requestId(1, 1), "{a}", "x"), put(requestId(1, 2), "{b}", "y"));
+        source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         Request.Scan scan = new Request.Scan(SHARD, bytes(""), bytes(""), 10);
         assertThat(source.get("{a}")).isInstanceOf(Response.Value.class);
         assertThat(source.machine().scan(scan)).isInstanceOf(Response.Page.class);
-        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         for (int round = 0; round < 2; round++) {
             assertWrongGroup(source.get("{a}"));
             assertWrongGroup(source.get("{a}missing"));
@@ -206,20 +215,20 @@ class ShardMigrationTest {
 
     @Test
     void E7_targetGroupDeduplicatesRetriesAfterMigration() {
-        Request.Write lost = append(tag(1, 1), "{a}", "x");
-        Request.Write failed = cas(tag(2, 1), "{a}", 77, "no");
-        source.apply(lost, failed, delete(tag(2, 2), "{a}missing"));
-        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
-        Request.Write late = append(tag(1, 2), "{a}", "y");
+        Request.Write lost = append(requestId(1, 1), "{a}", "x");
+        Request.Write failed = cas(requestId(2, 1), "{a}", 77, "no");
+        source.apply(lost, failed, delete(requestId(2, 2), "{a}missing"));
+        source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
+        Request.Write late = append(requestId(1, 2), "{a}", "y");
         source.applyOne(late);
-        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         finishMigration();
         target.restart();
         assertThat(((Response.Written) target.applyOne(lost)).version()).isEqualTo(1);
         assertThat(((Response.Written) target.applyOne(late)).version()).isEqualTo(2);
         assertThat(((Response.Unchanged) target.applyOne(failed)).version()).isEqualTo(1);
         assertThat(target.getString("{a}")).isEqualTo("xy");
-        assertThat(((Response.Written) target.applyOne(put(tag(1, 3), "{a}", "z"))).version())
+        assertThat(((Response.Written) target.applyOne(put(requestId(1, 3), "{a}", "z"))).version())
                 .isEqualTo(3);
     }
 
@@ -227,36 +236,38 @@ class ShardMigrationTest {
     void E7_E4_sessionEvictedDuringMigrationStaysExpiredAtTarget() {
         KvFixture from = new KvFixture(2);
         KvFixture to = new KvFixture(2, 2, new TreeSet<>());
-        from.apply(append(tag(10, 1), "{a}", "1"), append(tag(20, 1), "{a}", "2"));
-        from.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        from.apply(append(requestId(10, 1), "{a}", "1"), append(requestId(20, 1), "{a}", "2"));
+        from.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         // The first chunk includes session 10, which the next write then evicts at the source.
-        to.applyOne(KvMachine.encodeInstall(from.machine().readChunk(SHARD, 2, START, CHUNK_BYTES), KvFixture.GROUP));
-        from.apply(append(tag(30, 1), "{a}", "3"));
-        from.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        to.applyOne(KvStateMachine.encodeInstallCommand(
+                from.machine().readChunk(SHARD, 2, START, CHUNK_BYTES), KvFixture.GROUP));
+        from.apply(append(requestId(30, 1), "{a}", "3"));
+        from.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         byte[] cursor = to.machine().shardState(SHARD).cursor();
-        to.applyOne(KvMachine.encodeInstall(from.machine().readChunk(SHARD, 2, cursor, CHUNK_BYTES), KvFixture.GROUP));
-        assertThat(to.applyOne(append(tag(10, 1), "{a}", "1")))
+        to.applyOne(KvStateMachine.encodeInstallCommand(
+                from.machine().readChunk(SHARD, 2, cursor, CHUNK_BYTES), KvFixture.GROUP));
+        assertThat(to.applyOne(append(requestId(10, 1), "{a}", "1")))
                 .isInstanceOfSatisfying(
                         Response.Refused.class,
                         refused -> assertThat(refused.code()).isEqualTo(Response.Code.SESSION_EXPIRED));
-        assertThat(((Response.Written) to.applyOne(append(tag(20, 1), "{a}", "2"))).version())
+        assertThat(((Response.Written) to.applyOne(append(requestId(20, 1), "{a}", "2"))).version())
                 .isEqualTo(2);
         assertThat(to.getString("{a}")).isEqualTo("123");
     }
 
     @Test
     void E8_migrationDoesNotAffectSessionsOfOtherShards() {
-        source.apply(append(tag(1, 1), "{a}", "x"), append(tag(1, 2), "{b}", "y"));
-        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
-        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        source.apply(append(requestId(1, 1), "{a}", "x"), append(requestId(1, 2), "{b}", "y"));
+        source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
+        source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         KvFixture other = new KvFixture(2, 100, new TreeSet<>(List.of(shardOf("{b}"))));
-        other.apply(append(tag(1, 9, 9), "{b}", "z"));
-        other.applyOne(KvMachine.encodeInstall(readChunk(START), KvFixture.GROUP));
-        assertThat(((Response.Written) other.applyOne(append(tag(1, 1), "{a}", "x"))).version())
+        other.apply(append(requestId(1, 9, 9), "{b}", "z"));
+        other.applyOne(KvStateMachine.encodeInstallCommand(readChunk(START), KvFixture.GROUP));
+        assertThat(((Response.Written) other.applyOne(append(requestId(1, 1), "{a}", "x"))).version())
                 .isEqualTo(1);
         assertThat(other.getString("{b}")).isEqualTo("z");
-        source.applyOne(KvMachine.encodeDrop(SHARD, 2));
-        assertThat(((Response.Written) source.applyOne(append(tag(1, 2), "{b}", "y"))).version())
+        source.applyOne(KvStateMachine.encodeDropCommand(SHARD, 2));
+        assertThat(((Response.Written) source.applyOne(append(requestId(1, 2), "{b}", "y"))).version())
                 .isEqualTo(1);
         assertThat(source.getString("{b}")).isEqualTo("y");
     }
@@ -264,24 +275,24 @@ class ShardMigrationTest {
     @Test
     void G6_writesDuringCopyReachTargetThroughChangeLog() {
         for (int i = 0; i < 50; i++) {
-            source.apply(put(tag(1, 1 + i), "{a}" + i, "v" + i));
+            source.apply(put(requestId(1, 1 + i), "{a}" + i, "v" + i));
         }
-        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         int seq = 100;
         boolean frozen = false;
         while (!target.machine().serves(SHARD)) {
             ShardChunk chunk = readChunk(targetCursor(), 150);
-            target.applyOne(KvMachine.encodeInstall(chunk, KvFixture.GROUP));
+            target.applyOne(KvStateMachine.encodeInstallCommand(chunk, KvFixture.GROUP));
             if (chunk.changesLeft() == 0 && !frozen) {
                 frozen = true;
-                source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+                source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
             } else if (!frozen && seq < 130) {
                 int i = seq++ % 50;
-                source.apply(delete(tag(2, seq), "{a}" + i), put(tag(3, seq), "{a}new" + i, "w"));
+                source.apply(delete(requestId(2, seq), "{a}" + i), put(requestId(3, seq), "{a}new" + i, "w"));
             }
         }
         assertThat(seq).isEqualTo(130);
-        source.applyOne(KvMachine.encodeDrop(SHARD, 2));
+        source.applyOne(KvStateMachine.encodeDropCommand(SHARD, 2));
         assertThat(target.machine().keyCount(SHARD)).isEqualTo(50);
         assertThat(target.getString("{a}0")).isNull();
         assertThat(target.getString("{a}49")).isEqualTo("v49");
@@ -294,17 +305,17 @@ class ShardMigrationTest {
      */
     @Test
     void A1_changeLogHasOneRowPerModifiedKeyOrSession() {
-        source.apply(put(tag(1, 1), "{a}1", "x"));
-        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        source.apply(put(requestId(1, 1), "{a}1", "x"));
+        source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         for (int seq = 2; seq < 500; seq++) {
-            source.applyOne(put(tag(1 + seq % 3, seq), "{a}" + seq % 5, "v" + seq));
+            source.applyOne(put(requestId(1 + seq % 3, seq), "{a}" + seq % 5, "v" + seq));
         }
         for (String table : List.of("changes", "touched")) {
             List<byte[]> rows = new ArrayList<>();
             source.tables().table(table).scan(new byte[0], (key, row) -> rows.add(key));
             assertThat(rows).as(table).hasSize(5 + 3);
         }
-        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         finishMigration();
         assertThat(target.getString("{a}4")).isEqualTo("v499");
     }
@@ -314,12 +325,12 @@ class ShardMigrationTest {
      * Each write here records three changes: the key, the new session and the evicted session.
      */
     @Test
-    void G6_changeNumbersMatchReleasesWithoutIdempotencyKeys() {
+    void G6_migrationChangeNumbersStayCompatibleWithOlderReleases() {
         KvFixture fixture = new KvFixture(1);
-        fixture.apply(put(tag(1, 1), "{a}", "x"));
-        fixture.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        fixture.apply(put(requestId(1, 1), "{a}", "x"));
+        fixture.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         for (int session = 2; session <= 5; session++) {
-            fixture.apply(put(tag(session, 1), "{a}", "x"));
+            fixture.apply(put(requestId(session, 1), "{a}", "x"));
         }
         long[] last = {0};
         fixture.tables().table("changes").scan(new byte[0], (key, row) -> {
@@ -332,30 +343,30 @@ class ShardMigrationTest {
     @Test
     void G6_G7_laggingReplicaDoesNotProduceLastChunk() {
         KvFixture lagging = new KvFixture();
-        List<Entry> copy = source.entriesForCommands(List.of(KvMachine.encodeCopy(SHARD, 2, 2)));
+        List<Entry> copy = source.entriesForCommands(List.of(KvStateMachine.encodeCopyCommand(SHARD, 2, 2)));
         source.apply(copy);
         assertThat(lagging.machine().readChunk(SHARD, 2, START, CHUNK_BYTES)).isNull();
         lagging.apply(copy);
-        source.apply(put(tag(1, 1), "{a}", "x"));
-        target.applyOne(KvMachine.encodeInstall(readChunk(START), KvFixture.GROUP));
-        source.apply(put(tag(1, 2), "{a}", "y"));
-        target.applyOne(KvMachine.encodeInstall(readChunk(targetCursor()), KvFixture.GROUP));
+        source.apply(put(requestId(1, 1), "{a}", "x"));
+        target.applyOne(KvStateMachine.encodeInstallCommand(readChunk(START), KvFixture.GROUP));
+        source.apply(put(requestId(1, 2), "{a}", "y"));
+        target.applyOne(KvStateMachine.encodeInstallCommand(readChunk(targetCursor()), KvFixture.GROUP));
         ShardChunk old = lagging.machine().readChunk(SHARD, 2, targetCursor(), CHUNK_BYTES);
         assertThat(old.isLast()).isFalse();
         assertThat(old.endCursor()).isEqualTo(old.startCursor());
-        target.applyOne(KvMachine.encodeInstall(old, KvFixture.GROUP));
-        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
-        target.applyOne(KvMachine.encodeInstall(readChunk(targetCursor()), KvFixture.GROUP));
+        target.applyOne(KvStateMachine.encodeInstallCommand(old, KvFixture.GROUP));
+        source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
+        target.applyOne(KvStateMachine.encodeInstallCommand(readChunk(targetCursor()), KvFixture.GROUP));
         assertThat(target.getString("{a}")).isEqualTo("y");
     }
 
     @Test
     void G8_chunksAreInstalledOnceAndInOrder() {
         for (int i = 0; i < 20; i++) {
-            source.apply(put(tag(1, 1 + i), "{a}" + i, "v" + i));
+            source.apply(put(requestId(1, 1 + i), "{a}" + i, "v" + i));
         }
-        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
-        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
+        source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         List<ShardChunk> chunks = new ArrayList<>();
         for (byte[] position = START;
                 chunks.isEmpty() || !chunks.get(chunks.size() - 1).isLast(); ) {
@@ -368,62 +379,65 @@ class ShardMigrationTest {
             for (int other = chunks.size() - 1; other >= 0; other--) {
                 if (other != i) {
                     long hash = targetStateHash();
-                    target.applyOne(KvMachine.encodeInstall(chunks.get(other), KvFixture.GROUP));
+                    target.applyOne(KvStateMachine.encodeInstallCommand(chunks.get(other), KvFixture.GROUP));
                     assertThat(targetStateHash()).isEqualTo(hash);
                 }
             }
             assertThat(target.machine().serves(SHARD)).isFalse();
             target.restart();
-            assertThat(target.applyOne(KvMachine.encodeInstall(chunks.get(i), KvFixture.GROUP)))
+            assertThat(target.applyOne(KvStateMachine.encodeInstallCommand(chunks.get(i), KvFixture.GROUP)))
                     .isEqualTo(OK);
         }
         assertThat(target.machine().keyCount(SHARD)).isEqualTo(20);
-        target.apply(put(tag(1, 21), "{a}0", "newer"));
-        chunks.forEach(chunk -> target.applyOne(KvMachine.encodeInstall(chunk, KvFixture.GROUP)));
+        target.apply(put(requestId(1, 21), "{a}0", "newer"));
+        chunks.forEach(chunk -> target.applyOne(KvStateMachine.encodeInstallCommand(chunk, KvFixture.GROUP)));
         assertThat(target.getString("{a}0")).isEqualTo("newer");
     }
 
     @Test
     void G8_commandsWithWrongConfigNumberAreRejected() {
-        ShardChunk old = KvMachine.emptyChunk(SHARD, 2);
-        target.applyOne(KvMachine.encodeInstall(KvMachine.emptyChunk(SHARD, 3), 0));
-        assertConflict(target.applyOne(KvMachine.encodeInstall(old, 0)));
-        assertConflict(target.applyOne(KvMachine.encodeCopy(SHARD, 3, 1)));
-        assertThat(target.applyOne(KvMachine.encodeCopy(SHARD, 4, 1))).isEqualTo(OK);
-        assertConflict(target.applyOne(KvMachine.encodeCopy(SHARD, 5, 1)));
-        assertConflict(target.applyOne(KvMachine.encodeCopy(SHARD, 4, 5)));
-        assertConflict(target.applyOne(KvMachine.encodeFreeze(SHARD, 3)));
-        assertConflict(target.applyOne(KvMachine.encodeDrop(SHARD, 4)));
+        ShardChunk old = KvStateMachine.createEmptyShardChunk(SHARD, 2);
+        target.applyOne(KvStateMachine.encodeInstallCommand(KvStateMachine.createEmptyShardChunk(SHARD, 3), 0));
+        assertConflict(target.applyOne(KvStateMachine.encodeInstallCommand(old, 0)));
+        assertConflict(target.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 3, 1)));
+        assertThat(target.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 4, 1)))
+                .isEqualTo(OK);
+        assertConflict(target.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 5, 1)));
+        assertConflict(target.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 4, 5)));
+        assertConflict(target.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 3)));
+        assertConflict(target.applyOne(KvStateMachine.encodeDropCommand(SHARD, 4)));
         assertState(target, ShardState.Status.COPYING, 4, 1);
-        target.applyOne(KvMachine.encodeFreeze(SHARD, 4));
-        assertConflict(target.applyOne(KvMachine.encodeDrop(SHARD, 3)));
-        assertThat(target.applyOne(KvMachine.encodeDrop(SHARD, 4))).isEqualTo(OK);
-        assertConflict(target.applyOne(KvMachine.encodeInstall(KvMachine.emptyChunk(SHARD, 4), 0)));
+        target.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 4));
+        assertConflict(target.applyOne(KvStateMachine.encodeDropCommand(SHARD, 3)));
+        assertThat(target.applyOne(KvStateMachine.encodeDropCommand(SHARD, 4))).isEqualTo(OK);
+        assertConflict(target.applyOne(
+                KvStateMachine.encodeInstallCommand(KvStateMachine.createEmptyShardChunk(SHARD, 4), 0)));
         assertState(target, ShardState.Status.GONE, 4, 0);
-        assertThat(target.applyOne(KvMachine.encodeDrop(SHARD, 4))).isEqualTo(OK);
+        assertThat(target.applyOne(KvStateMachine.encodeDropCommand(SHARD, 4))).isEqualTo(OK);
     }
 
     @Test
     void G9_staleDropDoesNotDeleteShardThatMigratedBack() {
-        source.apply(append(tag(1, 1), "{a}", "x"));
-        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
-        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        source.apply(append(requestId(1, 1), "{a}", "x"));
+        source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
+        source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         finishMigration();
-        target.apply(append(tag(1, 2), "{a}", "y"));
-        target.applyOne(KvMachine.encodeCopy(SHARD, 3, KvFixture.GROUP));
-        target.applyOne(KvMachine.encodeFreeze(SHARD, 3));
-        byte[] installBack = KvMachine.encodeInstall(target.machine().readChunk(SHARD, 3, START, CHUNK_BYTES), 2);
+        target.apply(append(requestId(1, 2), "{a}", "y"));
+        target.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 3, KvFixture.GROUP));
+        target.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 3));
+        byte[] installBack =
+                KvStateMachine.encodeInstallCommand(target.machine().readChunk(SHARD, 3, START, CHUNK_BYTES), 2);
         // The shard cannot migrate back until its old copy has been dropped.
         assertConflict(source.applyOne(installBack));
         assertState(source, ShardState.Status.FROZEN, 2, 2);
-        source.applyOne(KvMachine.encodeDrop(SHARD, 2));
+        source.applyOne(KvStateMachine.encodeDropCommand(SHARD, 2));
         assertThat(source.applyOne(installBack)).isEqualTo(OK);
-        assertConflict(source.applyOne(KvMachine.encodeDrop(SHARD, 2)));
-        assertConflict(source.applyOne(KvMachine.encodeFreeze(SHARD, 2)));
-        assertConflict(source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2)));
+        assertConflict(source.applyOne(KvStateMachine.encodeDropCommand(SHARD, 2)));
+        assertConflict(source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2)));
+        assertConflict(source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2)));
         assertThat(source.getString("{a}")).isEqualTo("xy");
         // Sessions that were cached when this group previously owned the shard must not be used.
-        assertThat(((Response.Written) source.applyOne(append(tag(1, 2), "{a}", "y"))).version())
+        assertThat(((Response.Written) source.applyOne(append(requestId(1, 2), "{a}", "y"))).version())
                 .isEqualTo(2);
         assertThat(source.getString("{a}")).isEqualTo("xy");
     }
@@ -435,14 +449,14 @@ class ShardMigrationTest {
             KvFixture to = new KvFixture(2, 100, new TreeSet<>());
             List<Request.Write> writes = new ArrayList<>();
             for (int i = 0; i < 40; i++) {
-                writes.add(append(tag(1, 1 + i), "k" + i, "v" + i));
+                writes.add(append(requestId(1, 1 + i), "k" + i, "v" + i));
             }
             List<Object> replies = from.apply(from.entriesForWrites(writes));
-            from.applyOne(KvMachine.encodeCopy(shard, 2, 2));
-            from.applyOne(KvMachine.encodeFreeze(shard, 2));
-            to.applyOne(
-                    KvMachine.encodeInstall(from.machine().readChunk(shard, 2, START, CHUNK_BYTES), KvFixture.GROUP));
-            from.applyOne(KvMachine.encodeDrop(shard, 2));
+            from.applyOne(KvStateMachine.encodeCopyCommand(shard, 2, 2));
+            from.applyOne(KvStateMachine.encodeFreezeCommand(shard, 2));
+            to.applyOne(KvStateMachine.encodeInstallCommand(
+                    from.machine().readChunk(shard, 2, START, CHUNK_BYTES), KvFixture.GROUP));
+            from.applyOne(KvStateMachine.encodeDropCommand(shard, 2));
             assertThat(from.machine().keyCount() + to.machine().keyCount()).isEqualTo(40);
             for (int i = 0; i < 40; i++) {
                 boolean moved = shardOf("k" + i) == shard;
@@ -462,12 +476,12 @@ class ShardMigrationTest {
     void G9_R15_largeShardIsDroppedIncrementallyRegardlessOfBatching() {
         List<byte[]> commands = new ArrayList<>();
         for (int i = 0; i < 2500; i++) {
-            commands.add(KvFixture.encodeWrite(put(tag(1 + i % 300, 1 + i / 300), "{a}" + i, "v")));
+            commands.add(KvFixture.encodeWrite(put(requestId(1 + i % 300, 1 + i / 300), "{a}" + i, "v")));
         }
-        commands.add(KvMachine.encodeCopy(SHARD, 2, 2));
-        commands.add(KvFixture.encodeWrite(put(tag(1, 100), "{a}", "v")));
-        commands.add(KvMachine.encodeFreeze(SHARD, 2));
-        commands.add(KvMachine.encodeDrop(SHARD, 2));
+        commands.add(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
+        commands.add(KvFixture.encodeWrite(put(requestId(1, 100), "{a}", "v")));
+        commands.add(KvStateMachine.encodeFreezeCommand(SHARD, 2));
+        commands.add(KvStateMachine.encodeDropCommand(SHARD, 2));
         List<Entry> entries = source.entriesForCommands(commands);
         List<Object> replies = source.apply(entries);
         assertThat(replies.get(replies.size() - 1))
@@ -482,7 +496,7 @@ class ShardMigrationTest {
         assertThat(source.machine().readChunk(SHARD, 2, START, CHUNK_BYTES)).isNull();
         source.restart();
         assertThat(source.machine().readChunk(SHARD, 2, START, CHUNK_BYTES)).isNull();
-        assertThat(source.applyOne(KvMachine.encodeDrop(SHARD, 2))).isEqualTo(OK);
+        assertThat(source.applyOne(KvStateMachine.encodeDropCommand(SHARD, 2))).isEqualTo(OK);
         assertState(source, ShardState.Status.GONE, 2, 0);
         for (String table : List.of("kv", "sessions", "changes", "touched")) {
             List<byte[]> remaining = new ArrayList<>();
@@ -494,14 +508,15 @@ class ShardMigrationTest {
     @Test
     void G14_chunkSizeIsBoundedAndOversizedRowGetsOwnChunk() {
         source.apply(
-                put(tag(1, 1), "{a}1", "s"),
-                new Request.Put(tag(1, 2), bytes("{a}2"), new byte[3 << 20]),
-                put(tag(1, 3), "{a}3", "s"));
-        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+                put(requestId(1, 1), "{a}1", "s"),
+                new Request.Put(requestId(1, 2), bytes("{a}2"), new byte[3 << 20]),
+                put(requestId(1, 3), "{a}3", "s"));
+        source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         for (int seq = 1; seq <= 100; seq++) {
-            source.apply(put(tag(2, seq), "{a}4", "v".repeat(500)), put(tag(3, seq), "{a}" + 1000 + seq, "v"));
+            source.apply(
+                    put(requestId(2, seq), "{a}4", "v".repeat(500)), put(requestId(3, seq), "{a}" + 1000 + seq, "v"));
         }
-        source.applyOne(KvMachine.encodeFreeze(SHARD, 2));
+        source.applyOne(KvStateMachine.encodeFreezeCommand(SHARD, 2));
         List<Integer> sizes = new ArrayList<>();
         byte[] position = START;
         for (boolean last = false; !last; ) {
@@ -519,8 +534,8 @@ class ShardMigrationTest {
 
     @Test
     void A6_D5_corruptChunkIsRejectedInMessageAndFatalInLog() throws Exception {
-        source.apply(put(tag(1, 1), "{a}1", "v"), put(tag(1, 2), "{a}2", "v"));
-        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        source.apply(put(requestId(1, 1), "{a}1", "v"), put(requestId(1, 2), "{a}2", "v"));
+        source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         ShardChunk chunk = readChunk(START);
         BytesWriter out = new BytesWriter();
         chunk.write(out);
@@ -536,14 +551,14 @@ class ShardMigrationTest {
             assertThatThrownBy(() -> ShardChunk.read(new BytesReader(truncated)))
                     .isInstanceOf(ProtocolException.class);
         }
-        byte[] entry = KvMachine.encodeInstall(chunk, KvFixture.GROUP);
+        byte[] entry = KvStateMachine.encodeInstallCommand(chunk, KvFixture.GROUP);
         entry[entry.length - 1] ^= 1;
         assertThatThrownBy(() -> target.applyOne(entry)).hasStackTraceContaining("is corrupt");
     }
 
     @Test
     void invalidCursorOrConfigNumberYieldsNoChunk() {
-        source.applyOne(KvMachine.encodeCopy(SHARD, 2, 2));
+        source.applyOne(KvStateMachine.encodeCopyCommand(SHARD, 2, 2));
         assertThat(readChunk(new byte[] {9, 1, 1})).isNull();
         assertThat(readChunk(new byte[] {0})).isNull();
         assertThat(source.machine().readChunk(SHARD, 3, START, CHUNK_BYTES)).isNull();
@@ -554,7 +569,7 @@ class ShardMigrationTest {
     /** Installs the remaining chunks of the frozen shard in the target group. */
     private void finishMigration() {
         while (!target.machine().serves(SHARD)) {
-            assertThat(target.applyOne(KvMachine.encodeInstall(readChunk(targetCursor()), KvFixture.GROUP)))
+            assertThat(target.applyOne(KvStateMachine.encodeInstallCommand(readChunk(targetCursor()), KvFixture.GROUP)))
                     .isEqualTo(OK);
         }
     }

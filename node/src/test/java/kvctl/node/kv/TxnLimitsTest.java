@@ -9,10 +9,10 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.stream.IntStream;
+import kvctl.node.kv.command.ClockTickCommand;
 import kvctl.node.kv.command.RestoreCommand;
-import kvctl.node.kv.command.TickCommand;
+import kvctl.node.kv.command.ShardUpgradeCommand;
 import kvctl.node.kv.command.TxnCommand;
-import kvctl.node.kv.command.UpgradeCommand;
 import kvctl.protocol.KeyEvent;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Request;
@@ -33,12 +33,12 @@ class TxnLimitsTest {
 
     private Response applyTxn(Txn.Write... writes) {
         seq++;
-        long timestampMs = replica.machine().clocks().issueTimestamp(SHARD);
+        long timestampMs = replica.machine().shardClocks().issueTimestamp(SHARD);
         return replica.applyOne(
-                new TxnCommand(SHARD, KvFixture.tag(1, seq, seq), timestampMs, Txn.of(writes)).encode());
+                new TxnCommand(SHARD, KvFixture.requestId(1, seq, seq), timestampMs, Txn.of(writes)).encode());
     }
 
-    private static Txn.Write[] puts(String prefix, int count, byte[] value, long ttlMs) {
+    private static Txn.Write[] createPuts(String prefix, int count, byte[] value, long ttlMs) {
         return IntStream.range(0, count)
                 .mapToObj(i -> Txn.Write.put(bytes("{a}" + prefix + i), value, ttlMs))
                 .toArray(Txn.Write[]::new);
@@ -47,16 +47,16 @@ class TxnLimitsTest {
     @Test
     void T3_keysExpireAtOnceButRowsAreDeletedIncrementally() {
         for (int i = 0; i < 11; i++) {
-            applyTxn(puts(i + "-", 1000, KEY, 100));
+            applyTxn(createPuts(i + "-", 1000, KEY, 100));
         }
         applyTxn(Txn.Write.put(bytes("{a}last"), KEY));
         replica.advanceClock(200);
-        replica.applyOne(replica.machine().clocks().encodeTick(SHARD, 256));
+        replica.applyOne(replica.machine().shardClocks().encodeClockTick(SHARD, 256));
         assertThat(replica.machine().keyCount(SHARD)).isEqualTo(11_001 - 256);
         assertThat(replica.getString("{a}9-999")).isNull();
         Request.Scan scan = new Request.Scan(SHARD, EMPTY, EMPTY, 10);
         assertThat(((Response.Counted) replica.machine().scan(scan)).next()).isNotEmpty();
-        assertThat(replica.machine().clocks().shardsDueForTick()).containsExactly(SHARD);
+        assertThat(replica.machine().shardClocks().shardsDueForTick()).containsExactly(SHARD);
     }
 
     /**
@@ -65,7 +65,7 @@ class TxnLimitsTest {
     @Test
     void T3_deletingKeysWithSameExpiryDoesNotSlowDown() {
         for (int i = 0; i < 30; i++) {
-            applyTxn(puts(i + "-", 1000, KEY, 100));
+            applyTxn(createPuts(i + "-", 1000, KEY, 100));
         }
         replica.advanceClock(200);
         long baselineNs = measureTickNs(500);
@@ -78,7 +78,7 @@ class TxnLimitsTest {
      */
     private long measureTickNs(int ticks) {
         List<Entry> entries = replica.entriesForCommands(
-                Collections.nCopies(ticks, replica.machine().clocks().encodeTick(SHARD, 4)));
+                Collections.nCopies(ticks, replica.machine().shardClocks().encodeClockTick(SHARD, 4)));
         long startNs = ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
         replica.apply(entries);
         return (ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime() - startNs) / ticks;
@@ -88,26 +88,26 @@ class TxnLimitsTest {
     void T3_expirySweepFindsKeyInsertedBeforeItsResumePosition() {
         applyTxn(Txn.Write.put(bytes("{a}z"), KEY, 100), Txn.Write.put(bytes("{a}soon"), KEY, 1));
         replica.advanceClock(50);
-        replica.applyOne(replica.machine().clocks().encodeTick(SHARD, 4));
+        replica.applyOne(replica.machine().shardClocks().encodeClockTick(SHARD, 4));
         applyTxn(Txn.Write.put(bytes("{a}b"), KEY, 50));
         replica.advanceClock(50);
-        replica.applyOne(replica.machine().clocks().encodeTick(SHARD, 4));
+        replica.applyOne(replica.machine().shardClocks().encodeClockTick(SHARD, 4));
         assertThat(replica.machine().keyCount(SHARD)).isZero();
     }
 
     @Test
-    void T2_shardClockLosesNoTimeOnLeaderAndIsNeverAheadOnFollower() {
+    void T2_shardClockDoesNotLagOnLeaderOrRunAheadOnFollower() {
         applyTxn(Txn.Write.put(KEY, KEY));
-        byte[] tick = replica.machine().clocks().encodeTick(SHARD, 1);
-        long timestampMs = replica.machine().clocks().issueTimestamp(SHARD);
+        byte[] tick = replica.machine().shardClocks().encodeClockTick(SHARD, 1);
+        long timestampMs = replica.machine().shardClocks().issueTimestamp(SHARD);
         replica.advanceClock(30);
         replica.applyOne(tick);
-        assertThat(replica.machine().clocks().issueTimestamp(SHARD)).isEqualTo(timestampMs + 30);
+        assertThat(replica.machine().shardClocks().issueTimestamp(SHARD)).isEqualTo(timestampMs + 30);
 
         replica.setTerm(2);
-        replica.applyOne(new TickCommand(SHARD, timestampMs + 10, 1).encode());
+        replica.applyOne(new ClockTickCommand(SHARD, timestampMs + 10, 1).encode());
         replica.advanceClock(5);
-        assertThat(replica.machine().clocks().issueTimestamp(SHARD)).isEqualTo(timestampMs + 15);
+        assertThat(replica.machine().shardClocks().issueTimestamp(SHARD)).isEqualTo(timestampMs + 15);
     }
 
     @Test
@@ -131,7 +131,8 @@ class TxnLimitsTest {
     void A1_batchEndsEarlyWhenSmallEntriesRewriteLargeRows() {
         applyTxn(Txn.Write.put(KEY, new byte[1 << 20]));
         List<byte[]> renewals = IntStream.rangeClosed(1, 200)
-                .mapToObj(i -> new TxnCommand(SHARD, KvFixture.tag(2, i), 1, Txn.of(Txn.Write.expire(KEY, 1000L * i)))
+                .mapToObj(i -> new TxnCommand(
+                                SHARD, KvFixture.requestId(2, i), 1, Txn.of(Txn.Write.expire(KEY, 1000L * i)))
                         .encode())
                 .toList();
         assertThat(replica.apply(replica.entriesForCommands(renewals))).hasSize(4);
@@ -140,7 +141,7 @@ class TxnLimitsTest {
 
     @Test
     void restoreWithExcessiveVersionIsRejected() {
-        Request.Restore restore = new Request.Restore(KvFixture.tag(2, 1), SHARD, Long.MAX_VALUE, List.of());
+        Request.Restore restore = new Request.Restore(KvFixture.requestId(2, 1), SHARD, Long.MAX_VALUE, List.of());
         assertThatThrownBy(() -> RestoreCommand.encode(restore, KvFixture.SHARDS, 0))
                 .hasMessageContaining("its request id or version is invalid");
     }
@@ -164,8 +165,9 @@ class TxnLimitsTest {
                 Txn.Write.persist(KEY));
         List<Long> versions = new ArrayList<>();
         for (Txn.Write write : writes) {
-            byte[] command = new TxnCommand(SHARD, KvFixture.tag(9, versions.size() + 1), 1, Txn.of(write)).encode();
-            versions.add(((Response.Committed) replica.applyOne(UpgradeCommand.wrap(command))).version());
+            byte[] command =
+                    new TxnCommand(SHARD, KvFixture.requestId(9, versions.size() + 1), 1, Txn.of(write)).encode();
+            versions.add(((Response.Committed) replica.applyOne(ShardUpgradeCommand.wrap(command))).version());
         }
         assertThat(versions).containsExactly(1L, 2L, 1L, 3L, 4L, 3L);
     }
@@ -173,10 +175,10 @@ class TxnLimitsTest {
     @Test
     void restoredKeyKeepsItsRemainingTtl() {
         Request.Restore restore =
-                new Request.Restore(KvFixture.tag(2, 1), SHARD, 9, List.of(new Response.Row(KEY, KEY, 9, 500)));
+                new Request.Restore(KvFixture.requestId(2, 1), SHARD, 9, List.of(new Response.Row(KEY, KEY, 9, 500)));
         replica.applyOne(RestoreCommand.encode(restore, KvFixture.SHARDS, 7000));
         replica.advanceClock(100);
-        try (ShardView view = replica.machine().openView(SHARD)) {
+        try (ShardView view = replica.machine().openShardView(SHARD)) {
             assertThat(view.readPage(EMPTY).rows().get(0).ttlMs()).isEqualTo(400);
         }
     }
@@ -186,7 +188,7 @@ class TxnLimitsTest {
         replica.machine().readEvents(WATCH_ALL, 0);
         byte[] large = new byte[100_000];
         for (int i = 0; i < 5; i++) {
-            applyTxn(puts("k", 6, large, 0));
+            applyTxn(createPuts("k", 6, large, 0));
         }
         List<Integer> pages = new ArrayList<>();
         for (long after = 0; after < 5; ) {
@@ -196,7 +198,7 @@ class TxnLimitsTest {
         }
         assertThat(pages).containsExactly(12, 12, 6);
 
-        applyTxn(puts("k", 15, large, 0));
+        applyTxn(createPuts("k", 15, large, 0));
         assertThat(((Response.Refused) replica.machine().readEvents(WATCH_ALL, 0)).code())
                 .isEqualTo(Response.Code.CONFLICT);
         assertThat(((Response.Events) replica.machine().readEvents(WATCH_ALL, 1)).events())

@@ -10,8 +10,8 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import kvctl.node.kv.command.ClockTickCommand;
 import kvctl.node.kv.command.ShardChunk;
-import kvctl.node.kv.command.TickCommand;
 import kvctl.node.kv.command.TxnCommand;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -51,7 +51,7 @@ class TxnModelTest {
         }
         timeMs += 1000;
         model.values().removeIf(stored -> stored.expiryMs <= timeMs);
-        from.propose(new TickCommand(SHARD, timeMs, KEYS).encode());
+        from.propose(new ClockTickCommand(SHARD, timeMs, KEYS).encode());
         assertThat(from.shardState(SHARD).keys()).isEqualTo(model.size());
         for (TwoReplicaGroup group : List.of(from, to)) {
             group.catchUp(group.lagging, Integer.MAX_VALUE, random);
@@ -64,12 +64,12 @@ class TxnModelTest {
     }
 
     private void migrate(TwoReplicaGroup from, TwoReplicaGroup to, long configNumber) {
-        from.propose(KvMachine.encodeCopy(SHARD, configNumber, to.id));
+        from.propose(KvStateMachine.encodeCopyCommand(SHARD, configNumber, to.id));
         for (int round = 0; !to.leader.machine().serves(SHARD); round++) {
             if (round < 10) {
                 runRandomSteps(from, 3);
             } else {
-                from.propose(KvMachine.encodeFreeze(SHARD, configNumber));
+                from.propose(KvStateMachine.encodeFreezeCommand(SHARD, configNumber));
             }
             from.injectRandomFault(random);
             to.injectRandomFault(random);
@@ -79,16 +79,16 @@ class TxnModelTest {
                     .machine()
                     .readChunk(SHARD, configNumber, cursor, 1 + random.nextInt(120));
             if (chunk != null) {
-                to.propose(KvMachine.encodeInstall(chunk, from.id));
+                to.propose(KvStateMachine.encodeInstallCommand(chunk, from.id));
             }
         }
-        from.propose(KvMachine.encodeDrop(SHARD, configNumber));
+        from.propose(KvStateMachine.encodeDropCommand(SHARD, configNumber));
     }
 
     private void runRandomSteps(TwoReplicaGroup group, int count) {
         for (int i = 0; i < count; i++) {
             switch (random.nextInt(6)) {
-                case 0 -> group.propose(new TickCommand(SHARD, nextTimestamp(), 1).encode());
+                case 0 -> group.propose(new ClockTickCommand(SHARD, nextTimestamp(), 1).encode());
                 case 1 -> applyRandomWrite(group);
                 default -> applyRandomTxn(group);
             }
@@ -222,6 +222,6 @@ class TxnModelTest {
 
     private Request.Tag nextRequestId() {
         seq++;
-        return KvFixture.tag(1, seq, seq);
+        return KvFixture.requestId(1, seq, seq);
     }
 }

@@ -155,7 +155,7 @@ class InboxTest {
             remaining -= messages.size() + requests.size();
             for (InboundMessage inbound : messages) {
                 long term = inbound.message().term();
-                if (inbound.isBulk()) {
+                if (inbound.belongsInLogQueue()) {
                     assertThat(term % 1_000_000).isEqualTo(nextEntry[(int) (term / 1_000_000)]++);
                 } else {
                     assertThat(term).isEqualTo(nextVote[inbound.from()]++);

@@ -55,8 +55,8 @@ class NodeLoopTest {
                 inbox,
                 core,
                 storage,
-                new NodeLoop.Outputs(() -> {}, () -> {}, new NodeMetrics()),
-                FaultRegistry.disabled(),
+                new NodeLoop.OutputSinks(() -> {}, () -> {}, new NodeMetrics()),
+                FaultRegistry.createDisabled(),
                 fatal::complete);
         loop.start("loop");
     }

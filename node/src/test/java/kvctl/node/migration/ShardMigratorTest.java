@@ -11,8 +11,8 @@ import java.util.stream.IntStream;
 import kvctl.node.control.DiskWatermarks;
 import kvctl.node.controller.Controller;
 import kvctl.node.controller.ControllerFixture;
-import kvctl.node.kv.KvMachine;
-import kvctl.node.kv.RecentEvents;
+import kvctl.node.kv.KvStateMachine;
+import kvctl.node.kv.WatchEventBuffer;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Request;
 import kvctl.protocol.ShardMap;
@@ -37,12 +37,12 @@ class ShardMigratorTest {
     private final Storage storage =
             Storage.openSimulated(new MemoryDisk(), new StorageIdentity("id", "n1", 1), 1, StorageConfig.DEFAULT);
     private final MultiRaft raft = new MultiRaft(1, storage, (group, to, message) -> {});
-    private final TreeMap<Integer, KvMachine> machines = new TreeMap<>();
+    private final TreeMap<Integer, KvStateMachine> machines = new TreeMap<>();
     private final ShardMigrator migrator =
             new ShardMigrator(1, MigrationLimits.DEFAULT, raft, new SingleLocalGroup(), () -> map, (to, message) -> {});
     private long nowMs;
 
-    private final class SingleLocalGroup implements ShardMigrator.LocalGroups {
+    private final class SingleLocalGroup implements ShardMigrator.LocalReplicas {
         private final DiskWatermarks diskWatermarks = new DiskWatermarks(1, (to, message) -> {});
 
         @Override
@@ -51,7 +51,7 @@ class ShardMigratorTest {
         }
 
         @Override
-        public SortedMap<Integer, KvMachine> machines() {
+        public SortedMap<Integer, KvStateMachine> stateMachinesByGroup() {
             return machines;
         }
 
@@ -62,9 +62,9 @@ class ShardMigratorTest {
     }
 
     private void runIteration() {
-        raft.prepare(++nowMs);
+        raft.prepareIteration(++nowMs);
         raft.save();
-        raft.finish(nowMs);
+        raft.finishIteration(nowMs);
         migrator.tick(nowMs);
     }
 
@@ -74,11 +74,11 @@ class ShardMigratorTest {
      */
     @Test
     void shardsAreNotScannedWhileNoMigrationIsPending() {
-        KvMachine machine = new KvMachine(
+        KvStateMachine machine = new KvStateMachine(
                 GROUP,
                 storage.tables(GROUP),
                 new TreeSet<>(IntStream.range(0, SHARDS).boxed().toList()),
-                new RecentEvents(0),
+                new WatchEventBuffer(0),
                 () -> 0);
         machines.put(GROUP, machine);
         raft.addGroup(GROUP, new RaftConfig(1, List.of(1)), machine, new SplittableRandom(1), nowMs);
@@ -86,26 +86,27 @@ class ShardMigratorTest {
             runIteration();
         }
         IntStream.range(0, 10).forEach(i -> runIteration());
-        long before = migrator.scanCount();
+        long before = migrator.fullScanCount();
         int[] written = new int[1];
         for (int i = 1; i <= ITERATIONS; i++) {
             Request.Put put = new Request.Put(new Request.Tag(1, 9, i, i), new byte[] {(byte) i}, new byte[10]);
-            raft.propose(GROUP, KvMachine.encodeWrite(put, Shards.forKey(put.key(), SHARDS)), new CompletionCallback() {
-                @Override
-                public void onSuccess(long index, Object reply) {
-                    written[0]++;
-                }
+            raft.propose(
+                    GROUP, KvStateMachine.encodeWrite(put, Shards.forKey(put.key(), SHARDS)), new CompletionCallback() {
+                        @Override
+                        public void onSuccess(long index, Object reply) {
+                            written[0]++;
+                        }
 
-                @Override
-                public void onFailure(Failure failure) {
-                    throw new AssertionError(failure);
-                }
-            });
+                        @Override
+                        public void onFailure(Failure failure) {
+                            throw new AssertionError(failure);
+                        }
+                    });
             runIteration();
         }
         assertThat(written[0]).isGreaterThan(ITERATIONS - 10);
         assertThat(before).isBetween(1L, 20L);
-        assertThat(migrator.scanCount()).isEqualTo(before);
+        assertThat(migrator.fullScanCount()).isEqualTo(before);
         assertThat(migrator.nextDeadlineMs())
                 .as("an idle migrator schedules no wake-up")
                 .isEqualTo(Long.MAX_VALUE);

@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.LongFunction;
-import kvctl.node.sim.ClusterRun;
+import kvctl.node.sim.ClusterSimulationRun;
 import kvctl.node.sim.ClusterSize;
 import kvctl.node.sim.RuleViolationException;
 import kvctl.node.sim.ScheduleShrinker;
@@ -19,7 +19,7 @@ public final class ScheduleShrinkerRunner implements LongFunction<Map<String, Ob
 
     @Override
     public Map<String, Object> apply(long seed) {
-        ClusterRun.Options options = ClusterRun.Options.of(seed, ClusterSize.RANDOM);
+        ClusterSimulationRun.Options options = ClusterSimulationRun.Options.of(seed, ClusterSize.RANDOM);
         ScheduleShrinker shrunk = ScheduleShrinker.shrink(options, MAX_RUNS, () -> false);
         if (shrunk == null) {
             return null;
@@ -52,8 +52,8 @@ public final class ScheduleShrinkerRunner implements LongFunction<Map<String, Ob
      * Returns whether a run with these options violates the same rule as the shrunk schedule. Omitting faults may cause
      * a different violation, and a schedule is minimal only for one rule.
      */
-    private static boolean violatesSameRule(ClusterRun.Options options, ScheduleShrinker shrunk) {
-        return ClusterRun.runWithTrace(options, 0).violation() instanceof RuleViolationException violation
+    private static boolean violatesSameRule(ClusterSimulationRun.Options options, ScheduleShrinker shrunk) {
+        return ClusterSimulationRun.runWithTrace(options, 0).violation() instanceof RuleViolationException violation
                 && shrunk.outcome().violation() instanceof RuleViolationException expected
                 && violation.rule() == expected.rule();
     }

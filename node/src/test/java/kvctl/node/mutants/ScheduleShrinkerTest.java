@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.function.LongFunction;
-import kvctl.node.sim.ClusterRun;
+import kvctl.node.sim.ClusterSimulationRun;
 import kvctl.node.sim.ClusterSize;
 import kvctl.node.sim.FaultCoverage;
 import org.junit.jupiter.api.Tag;
@@ -57,9 +57,9 @@ class ScheduleShrinkerTest {
             List<Integer> numbers = remaining.stream()
                     .map(each -> Integer.valueOf(each.toString()))
                     .toList();
-            ClusterRun.Options sameFaults =
-                    ClusterRun.Options.of(seed, ClusterSize.RANDOM).withOnlyFaults(numbers);
-            assertThat(ClusterRun.run(sameFaults, new FaultCoverage()).violation())
+            ClusterSimulationRun.Options sameFaults =
+                    ClusterSimulationRun.Options.of(seed, ClusterSize.RANDOM).withOnlyFaults(numbers);
+            assertThat(ClusterSimulationRun.run(sameFaults, new FaultCoverage()).violation())
                     .as("the same schedule without the bug")
                     .isNull();
             assertThat(new ScheduleShrinkerRunner().apply(seed))

@@ -45,12 +45,12 @@ class InboundConnectionTest {
     private final AtomicReference<Throwable> fatalError = new AtomicReference<>();
 
     private EmbeddedChannel connectWithHello(Inbox inbox) throws ProtocolException {
-        return connectWithHello(inbox, FaultRegistry.disabled());
+        return connectWithHello(inbox, FaultRegistry.createDisabled());
     }
 
     private EmbeddedChannel connectWithHello(Inbox inbox, FaultRegistry faults) throws ProtocolException {
         Server server = new Server(self, inbox, () -> topology.shardMap(), nodeId -> {}, 1000, fatalError::set)
-                .withFaults(faults);
+                .withFaultRegistry(faults);
         EmbeddedChannel channel =
                 new EmbeddedChannel(new FrameDecoder(1000), new FrameEncoder(), new InboundConnection(server));
         send(channel, Hello.ofClient("test", "c"));

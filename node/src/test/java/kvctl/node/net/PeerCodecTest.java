@@ -15,7 +15,7 @@ import kvctl.node.control.ControlMessage;
 import kvctl.node.control.DiskWatermarks;
 import kvctl.node.controller.DesiredMembership;
 import kvctl.node.controller.ReplicaAssignment;
-import kvctl.node.kv.KvMachine;
+import kvctl.node.kv.KvStateMachine;
 import kvctl.node.loop.InboundMessage;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.BytesReader;
@@ -61,7 +61,7 @@ class PeerCodecTest {
                 new ControlMessage.Lost(3, MAX_LONG, 5),
                 new ControlMessage.Pull(7, MAX_LONG, 1, Integer.MAX_VALUE, 2, new byte[] {1, 2}),
                 new ControlMessage.Piece(7, 3, 1, 2, true, null),
-                new ControlMessage.Piece(7, 3, 1, 2, false, KvMachine.emptyChunk(7, 3)),
+                new ControlMessage.Piece(7, 3, 1, 2, false, KvStateMachine.createEmptyShardChunk(7, 3)),
                 new ControlMessage.Arrived(4095, 9, 3),
                 new ControlMessage.Probe(MAX_LONG),
                 new ControlMessage.RoomLeft(DiskWatermarks.Level.LITTLE));

@@ -34,22 +34,22 @@ class ClusterFaultsTest {
     private static final long LONG_TIMEOUT_MS = 60_000;
     private static final SimWorkload.Options BUSY_WORKLOAD = new SimWorkload.Options(3, 8, 5, 0.3, 0.2);
 
-    private static KvCluster startCluster(long seed, int shards, int nodes, List<List<Integer>> groups) {
+    private static SimKvCluster startCluster(long seed, int shards, int nodes, List<List<Integer>> groups) {
         List<Topology.Group> topologyGroups = IntStream.range(0, groups.size())
                 .mapToObj(i -> new Topology.Group(i + 1, "g" + (i + 1), groups.get(i)))
                 .toList();
-        return new KvCluster(
+        return new SimKvCluster(
                         new Simulation(seed),
-                        ShardSwarm.topology(shards, nodes, 5_000, 16 << 20, topologyGroups),
+                        ClusterRunParameters.topology(shards, nodes, 5_000, 16 << 20, topologyGroups),
                         false)
                 .startAll();
     }
 
-    private static KvCluster startSingleGroupCluster(long seed) {
+    private static SimKvCluster startSingleGroupCluster(long seed) {
         return startCluster(seed, 2, 3, List.of(List.of(1, 2, 3)));
     }
 
-    private static void stopAndVerify(KvCluster cluster, SimWorkload load) {
+    private static void stopAndVerify(SimKvCluster cluster, SimWorkload load) {
         load.stop();
         cluster.awaitQuiescenceAndVerify(LONG_TIMEOUT_MS);
         load.verify();
@@ -67,7 +67,7 @@ class ClusterFaultsTest {
      */
     @ForEachClusterSeed
     void D4_D5_corruptOrTruncatedLogIsRepairedBeforeNodeCampaigns(long seed) {
-        KvCluster cluster = startSingleGroupCluster(seed);
+        SimKvCluster cluster = startSingleGroupCluster(seed);
         SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
         int recoveries = 0;
         for (int round = 0; round < 9; round++) {
@@ -87,7 +87,7 @@ class ClusterFaultsTest {
                     () -> {
                         RaftStatus now = status(server);
                         campaigned[0] |= now.recovering() && now.role() != RaftStatus.Role.FOLLOWER;
-                        return server.core().groups().stream()
+                        return server.core().localGroupIds().stream()
                                 .noneMatch(id -> server.core().status(id).recovering());
                     },
                     SHORT_TIMEOUT_MS);
@@ -103,7 +103,7 @@ class ClusterFaultsTest {
      */
     @ForEachClusterSeed
     void D11_wipedNodeCatchesUpBeforeItVotesAgain(long seed) {
-        KvCluster cluster = startSingleGroupCluster(seed);
+        SimKvCluster cluster = startSingleGroupCluster(seed);
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 4, 10, 0.3, 0));
         cluster.await(load.put("k", "1"), SHORT_TIMEOUT_MS);
         cluster.runFor(500); // Waits until only one node considers itself the leader.
@@ -141,7 +141,7 @@ class ClusterFaultsTest {
      */
     @ForEachClusterSeed
     void D19_readmittedWipedNodeDoesNotBootstrapItsGroups(long seed) {
-        KvCluster cluster = startSingleGroupCluster(seed);
+        SimKvCluster cluster = startSingleGroupCluster(seed);
         SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
         cluster.runFor(500);
         int wiped = 1 + (int) (seed % 3);
@@ -163,7 +163,7 @@ class ClusterFaultsTest {
      */
     @ForEachClusterSeed
     void D19_wipedNodesDoNotBootstrapASecondCluster(long seed) {
-        KvCluster cluster = startSingleGroupCluster(seed);
+        SimKvCluster cluster = startSingleGroupCluster(seed);
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 4, 10, 0.3, 0));
         cluster.await(load.put("k", "1"), SHORT_TIMEOUT_MS);
         int survivor = 1 + (int) (seed % 3);
@@ -188,7 +188,7 @@ class ClusterFaultsTest {
      */
     @ForEachClusterSeed
     void D20_nodeRestoredFromOldBackupCatchesUp(long seed) {
-        KvCluster cluster = startSingleGroupCluster(seed);
+        SimKvCluster cluster = startSingleGroupCluster(seed);
         SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
         cluster.runFor(500);
         int restored = 1 + (int) (seed % 3);
@@ -206,7 +206,7 @@ class ClusterFaultsTest {
      */
     @ForEachClusterSeed
     void D20_writesAcknowledgedByRestoredMajorityAreNotLost(long seed) {
-        KvCluster cluster = startSingleGroupCluster(seed);
+        SimKvCluster cluster = startSingleGroupCluster(seed);
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 4, 10, 0.3, 0));
         cluster.await(load.put("k", "1"), SHORT_TIMEOUT_MS);
         int third = 1 + (int) (seed % 3);
@@ -242,7 +242,7 @@ class ClusterFaultsTest {
      */
     @ForEachClusterSeed
     void D20_divergedLogsWithEqualTermsAreNotMerged(long seed) {
-        KvCluster cluster = startSingleGroupCluster(seed);
+        SimKvCluster cluster = startSingleGroupCluster(seed);
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 4, 10, 0.3, 0));
         int third = 1 + (int) (seed % 3);
         createDivergingLogs(cluster, load, third);
@@ -268,7 +268,7 @@ class ClusterFaultsTest {
      */
     @ForEachClusterSeed
     void D20_divergedLogsAreNotMergedAfterLeaderCrash(long seed) {
-        KvCluster cluster = startSingleGroupCluster(seed);
+        SimKvCluster cluster = startSingleGroupCluster(seed);
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 4, 10, 0.3, 0));
         int third = 1 + (int) (seed % 3);
         createDivergingLogs(cluster, load, third);
@@ -289,7 +289,7 @@ class ClusterFaultsTest {
      * Creates two diverging logs by restoring all nodes except {@code third} to their disks from before the last start.
      * Both logs then contain one election since the point of divergence.
      */
-    private void createDivergingLogs(KvCluster cluster, SimWorkload load, int third) {
+    private void createDivergingLogs(SimKvCluster cluster, SimWorkload load, int third) {
         cluster.await(load.put("k", "1"), SHORT_TIMEOUT_MS);
         cluster.runFor(500);
         cluster.nodeIds().forEach(cluster::crash);
@@ -315,7 +315,7 @@ class ClusterFaultsTest {
     /** One message in twenty arrives with a flipped bit. */
     @ForEachClusterSeed
     void A6_messageWithFlippedBitClosesConnectionAndIsNeverApplied(long seed) {
-        KvCluster cluster = startSingleGroupCluster(seed);
+        SimKvCluster cluster = startSingleGroupCluster(seed);
         SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
         cluster.runFor(500);
         cluster.network().setBitFlipRate(0.05);
@@ -335,7 +335,7 @@ class ClusterFaultsTest {
      */
     @ForEachClusterSeed
     void A5_E2_appendsApplyExactlyOnceOnUnreliableNetwork(long seed) {
-        KvCluster cluster = startSingleGroupCluster(seed);
+        SimKvCluster cluster = startSingleGroupCluster(seed);
         SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
         cluster.network().setFaults(new LinkFaults(200, 3_000, 0.3, 0.5, 1, 0.1, 0.3));
         LinkFaults clientFaults = new LinkFaults(100, 3_000, 0.05, 0, 0, 0, 0);
@@ -354,7 +354,7 @@ class ClusterFaultsTest {
     /** Runs a workload on two groups that share a node, while the nodes are killed and restarted one at a time. */
     @ForEachClusterSeed
     void rollingRestartStallsClientsForAtMostOneElection(long seed) {
-        KvCluster cluster = startCluster(seed, 4, 5, List.of(List.of(1, 2, 3), List.of(3, 4, 5)));
+        SimKvCluster cluster = startCluster(seed, 4, 5, List.of(List.of(1, 2, 3), List.of(3, 4, 5)));
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(4, 8, 2, 0.3, 0.2)).start();
         cluster.runFor(1_000);
         for (int nodeId : cluster.nodeIds()) {
@@ -364,7 +364,7 @@ class ClusterFaultsTest {
             assertThat(measureLongestStallMs(cluster, load, 1_000)).isLessThan(2 * ELECTION_TIMEOUT_MS);
         }
         stopAndVerify(cluster, load);
-        assertThat(load.failedCount() + load.unknownCount())
+        assertThat(load.failedCount() + load.unknownOutcomeCount())
                 .as("requests that failed")
                 .isZero();
     }
@@ -372,7 +372,7 @@ class ClusterFaultsTest {
     /** Restarts the nodes as the CLI does: each node transfers its leaderships before it stops. */
     @ForEachClusterSeed
     void rollingRestartWithLeadershipTransferKeepsWriteLatencyLow(long seed) {
-        KvCluster cluster = startCluster(seed, 4, 3, List.of(List.of(1, 2, 3), List.of(1, 2, 3)));
+        SimKvCluster cluster = startCluster(seed, 4, 3, List.of(List.of(1, 2, 3), List.of(1, 2, 3)));
         cluster.runFor(1_000);
         List<ContinuousWriter> writers = Stream.of("a", "b", "c", "d", "e", "f")
                 .map(key -> new ContinuousWriter(cluster, key))
@@ -401,7 +401,7 @@ class ClusterFaultsTest {
     /** Repeats the transfer request, as CLI commands do until the target node has become the leader. */
     @ForEachClusterSeed
     void leadershipTransferToStoppedNodeDoesNotBlockWrites(long seed) {
-        KvCluster cluster = startCluster(seed, 4, 3, List.of(List.of(1, 2, 3)));
+        SimKvCluster cluster = startCluster(seed, 4, 3, List.of(List.of(1, 2, 3)));
         cluster.runFor(1_000);
         int leaderId = cluster.leader(1);
         int downId = leaderId % 3 + 1;
@@ -421,14 +421,14 @@ class ClusterFaultsTest {
 
     /** A client that sends puts back to back and records the number of failures and the highest latency. */
     private static final class ContinuousWriter {
-        private final KvCluster cluster;
+        private final SimKvCluster cluster;
         private final KvClient client;
         private final byte[] key;
         private boolean stopped;
         private long maxLatencyUs;
         private int failed;
 
-        ContinuousWriter(KvCluster cluster, String key) {
+        ContinuousWriter(SimKvCluster cluster, String key) {
             this.cluster = cluster;
             this.client = cluster.newClient().kv();
             this.key = key.getBytes(UTF_8);
@@ -447,7 +447,7 @@ class ClusterFaultsTest {
         }
     }
 
-    private static long measureLongestStallMs(KvCluster cluster, SimWorkload load, int durationMs) {
+    private static long measureLongestStallMs(SimKvCluster cluster, SimWorkload load, int durationMs) {
         long longest = 0;
         long gap = 0;
         long done = load.completedCount();
@@ -471,7 +471,7 @@ class ClusterFaultsTest {
     @ForEachClusterSeed
     void C5_pausedLeaderDoesNotServeReadOfMigratedShard(long seed) {
         for (int waitUs : new int[] {0, 100, 300, 600, 1_000}) {
-            KvCluster cluster = startCluster(seed, 1, 6, List.of(List.of(4, 5, 6), List.of(1, 2, 3)));
+            SimKvCluster cluster = startCluster(seed, 1, 6, List.of(List.of(4, 5, 6), List.of(1, 2, 3)));
             SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 2, 10, 0.3, 0));
             cluster.await(load.put("k", "old"), SHORT_TIMEOUT_MS);
             cluster.runFor(500);
@@ -519,7 +519,7 @@ class ClusterFaultsTest {
     /** Two groups repeatedly migrate shards to each other, and must never deadlock. */
     @ForEachClusterSeed
     void G7_groupsThatRepeatedlySwapShardsDoNotDeadlock(long seed) {
-        KvCluster cluster = startCluster(seed, 2, 6, List.of(List.of(1, 2, 3), List.of(4, 5, 6)));
+        SimKvCluster cluster = startCluster(seed, 2, 6, List.of(List.of(1, 2, 3), List.of(4, 5, 6)));
         SimWorkload load =
                 new SimWorkload(cluster, BUSY_WORKLOAD).preload(12, 5_000).start();
         for (int round = 0; round < 10; round++) {
@@ -540,12 +540,12 @@ class ClusterFaultsTest {
     @ForEachClusterSeed
     void G3_oneOfTwoConcurrentJoinsWinsAndCompletesDespiteLeaderCrash(long seed) {
         for (int afterUs : new int[] {300, 900, 2_000, 4_000}) {
-            KvCluster cluster = startCluster(seed, 4, 6, List.of(List.of(1, 2, 3)));
+            SimKvCluster cluster = startCluster(seed, 4, 6, List.of(List.of(1, 2, 3)));
             SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
             cluster.runFor(500);
             List<CompletableFuture<Response.Reconfigured>> requests = List.of(
-                    cluster.newClient().kv().reconfigureAsync(KvCluster.joinChange("g2", 4, 5, 6), 1, false),
-                    cluster.newClient().kv().reconfigureAsync(KvCluster.joinChange("g3", 4, 5, 6), 1, false));
+                    cluster.newClient().kv().reconfigureAsync(SimKvCluster.newJoinChange("g2", 4, 5, 6), 1, false),
+                    cluster.newClient().kv().reconfigureAsync(SimKvCluster.newJoinChange("g3", 4, 5, 6), 1, false));
             cluster.simulation().runFor(afterUs);
             int leader = cluster.leader(ShardMap.CONTROLLER);
             cluster.crash(leader);

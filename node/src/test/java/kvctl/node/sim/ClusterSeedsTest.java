@@ -25,8 +25,8 @@ class ClusterSeedsTest {
     void G15_shardsMigrateUnderFaultsWithoutLosingOrDuplicatingWrites() {
         SeedRange range = SeedRange.fromProperties(System.getProperties(), SEEDS);
         if (range.count() == 1) {
-            SeedResult outcome =
-                    ClusterRun.runWithTrace(ClusterRun.Options.of(range.first(), ClusterSize.RANDOM), 20_000);
+            SeedResult outcome = ClusterSimulationRun.runWithTrace(
+                    ClusterSimulationRun.Options.of(range.first(), ClusterSize.RANDOM), 20_000);
             System.out.println(outcome.formatReport());
             assertThat(outcome.violation()).isNull();
             return;
@@ -34,7 +34,8 @@ class ClusterSeedsTest {
         long startNs = System.nanoTime();
         FaultCoverage coverage = new FaultCoverage();
         List<SeedResult> outcomes = range.seeds()
-                .mapToObj(seed -> ClusterRun.run(ClusterRun.Options.of(seed, ClusterSize.RANDOM), coverage))
+                .mapToObj(seed ->
+                        ClusterSimulationRun.run(ClusterSimulationRun.Options.of(seed, ClusterSize.RANDOM), coverage))
                 .toList();
         System.out.println(
                 "cluster simulator: " + SeedResult.formatSummary(outcomes, (System.nanoTime() - startNs) / 1e6));
@@ -47,8 +48,9 @@ class ClusterSeedsTest {
     @Test
     void sameSeedProducesSameRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
-            SeedResult first = ClusterRun.run(seed);
-            SeedResult replay = ClusterRun.runWithTrace(ClusterRun.Options.of(seed, ClusterSize.RANDOM), 10);
+            SeedResult first = ClusterSimulationRun.run(seed);
+            SeedResult replay =
+                    ClusterSimulationRun.runWithTrace(ClusterSimulationRun.Options.of(seed, ClusterSize.RANDOM), 10);
             assertThat(replay.traceHash()).as("trace of seed %d", seed).isEqualTo(first.traceHash());
             assertThat(replay.events()).isEqualTo(first.events());
             assertThat(replay.counters()).isEqualTo(first.counters());
@@ -58,7 +60,7 @@ class ClusterSeedsTest {
     @Test
     void differentSeedsProduceDifferentRuns() {
         assertThat(LongStream.range(6_000, 6_005)
-                        .map(seed -> ClusterRun.run(seed).traceHash())
+                        .map(seed -> ClusterSimulationRun.run(seed).traceHash())
                         .distinct())
                 .hasSize(5);
     }
@@ -68,22 +70,24 @@ class ClusterSeedsTest {
     void requestedClusterSizeIsUsedAndAppearsInReplayCommand() {
         for (ClusterSize size :
                 List.of(new ClusterSize(5, 4), new ClusterSize(3, 8), new ClusterSize(9, 1), new ClusterSize(9, 8))) {
-            SeedResult outcome = ClusterRun.run(ClusterRun.Options.of(17, size), new FaultCoverage());
+            SeedResult outcome =
+                    ClusterSimulationRun.run(ClusterSimulationRun.Options.of(17, size), new FaultCoverage());
             assertThat(outcome.violation()).as("%s", size).isNull();
-            ShardSwarm swarm = (ShardSwarm) outcome.options();
+            ClusterRunParameters swarm = (ClusterRunParameters) outcome.options();
             assertThat(swarm.nodes()).isEqualTo(size.nodes());
             assertThat(swarm.groups()).isEqualTo(size.groups());
             assertThat(outcome.formatReport())
                     .contains("kvctl simulate --trace --nodes " + size.nodes() + " --groups " + size.groups()
                             + " --seed 17");
         }
-        ShardSwarm randomSize = (ShardSwarm) ClusterRun.run(17).options();
-        ShardSwarm fixedGroups =
-                (ShardSwarm) ClusterRun.run(ClusterRun.Options.of(17, new ClusterSize(0, 4)), new FaultCoverage())
-                        .options();
+        ClusterRunParameters randomSize =
+                (ClusterRunParameters) ClusterSimulationRun.run(17).options();
+        ClusterRunParameters fixedGroups = (ClusterRunParameters) ClusterSimulationRun.run(
+                        ClusterSimulationRun.Options.of(17, new ClusterSize(0, 4)), new FaultCoverage())
+                .options();
         assertThat(fixedGroups.nodes()).isEqualTo(randomSize.nodes());
         assertThat(fixedGroups.load()).isEqualTo(randomSize.load());
-        assertThat(ClusterRun.run(17).formatReport()).contains("kvctl simulate --trace --seed 17");
+        assertThat(ClusterSimulationRun.run(17).formatReport()).contains("kvctl simulate --trace --seed 17");
     }
 
     /**
@@ -93,9 +97,9 @@ class ClusterSeedsTest {
     @Test
     void replayingFullFaultScheduleReproducesRun() {
         for (long seed = 5_000; seed < 5_005; seed++) {
-            ClusterRun.Options options = ClusterRun.Options.of(seed, ClusterSize.RANDOM);
+            ClusterSimulationRun.Options options = ClusterSimulationRun.Options.of(seed, ClusterSize.RANDOM);
             List<FaultSchedule.InjectedFault> rows =
-                    ClusterRun.recordFaultSchedule(options).injectedFaults();
+                    ClusterSimulationRun.recordFaultSchedule(options).injectedFaults();
             assertThat(rows)
                     .extracting(FaultSchedule.InjectedFault::number)
                     .containsExactlyElementsOf(
@@ -103,8 +107,8 @@ class ClusterSeedsTest {
             assertThat(rows).isSortedAccordingTo(Comparator.comparingLong(FaultSchedule.InjectedFault::atUs));
             List<Integer> all =
                     rows.stream().map(FaultSchedule.InjectedFault::number).toList();
-            SeedResult first = ClusterRun.run(options, new FaultCoverage());
-            SeedResult replay = ClusterRun.run(options.withOnlyFaults(all), new FaultCoverage());
+            SeedResult first = ClusterSimulationRun.run(options, new FaultCoverage());
+            SeedResult replay = ClusterSimulationRun.run(options.withOnlyFaults(all), new FaultCoverage());
             assertThat(replay.traceHash()).as("trace of seed %d", seed).isEqualTo(first.traceHash());
             assertThat(replay.counters().subList(0, 4))
                     .isEqualTo(first.counters().subList(0, 4));
@@ -113,19 +117,20 @@ class ClusterSeedsTest {
 
     @Test
     void omittedFaultIsNotInjected() {
-        ClusterRun.Options options = ClusterRun.Options.of(1, ClusterSize.RANDOM);
-        SeedResult withoutFaults = ClusterRun.runWithTrace(options.withOnlyFaults(List.of()), 20_000);
+        ClusterSimulationRun.Options options = ClusterSimulationRun.Options.of(1, ClusterSize.RANDOM);
+        SeedResult withoutFaults = ClusterSimulationRun.runWithTrace(options.withOnlyFaults(List.of()), 20_000);
         assertThat(withoutFaults.violation()).isNull();
         assertThat(withoutFaults.trace())
                 .doesNotContain("fault ")
                 .doesNotContain("crash")
                 .doesNotContain("lost: ");
         assertThat(withoutFaults.formatReport()).contains("kvctl simulate --trace --only none --seed 1");
-        FaultSchedule.InjectedFault kill = ClusterRun.recordFaultSchedule(options).injectedFaults().stream()
+        FaultSchedule.InjectedFault kill = ClusterSimulationRun.recordFaultSchedule(options).injectedFaults().stream()
                 .filter(row -> row.kind() == Fault.Kind.KILL)
                 .findFirst()
                 .orElseThrow();
-        SeedResult withOneFault = ClusterRun.runWithTrace(options.withOnlyFaults(List.of(kill.number())), 20_000);
+        SeedResult withOneFault =
+                ClusterSimulationRun.runWithTrace(options.withOnlyFaults(List.of(kill.number())), 20_000);
         assertThat(withOneFault.violation()).isNull();
         assertThat(withOneFault.trace().lines().filter(line -> line.contains(" crash")))
                 .hasSize(1);
@@ -154,7 +159,8 @@ class ClusterSeedsTest {
     @Test
     void runWithoutFaultsHasNoFaultCoverage() {
         FaultCoverage coverage = new FaultCoverage();
-        ClusterRun.run(ClusterRun.Options.of(1, ClusterSize.RANDOM).withOnlyFaults(List.of()), coverage);
+        ClusterSimulationRun.run(
+                ClusterSimulationRun.Options.of(1, ClusterSize.RANDOM).withOnlyFaults(List.of()), coverage);
         assertThat(coverage.runCount()).isEqualTo(1);
         assertThat(coverage.coveredPairs()).isZero();
     }

@@ -21,7 +21,7 @@ class DiskRollbackTest {
     private static final long SHORT_TIMEOUT_MS = 3_000;
     private static final int COMMITS_TO_ROLL_BACK = 16;
 
-    private static String findKeyOfJoinedGroup(KvCluster cluster) {
+    private static String findKeyOfJoinedGroup(SimKvCluster cluster) {
         return IntStream.range(0, 100)
                 .mapToObj(i -> "key" + i)
                 .filter(each -> cluster.shardMap().shardGroups()[Shards.forKey(SimWorkload.bytes(each), 2)] == GROUP)
@@ -35,9 +35,9 @@ class DiskRollbackTest {
      */
     @ForEachClusterSeed
     void D4_recoveredReplicaStaysRecoveredAfterAnotherCrash(long seed) {
-        Topology topology =
-                ShardSwarm.topology(2, 3, 1_000, 1 << 20, List.of(new Topology.Group(1, "g1", List.of(1, 2, 3))));
-        KvCluster cluster = new KvCluster(new Simulation(seed), topology, true).startAll();
+        Topology topology = ClusterRunParameters.topology(
+                2, 3, 1_000, 1 << 20, List.of(new Topology.Group(1, "g1", List.of(1, 2, 3))));
+        SimKvCluster cluster = new SimKvCluster(new Simulation(seed), topology, true).startAll();
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 4, 20, 0.3, 0.2)).preload(4, 20);
         cluster.runFor(1_000);
         int victim = cluster.leader(1) % 3 + 1;
@@ -54,9 +54,9 @@ class DiskRollbackTest {
 
     @ForEachClusterSeed
     void D4_hardStateOfNewlyJoinedGroupSurvivesDiskRollback(long seed) {
-        Topology topology =
-                ShardSwarm.topology(2, 6, 1_000, 1 << 20, List.of(new Topology.Group(1, "g1", List.of(1, 2, 3))));
-        KvCluster cluster = new KvCluster(new Simulation(seed), topology, true).startAll();
+        Topology topology = ClusterRunParameters.topology(
+                2, 6, 1_000, 1 << 20, List.of(new Topology.Group(1, "g1", List.of(1, 2, 3))));
+        SimKvCluster cluster = new SimKvCluster(new Simulation(seed), topology, true).startAll();
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 4, 20, 0.3, 0.2));
         cluster.runFor(1_000);
         int partitioned = 4 + (int) seed % 3;
@@ -66,7 +66,7 @@ class DiskRollbackTest {
             cluster.network().cut(node, partitioned);
             cluster.network().cut(partitioned, node);
         });
-        cluster.reconfigure(KvCluster.joinChange("g2", 4, 5, 6), SHORT_TIMEOUT_MS);
+        cluster.reconfigure(SimKvCluster.newJoinChange("g2", 4, 5, 6), SHORT_TIMEOUT_MS);
         cluster.awaitMigrations(SHORT_TIMEOUT_MS);
         cluster.await(load.append(findKeyOfJoinedGroup(cluster), "1"), SHORT_TIMEOUT_MS);
         cluster.runFor(100);
@@ -76,17 +76,17 @@ class DiskRollbackTest {
         SimServer server = cluster.server(victim);
         RaftStatus before = server.core().status(GROUP);
         assertThat(before.votedFor()).isEqualTo(leader);
-        assertThat(server.core().machine(GROUP).keyCount())
+        assertThat(server.core().stateMachine(GROUP).keyCount())
                 .as("acknowledged keys")
                 .isPositive();
         cluster.crash(leader);
         assertThat(server.crashAndRollBackDisk(COMMITS_TO_ROLL_BACK)).isPositive();
         cluster.start(victim);
-        assertThat(server.core().map().number())
+        assertThat(server.core().shardMap().number())
                 .as("the shard map is stored separately from the rolled-back commits")
                 .isEqualTo(2);
         cluster.network().healAll();
-        cluster.await("replica", () -> server.core().groups().contains(GROUP), SHORT_TIMEOUT_MS);
+        cluster.await("replica", () -> server.core().localGroupIds().contains(GROUP), SHORT_TIMEOUT_MS);
 
         Message vote = new Message.RequestVote(before.currentTerm(), partitioned, 1_000, before.currentTerm(), true);
         server.execute(nowMs -> server.core().receive(GROUP, partitioned, vote, nowMs));

@@ -23,9 +23,9 @@ class FullDiskTest {
     private static final long LOW_SPACE_BYTES = DiskWatermarks.DISK_LOW_WATERMARK_BYTES - 1;
     private static final byte[] KEY = "a".getBytes(UTF_8);
 
-    private final KvCluster cluster = new KvCluster(
+    private final SimKvCluster cluster = new SimKvCluster(
                     new Simulation(12),
-                    ShardSwarm.topology(
+                    ClusterRunParameters.topology(
                             1,
                             6,
                             5_000,

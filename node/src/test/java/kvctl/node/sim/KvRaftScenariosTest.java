@@ -18,9 +18,9 @@ class KvRaftScenariosTest {
 
     @ForEachClusterSeed
     void SnapshotSize(long seed) {
-        Topology topology = ShardSwarm.topology(
+        Topology topology = ClusterRunParameters.topology(
                 4, 3, 8, MAX_RAFT_STATE, List.of(new Topology.Group(GROUP, "g1", List.of(1, 2, 3))));
-        KvCluster cluster = new KvCluster(new Simulation(seed), topology, false).withClientTimeout(TIMEOUT_MS);
+        SimKvCluster cluster = new SimKvCluster(new Simulation(seed), topology, false).withClientTimeout(TIMEOUT_MS);
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(1, 1, 5, 0.5, 0));
         cluster.startAll();
         for (int i = 0; i < 400; i++) {
@@ -35,6 +35,6 @@ class KvRaftScenariosTest {
         }
         cluster.awaitQuiescenceAndVerify(TIMEOUT_MS);
         load.verify();
-        assertThat(cluster.server(1).core().machine(GROUP).keyCount()).isEqualTo(1);
+        assertThat(cluster.server(1).core().stateMachine(GROUP).keyCount()).isEqualTo(1);
     }
 }

@@ -29,7 +29,7 @@ class LeaderColocationTest {
                     nodes: { n1: { port: 1 }, n2: { port: 2 }, n3: { port: 3 } }
                     groups: { g1: [n1, n2, n3], g2: [n1, n2, n3], g3: [n1, n2, n3] }
                     """);
-            KvCluster cluster = new KvCluster(new Simulation(seed), topology, false).startAll();
+            SimKvCluster cluster = new SimKvCluster(new Simulation(seed), topology, false).startAll();
             List<Integer> leaders = awaitLeaders(cluster);
             colocatedAtStart += leaders.size() == 1 ? 1 : 0;
             cluster.runFor(FIRST_HEARTBEATS_MS);
@@ -41,7 +41,7 @@ class LeaderColocationTest {
     }
 
     /** Waits until every group has a leader, and returns the distinct ids of the leading nodes. */
-    private static List<Integer> awaitLeaders(KvCluster cluster) {
+    private static List<Integer> awaitLeaders(SimKvCluster cluster) {
         cluster.await(
                 "leaders", () -> IntStream.range(0, 4).allMatch(group -> cluster.leader(group) != 0), ELECTION_WAIT_MS);
         return IntStream.range(0, 4).mapToObj(cluster::leader).distinct().toList();

@@ -22,25 +22,25 @@ class MembershipChangeScenarioTest {
     private static final SimWorkload.Options BUSY_WORKLOAD = new SimWorkload.Options(3, 8, 5, 0.3, 0.2);
 
     /** Starts a cluster of five nodes, with two groups and the controller on the first three. */
-    private static KvCluster startCluster(long seed) {
+    private static SimKvCluster startCluster(long seed) {
         List<Topology.Group> groups = IntStream.rangeClosed(1, 2)
                 .mapToObj(id -> new Topology.Group(id, "g" + id, List.of(1, 2, 3)))
                 .toList();
-        Topology topology = ShardSwarm.topology(4, NODES, 300, 16 << 20, groups);
-        return new KvCluster(new Simulation(seed), topology, false).startAll();
+        Topology topology = ClusterRunParameters.topology(4, NODES, 300, 16 << 20, groups);
+        return new SimKvCluster(new Simulation(seed), topology, false).startAll();
     }
 
-    private static Change placementChange(String group, Integer... nodeIds) {
+    private static Change newPlacementChange(String group, Integer... nodeIds) {
         return new Change.Place(List.of(new Change.Placed(group, List.of(nodeIds))));
     }
 
-    private static void stopAndVerify(KvCluster cluster, SimWorkload load) {
+    private static void stopAndVerify(SimKvCluster cluster, SimWorkload load) {
         load.stop();
         cluster.awaitQuiescenceAndVerify(LONG_TIMEOUT_MS);
         load.verify();
     }
 
-    private static List<Integer> voterNodeIds(KvCluster cluster, String group) {
+    private static List<Integer> voterNodeIds(SimKvCluster cluster, String group) {
         ShardMap.Group mapGroup = cluster.shardMap().group(group);
         return cluster.server(mapGroup.nodeIds().get(0)).core().status(mapGroup.groupId()).members().voters().stream()
                 .map(Member::nodeId)
@@ -50,15 +50,15 @@ class MembershipChangeScenarioTest {
     /** Moves both data groups and the controller, so that none of them ends up on its initial set of nodes. */
     @ForEachClusterSeed
     void M3_M5_groupsMoveToOtherNodesDuringWritesAndCrashes(long seed) {
-        KvCluster cluster = startCluster(seed);
+        SimKvCluster cluster = startCluster(seed);
         SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
         cluster.runFor(500);
         List<Change> changes = List.of(
-                placementChange("g1", 1, 4, 5),
-                placementChange("controller", 3, 4, 5),
-                placementChange("g1", 4, 5),
+                newPlacementChange("g1", 1, 4, 5),
+                newPlacementChange("controller", 3, 4, 5),
+                newPlacementChange("g1", 4, 5),
                 new Change.Spread(List.of(1, 2)),
-                placementChange("g1", 3, 4, 5));
+                newPlacementChange("g1", 3, 4, 5));
         for (int i = 0; i < changes.size(); i++) {
             cluster.reconfigure(changes.get(i), LONG_TIMEOUT_MS);
             cluster.runFor(100 + 50 * i);
@@ -71,19 +71,20 @@ class MembershipChangeScenarioTest {
         for (String group : List.of("g1", "g2", "controller")) {
             assertThat(voterNodeIds(cluster, group)).as(group).containsExactly(3, 4, 5);
         }
-        assertThat(cluster.server(1).core().groups()).isEmpty();
+        assertThat(cluster.server(1).core().localGroupIds()).isEmpty();
         assertThat(cluster.server(1).storage().groupIds()).isEmpty();
     }
 
     /** Wipes nodes while their groups are already changing membership, and wipes the same node twice. */
     @ForEachClusterSeed
     void D11_M6_wipedNodesRejoinAutomatically(long seed) {
-        KvCluster cluster = startCluster(seed);
+        SimKvCluster cluster = startCluster(seed);
         SimWorkload load = new SimWorkload(cluster, BUSY_WORKLOAD).start();
         for (int round = 0; round < 4; round++) {
             cluster.runFor(500);
             cluster.reconfigure(
-                    round % 2 == 0 ? placementChange("g1", 1, 2, 4) : placementChange("g1", 1, 2, 3), LONG_TIMEOUT_MS);
+                    round % 2 == 0 ? newPlacementChange("g1", 1, 2, 4) : newPlacementChange("g1", 1, 2, 3),
+                    LONG_TIMEOUT_MS);
             int wiped = 1 + (int) ((seed + round / 2) % 3);
             cluster.server(wiped).crashAndWipeDisk();
             cluster.runFor(200);
@@ -104,22 +105,24 @@ class MembershipChangeScenarioTest {
      */
     @ForEachClusterSeed
     void D11_wipedNodeDoesNotBecomeMemberByReceivingShardMap(long seed) {
-        Topology topology =
-                ShardSwarm.topology(4, NODES, 300, 16 << 20, List.of(new Topology.Group(1, "g1", List.of(1, 2, 5))));
-        KvCluster cluster = new KvCluster(new Simulation(seed), topology, false).startAll();
+        Topology topology = ClusterRunParameters.topology(
+                4, NODES, 300, 16 << 20, List.of(new Topology.Group(1, "g1", List.of(1, 2, 5))));
+        SimKvCluster cluster = new SimKvCluster(new Simulation(seed), topology, false).startAll();
         cluster.runFor(500);
         cluster.server(5).crashAndWipeDisk();
         cluster.server(4).crashAndWipeDisk();
         cluster.start(4);
         cluster.await(
-                "node with another disk", () -> cluster.server(4).core().map().revision() > 0, LONG_TIMEOUT_MS);
+                "node with another disk",
+                () -> cluster.server(4).core().shardMap().revision() > 0,
+                LONG_TIMEOUT_MS);
         cluster.network().partition(List.of(List.of(1, 2, 3), List.of(4, 5)));
         cluster.start(5);
-        cluster.await("map", () -> cluster.server(5).core().map().revision() > 0, LONG_TIMEOUT_MS);
+        cluster.await("map", () -> cluster.server(5).core().shardMap().revision() > 0, LONG_TIMEOUT_MS);
         cluster.crash(5);
         cluster.start(5);
         cluster.runFor(1_000);
-        assertThat(cluster.server(5).core().groups()).isEmpty();
+        assertThat(cluster.server(5).core().localGroupIds()).isEmpty();
         cluster.healLinks();
         cluster.await("another replica", () -> cluster.server(5).storage().replicaId(1) != 0, LONG_TIMEOUT_MS);
         cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
@@ -131,9 +134,9 @@ class MembershipChangeScenarioTest {
      */
     @ForEachClusterSeed
     void D11_wipedNodeRejoinsEvenIfControllerLeaderNeverSawItsOldDisk(long seed) {
-        KvCluster cluster = startCluster(seed);
+        SimKvCluster cluster = startCluster(seed);
         cluster.runFor(500);
-        cluster.reconfigure(placementChange("g1", 2, 3, 4), LONG_TIMEOUT_MS);
+        cluster.reconfigure(newPlacementChange("g1", 2, 3, 4), LONG_TIMEOUT_MS);
         cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
         cluster.server(4).crashAndWipeDisk();
         cluster.server(1).crashAndWipeDisk();
@@ -165,18 +168,18 @@ class MembershipChangeScenarioTest {
     @ForEachClusterSeed
     void M5_groupStaysAvailableAndCanBeReassignedIfTargetNodesFail(long seed) {
         for (String group : List.of("controller", "g1")) {
-            KvCluster cluster = startCluster(seed);
+            SimKvCluster cluster = startCluster(seed);
             cluster.runFor(500);
             List.of(4, 5).forEach(cluster::crash);
-            cluster.reconfigure(placementChange(group, 4, 5), LONG_TIMEOUT_MS);
+            cluster.reconfigure(newPlacementChange(group, 4, 5), LONG_TIMEOUT_MS);
             cluster.runFor(1_000);
             KvClient client = cluster.newClient().kv();
             for (int i = 0; i < 20; i++) {
                 cluster.await(client.putAsync(new byte[] {(byte) i}, new byte[1]), LONG_TIMEOUT_MS);
             }
-            cluster.reconfigure(KvCluster.joinChange("g3", 1, 2, 3), LONG_TIMEOUT_MS);
+            cluster.reconfigure(SimKvCluster.newJoinChange("g3", 1, 2, 3), LONG_TIMEOUT_MS);
             cluster.awaitMigrations(LONG_TIMEOUT_MS);
-            cluster.await(client.reconfigureAsync(placementChange(group, 1, 2, 3), 0, false), LONG_TIMEOUT_MS);
+            cluster.await(client.reconfigureAsync(newPlacementChange(group, 1, 2, 3), 0, false), LONG_TIMEOUT_MS);
             cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
         }
     }
@@ -184,12 +187,12 @@ class MembershipChangeScenarioTest {
     /** A removed node disappears from the shard map, and its id is never reused. */
     @ForEachClusterSeed
     void M6_drainedNodeCanBeRemovedAndItsIdIsNotReused(long seed) {
-        KvCluster cluster = startCluster(seed);
+        SimKvCluster cluster = startCluster(seed);
         cluster.reconfigure(new Change.Spread(List.of(2)), LONG_TIMEOUT_MS);
         cluster.awaitDesiredMembership(LONG_TIMEOUT_MS);
         cluster.reconfigure(new Change.RemoveNode(2), LONG_TIMEOUT_MS);
         cluster.reconfigure(new Change.AddNode("n6", "127.0.0.1", 9), LONG_TIMEOUT_MS);
-        cluster.await("map", () -> cluster.server(5).core().map().nodes().size() == NODES, SHORT_TIMEOUT_MS);
+        cluster.await("map", () -> cluster.server(5).core().shardMap().nodes().size() == NODES, SHORT_TIMEOUT_MS);
         assertThat(cluster.shardMap().nodes().stream().map(ShardMap.Node::nodeId))
                 .containsExactly(1, 3, 4, 5, 6);
     }

@@ -77,13 +77,13 @@ class MigrationLeaderFailureTest {
         long seed = ((victim.ordinal() * 10L + step.ordinal()) * 10 + failureMode.ordinal()) * 10 + (shared ? 1 : 0);
         List<Integer> source = shared ? List.of(1, 2, 3) : List.of(4, 5, 6);
         Integer[] target = shared ? new Integer[] {1, 2, 3} : new Integer[] {7, 8, 9};
-        Topology topology =
-                ShardSwarm.topology(2, shared ? 3 : 9, 40, 16 << 20, List.of(new Topology.Group(1, "g1", source)));
-        KvCluster cluster = new KvCluster(new Simulation(seed), topology, false).startAll();
+        Topology topology = ClusterRunParameters.topology(
+                2, shared ? 3 : 9, 40, 16 << 20, List.of(new Topology.Group(1, "g1", source)));
+        SimKvCluster cluster = new SimKvCluster(new Simulation(seed), topology, false).startAll();
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(3, 6, 10, 0.3, 0.2));
         load.preload(VALUES, VALUE_BYTES).start();
-        FailureTrigger trigger = new FailureTrigger(cluster, victim, step, failureMode);
-        cluster.reconfigure(KvCluster.joinChange("g2", target), MIGRATION_TIMEOUT_MS);
+        LeaderFailureTrigger trigger = new LeaderFailureTrigger(cluster, victim, step, failureMode);
+        cluster.reconfigure(SimKvCluster.newJoinChange("g2", target), MIGRATION_TIMEOUT_MS);
         cluster.await("step " + step, () -> trigger.victim != 0, MIGRATION_TIMEOUT_MS);
         if (failureMode == FailureMode.DEAD) {
             cluster.awaitMigrations(MIGRATION_TIMEOUT_MS);
@@ -99,20 +99,21 @@ class MigrationLeaderFailureTest {
     }
 
     /** Waits for a migration step and makes the chosen leader fail at that same virtual instant. */
-    private static final class FailureTrigger {
-        private final KvCluster cluster;
+    private static final class LeaderFailureTrigger {
+        private final SimKvCluster cluster;
         private final VictimGroup victimGroup;
         private final MigrationStep step;
         private final FailureMode failureMode;
         private int chunks;
         private int victim;
 
-        FailureTrigger(KvCluster cluster, VictimGroup victimGroup, MigrationStep step, FailureMode failureMode) {
+        LeaderFailureTrigger(
+                SimKvCluster cluster, VictimGroup victimGroup, MigrationStep step, FailureMode failureMode) {
             this.cluster = cluster;
             this.victimGroup = victimGroup;
             this.step = step;
             this.failureMode = failureMode;
-            cluster.invariantChecker().onChange(this::onClusterChange);
+            cluster.invariantChecker().setChangeListener(this::onClusterChange);
         }
 
         private void onClusterChange() {

@@ -34,53 +34,54 @@ class MigrationProgressTest {
     private static final long LONG_TIMEOUT_MS = 60_000;
 
     /** Starts a cluster with the controller on nodes 1 to 3 and one data group for each given list of node ids. */
-    private static KvCluster startCluster(int shards, int nodes, List<List<Integer>> groups) {
+    private static SimKvCluster startCluster(int shards, int nodes, List<List<Integer>> groups) {
         List<Topology.Group> topologyGroups = IntStream.range(0, groups.size())
                 .mapToObj(i -> new Topology.Group(i + 1, "g" + (i + 1), groups.get(i)))
                 .toList();
-        return new KvCluster(
+        return new SimKvCluster(
                         new Simulation(nodes),
-                        ShardSwarm.topology(shards, nodes, 5_000, 16 << 20, topologyGroups),
+                        ClusterRunParameters.topology(shards, nodes, 5_000, 16 << 20, topologyGroups),
                         false)
                 .startAll();
     }
 
-    private static SimWorkload createPreloadedWorkload(KvCluster cluster, int values, int valueBytes) {
+    private static SimWorkload createPreloadedWorkload(SimKvCluster cluster, int values, int valueBytes) {
         SimWorkload load =
                 new SimWorkload(cluster, new SimWorkload.Options(2, 6, 60, 0.3, 0.2)).preload(values, valueBytes);
         cluster.runFor(500); // Waits until all nodes and clients know the leaders.
         return load;
     }
 
-    private static void pauseOrThrottleMigrations(KvCluster cluster, KvClient client, Boolean paused, long bytesPerS) {
+    private static void pauseOrThrottleMigrations(
+            SimKvCluster cluster, KvClient client, Boolean paused, long bytesPerS) {
         cluster.await(client.steerMovesAsync(paused, bytesPerS), SHORT_TIMEOUT_MS);
     }
 
-    private static Status shardStatus(KvCluster cluster, String group) {
+    private static Status shardStatus(SimKvCluster cluster, String group) {
         return cluster.invariantChecker().group(cluster.groupId(group)).status(SHARD);
     }
 
-    private static void stopAndVerify(KvCluster cluster, SimWorkload load) {
+    private static void stopAndVerify(SimKvCluster cluster, SimWorkload load) {
         load.stop();
         cluster.awaitQuiescenceAndVerify(LONG_TIMEOUT_MS);
         load.verify();
     }
 
     /** Measures the periods during which no group serves a shard. */
-    private static final class OutageTracker {
-        private final KvCluster cluster;
+    private static final class ShardOutageTracker {
+        private final SimKvCluster cluster;
         private final TreeMap<Integer, Long> sinceUs = new TreeMap<>();
         private long longestUs;
 
-        OutageTracker(KvCluster cluster) {
+        ShardOutageTracker(SimKvCluster cluster) {
             this.cluster = cluster;
-            cluster.invariantChecker().onChange(this::onClusterChange);
+            cluster.invariantChecker().setChangeListener(this::onClusterChange);
         }
 
         private long countServingGroups(int shard) {
             return cluster.shardMap().dataGroups().stream()
                     .filter(group ->
-                            cluster.invariantChecker().group(group.groupId()).serves(shard))
+                            cluster.invariantChecker().group(group.groupId()).servesShard(shard))
                     .count();
         }
 
@@ -115,11 +116,11 @@ class MigrationProgressTest {
     @ParameterizedTest(name = "groups share nodes: {0}")
     @ValueSource(booleans = {true, false})
     void G15_pausingMigrationAtAnyPointLeavesEachShardWithOneOwner(boolean shared) {
-        KvCluster cluster = startCluster(
+        SimKvCluster cluster = startCluster(
                 2, shared ? 3 : 6, List.of(List.of(1, 2, 3), shared ? List.of(1, 2, 3) : List.of(4, 5, 6)));
         SimWorkload load = createPreloadedWorkload(cluster, 12, 20_000).start();
         KvClient admin = cluster.newClient().kv();
-        OutageTracker outages = new OutageTracker(cluster);
+        ShardOutageTracker outages = new ShardOutageTracker(cluster);
         Set<String> observedStates = new TreeSet<>();
         for (int i = 0; i < 60; i++) {
             String from = i % 2 == 0 ? "g1" : "g2";
@@ -144,10 +145,10 @@ class MigrationProgressTest {
 
     @Test
     void throttleSlowsCopyPhaseButNotFrozenPhase() {
-        KvCluster cluster = startCluster(1, 5, List.of(List.of(4), List.of(5)));
+        SimKvCluster cluster = startCluster(1, 5, List.of(List.of(4), List.of(5)));
         SimWorkload load = createPreloadedWorkload(cluster, 40, 3_000).start();
         pauseOrThrottleMigrations(cluster, cluster.newClient().kv(), null, 2_000);
-        OutageTracker outages = new OutageTracker(cluster);
+        ShardOutageTracker outages = new ShardOutageTracker(cluster);
         long startUs = cluster.simulation().nowUs();
         cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
         cluster.awaitMigrations(2 * LONG_TIMEOUT_MS);
@@ -158,7 +159,7 @@ class MigrationProgressTest {
 
     @Test
     void migrationFinishesPromptlyOnceThrottleIsRemoved() {
-        KvCluster cluster = startCluster(1, 5, List.of(List.of(4), List.of(5)));
+        SimKvCluster cluster = startCluster(1, 5, List.of(List.of(4), List.of(5)));
         SimWorkload load = createPreloadedWorkload(cluster, 60, 3_000).start();
         KvClient admin = cluster.newClient().kv();
         pauseOrThrottleMigrations(cluster, admin, null, 1);
@@ -174,7 +175,7 @@ class MigrationProgressTest {
     @Test
     void G12_partitionedSourceFollowerDoesNotBlockMigration() {
         for (int isolated = 4; isolated <= 6; isolated++) {
-            KvCluster cluster = startCluster(1, 7, List.of(List.of(4, 5, 6), List.of(7)));
+            SimKvCluster cluster = startCluster(1, 7, List.of(List.of(4, 5, 6), List.of(7)));
             SimWorkload load = createPreloadedWorkload(cluster, 20, 20_000).start();
             for (int other = 4; other <= 6; other++) {
                 cluster.network().cut(isolated, other);
@@ -191,7 +192,7 @@ class MigrationProgressTest {
     @ParameterizedTest(name = "partitioned in both directions: {0}")
     @ValueSource(booleans = {true, false})
     void targetReachesPartitionedSourceLeaderThroughItsFollowers(boolean bothWays) {
-        KvCluster cluster = startCluster(1, 7, List.of(List.of(4, 5, 6), List.of(7)));
+        SimKvCluster cluster = startCluster(1, 7, List.of(List.of(4, 5, 6), List.of(7)));
         SimWorkload load = new SimWorkload(cluster, new SimWorkload.Options(8, 30, 2, 0.1, 0.9))
                 .preload(20, 20_000)
                 .start();
@@ -201,7 +202,7 @@ class MigrationProgressTest {
         if (bothWays) {
             cluster.network().cut(leader, 7);
         }
-        OutageTracker outages = new OutageTracker(cluster);
+        ShardOutageTracker outages = new ShardOutageTracker(cluster);
         cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
         cluster.awaitMigrations(3 * SHORT_TIMEOUT_MS);
         assertThat(cluster.leader(1)).isEqualTo(leader);
@@ -217,7 +218,7 @@ class MigrationProgressTest {
     @ParameterizedTest(name = "partitioned in both directions: {0}")
     @ValueSource(booleans = {true, false})
     void G12_targetReachesPartitionedControllerLeaderThroughItsFollowers(boolean bothWays) {
-        KvCluster cluster = startCluster(1, 4, List.of(List.of(4), List.of(1), List.of(2), List.of(3)));
+        SimKvCluster cluster = startCluster(1, 4, List.of(List.of(4), List.of(1), List.of(2), List.of(3)));
         SimWorkload load = createPreloadedWorkload(cluster, 20, 2_000).start();
         int leader = cluster.leader(ShardMap.CONTROLLER);
         int target = leader % 3 + 1;
@@ -234,19 +235,19 @@ class MigrationProgressTest {
 
     @Test
     void largeWriteBacklogIsCopiedBeforeShardIsFrozen() {
-        KvCluster cluster = startCluster(1, 5, List.of(List.of(4), List.of(5)));
+        SimKvCluster cluster = startCluster(1, 5, List.of(List.of(4), List.of(5)));
         SimWorkload load = createPreloadedWorkload(cluster, 40, 10_000).start();
         KvClient admin = cluster.newClient().kv();
         cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
         cluster.await("first piece", () -> shardStatus(cluster, "g2") == Status.RECEIVING, SHORT_TIMEOUT_MS);
         pauseOrThrottleMigrations(cluster, admin, true, -1);
         assertThat(shardStatus(cluster, "g1")).isEqualTo(Status.COPYING);
-        DirectWriter puts = new DirectWriter(cluster.server(4));
+        DirectPutSender puts = new DirectPutSender(cluster.server(4));
         while (puts.done < 60_000) {
-            puts.send(2_000);
+            puts.sendPuts(2_000);
             cluster.await("puts", () -> puts.done == puts.sent, SHORT_TIMEOUT_MS);
         }
-        OutageTracker outages = new OutageTracker(cluster);
+        ShardOutageTracker outages = new ShardOutageTracker(cluster);
         pauseOrThrottleMigrations(cluster, admin, false, -1);
         cluster.awaitMigrations(LONG_TIMEOUT_MS);
         assertThat(outages.longestOutageMs()).isLessThan(30);
@@ -259,19 +260,19 @@ class MigrationProgressTest {
      */
     @Test
     void G12_migrationCompletesEvenIfWritesOutpaceCopying() {
-        Topology topology = ShardSwarm.topology(
+        Topology topology = ClusterRunParameters.topology(
                 1,
                 5,
                 5_000,
                 16 << 20,
                 List.of(new Topology.Group(1, "g1", List.of(4)), new Topology.Group(2, "g2", List.of(5))));
         MigrationLimits limits = new MigrationLimits(2, 1 << 10, 4, 10, 20);
-        KvCluster cluster = new KvCluster(new Simulation(5), topology, limits, false).startAll();
+        SimKvCluster cluster = new SimKvCluster(new Simulation(5), topology, limits, false).startAll();
         SimWorkload load = createPreloadedWorkload(cluster, 4, 100).start();
-        DirectWriter puts = new DirectWriter(cluster.server(4));
+        DirectPutSender puts = new DirectPutSender(cluster.server(4));
         cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
         for (int ms = 0; ms < 10_000 && cluster.shardMap().moves() > 0; ms++) {
-            puts.send(20);
+            puts.sendPuts(20);
             cluster.runFor(1);
         }
         cluster.awaitMigrations(SHORT_TIMEOUT_MS);
@@ -279,16 +280,16 @@ class MigrationProgressTest {
     }
 
     /** Sends puts of distinct keys directly to a leader, bypassing the client library. */
-    private static final class DirectWriter implements PendingRequest.ResponseSink {
+    private static final class DirectPutSender implements PendingRequest.ResponseSink {
         private final SimServer leader;
         private int sent;
         private int done;
 
-        DirectWriter(SimServer leader) {
+        DirectPutSender(SimServer leader) {
             this.leader = leader;
         }
 
-        void send(int count) {
+        void sendPuts(int count) {
             for (int i = 0; i < count; i++) {
                 sent++;
                 Request.Tag tag = new Request.Tag(1, 9, sent, sent);
@@ -310,7 +311,7 @@ class MigrationProgressTest {
 
     @Test
     void G12_shardIsNotFrozenWhileTargetCannotCommit() {
-        KvCluster cluster = startCluster(1, 6, List.of(List.of(1, 2, 3), List.of(4, 5, 6)));
+        SimKvCluster cluster = startCluster(1, 6, List.of(List.of(1, 2, 3), List.of(4, 5, 6)));
         SimWorkload load = createPreloadedWorkload(cluster, 4, 1_000).start();
         cluster.await("leader", () -> cluster.leader(2) != 0, SHORT_TIMEOUT_MS);
         int leader = cluster.leader(2);
@@ -320,7 +321,7 @@ class MigrationProgressTest {
                 cluster.network().cut(node, leader);
             }
         }
-        OutageTracker outages = new OutageTracker(cluster);
+        ShardOutageTracker outages = new ShardOutageTracker(cluster);
         cluster.reconfigure(new Change.Move(SHARD, "g2"), SHORT_TIMEOUT_MS);
         for (int node = 4; node <= 6; node++) {
             if (node != leader) {
@@ -346,10 +347,10 @@ class MigrationProgressTest {
 
     @Test
     void E10_reconfigurationOutcomeIsUnknownIfLeaderIsDeposed() {
-        KvCluster cluster = startCluster(2, 4, List.of(List.of(4)));
+        SimKvCluster cluster = startCluster(2, 4, List.of(List.of(4)));
         cluster.runFor(500);
         int leader = cluster.leader(ShardMap.CONTROLLER);
-        KvCluster.Client client = cluster.newClient();
+        SimKvCluster.Client client = cluster.newClient();
         cluster.await(client.kv().configurationAsync(0), SHORT_TIMEOUT_MS);
         for (int node = 1; node <= 4; node++) {
             if (node != leader) {
@@ -358,12 +359,12 @@ class MigrationProgressTest {
             }
         }
         client.transport()
-                .partitionFrom(IntStream.rangeClosed(1, 4)
+                .partitionFromNodes(IntStream.rangeClosed(1, 4)
                         .filter(n -> n != leader)
                         .boxed()
                         .collect(Collectors.toSet()));
         CompletableFuture<Response.Reconfigured> request =
-                client.kv().reconfigureAsync(KvCluster.joinChange("g2", 4), 0, false);
+                client.kv().reconfigureAsync(SimKvCluster.newJoinChange("g2", 4), 0, false);
         cluster.await("answer", request::isDone, 3 * SHORT_TIMEOUT_MS);
         assertThat(request).isCompletedExceptionally();
         KvException failure =
@@ -376,10 +377,10 @@ class MigrationProgressTest {
 
     @Test
     void G10_crashedSourceGroupBlocksOnlyItsOwnMigrations() {
-        KvCluster cluster = startCluster(16, 6, List.of(List.of(4), List.of(5)));
+        SimKvCluster cluster = startCluster(16, 6, List.of(List.of(4), List.of(5)));
         SimWorkload load = createPreloadedWorkload(cluster, 16, 2_000);
         cluster.crash(4);
-        cluster.reconfigure(KvCluster.joinChange("g3", 6), SHORT_TIMEOUT_MS);
+        cluster.reconfigure(SimKvCluster.newJoinChange("g3", 6), SHORT_TIMEOUT_MS);
         int g3 = cluster.groupId("g3");
         assertThat(countMigratingShards(cluster, 1)).isGreaterThan(1);
         assertThat(countMigratingShards(cluster, 2)).isGreaterThan(1);
@@ -391,7 +392,7 @@ class MigrationProgressTest {
         stopAndVerify(cluster, load);
     }
 
-    private static long countMigratingShards(KvCluster cluster, int fromGroupId) {
+    private static long countMigratingShards(SimKvCluster cluster, int fromGroupId) {
         ShardMap map = cluster.shardMap();
         return IntStream.range(0, map.shardGroups().length)
                 .filter(shard -> map.movingTo()[shard] != 0 && map.shardGroups()[shard] == fromGroupId)

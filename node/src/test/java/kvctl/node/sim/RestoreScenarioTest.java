@@ -24,14 +24,14 @@ class RestoreScenarioTest {
     private static final long VERSION = 1000;
     private static final long TIMEOUT_MS = 60_000;
 
-    private KvCluster cluster;
+    private SimKvCluster cluster;
     private KvClient client;
 
     @ForEachClusterSeed
     void everyKeyIsRestoredOnceWithANewVersion(long seed) {
-        Topology topology =
-                ShardSwarm.topology(SHARDS, 3, 40, 16 << 20, List.of(new Topology.Group(1, "g1", List.of(1, 2, 3))));
-        cluster = new KvCluster(new Simulation(seed), topology, true).startAll();
+        Topology topology = ClusterRunParameters.topology(
+                SHARDS, 3, 40, 16 << 20, List.of(new Topology.Group(1, "g1", List.of(1, 2, 3))));
+        cluster = new SimKvCluster(new Simulation(seed), topology, true).startAll();
         client = cluster.newClient().kv();
         RandomGenerator random = new java.util.SplittableRandom(seed);
         for (int shard = 0; shard < SHARDS; shard++) {
@@ -58,7 +58,7 @@ class RestoreScenarioTest {
 
     private void injectFaults(RandomGenerator random, int shard, int from) {
         if (shard == 1 && from == BATCH_SIZE) {
-            cluster.reconfigure(KvCluster.joinChange("g2", 1, 2, 3), TIMEOUT_MS);
+            cluster.reconfigure(SimKvCluster.newJoinChange("g2", 1, 2, 3), TIMEOUT_MS);
         }
         int leader = cluster.leader(1);
         if (leader != 0 && random.nextInt(4) == 0) {

@@ -22,7 +22,7 @@ final class ShardKvHarness {
 
     private static final int NODES_PER_GROUP = 3;
 
-    final KvCluster cluster;
+    final SimKvCluster cluster;
     final SimWorkload load;
     final TreeMap<String, String> expected = new TreeMap<>();
     private final int maxLogBytes;
@@ -35,8 +35,8 @@ final class ShardKvHarness {
      */
     ShardKvHarness(long seed, int maxRaftState) {
         maxLogBytes = 8 * maxRaftState;
-        Topology topology = ShardSwarm.topology(SHARDS, 3 + 3 * NODES_PER_GROUP, 8, maxRaftState, List.of());
-        cluster = new KvCluster(new Simulation(seed), topology, false).withClientTimeout(TIMEOUT_MS);
+        Topology topology = ClusterRunParameters.topology(SHARDS, 3 + 3 * NODES_PER_GROUP, 8, maxRaftState, List.of());
+        cluster = new SimKvCluster(new Simulation(seed), topology, false).withClientTimeout(TIMEOUT_MS);
         load = new SimWorkload(cluster, new SimWorkload.Options(1, 10, 10, 0, 0));
         cluster.startAll();
     }
@@ -64,7 +64,7 @@ final class ShardKvHarness {
     void leave(int... groups) {
         String[] names =
                 IntStream.of(groups).mapToObj(ShardKvHarness::groupName).toArray(String[]::new);
-        cluster.reconfigure(KvCluster.leaveChange(names), TIMEOUT_MS);
+        cluster.reconfigure(SimKvCluster.newLeaveChange(names), TIMEOUT_MS);
     }
 
     /** Waits until all shard migrations of the latest configuration have finished. */
@@ -131,7 +131,7 @@ final class ShardKvHarness {
             if (!server.isRunning()) {
                 continue;
             }
-            for (int groupId : server.core().groups()) {
+            for (int groupId : server.core().localGroupIds()) {
                 boolean isShort = groupId == ShardMap.CONTROLLER
                         || cluster.runUntil(
                                 () -> server.core().status(groupId).logBytes() <= maxLogBytes, COMPACTION_GRACE_MS);

@@ -26,12 +26,13 @@ class TtlAndWatchScenarioTest {
     private static final long TIMEOUT_MS = 60_000;
     private static final byte[] LOCK = bytes("lock");
 
-    private KvCluster cluster;
+    private SimKvCluster cluster;
     private KvClient client;
 
     private void startCluster(long seed) {
         List<Topology.Group> groups = List.of(new Topology.Group(1, "g1", List.of(1, 2, 3)));
-        cluster = new KvCluster(new Simulation(seed), ShardSwarm.topology(SHARDS, 6, 40, 16 << 20, groups), true);
+        cluster = new SimKvCluster(
+                new Simulation(seed), ClusterRunParameters.topology(SHARDS, 6, 40, 16 << 20, groups), true);
         client = cluster.startAll().withClientTimeout(10_000).newClient().kv();
         await(client.getAsync(LOCK));
     }
@@ -53,7 +54,7 @@ class TtlAndWatchScenarioTest {
         List<byte[]> keys = oneKeyPerShard();
         keys.forEach(key -> commitTxn(Txn.Write.put(key, key, 8000)));
         cluster.runFor(3000);
-        cluster.reconfigure(KvCluster.joinChange("g2", 4, 5, 6), TIMEOUT_MS);
+        cluster.reconfigure(SimKvCluster.newJoinChange("g2", 4, 5, 6), TIMEOUT_MS);
         cluster.awaitMigrations(TIMEOUT_MS);
         for (byte[] key : keys) {
             assertThat(await(client.getAsync(key)).ttlMs()).isBetween(1L, 5300L);
@@ -81,7 +82,7 @@ class TtlAndWatchScenarioTest {
         commitTxn(Txn.Write.put(LOCK, bytes("ann"), 500));
         cluster.runFor(600);
         int shardId = Shards.forKey(LOCK, SHARDS);
-        assertThat(cluster.server(cluster.leader(1)).core().machine(1).keyCount(shardId))
+        assertThat(cluster.server(cluster.leader(1)).core().stateMachine(1).keyCount(shardId))
                 .isZero();
         long index = await(client.getAsync(LOCK)).index();
         cluster.runFor(20_000);
@@ -151,7 +152,7 @@ class TtlAndWatchScenarioTest {
             if (round == 5) {
                 cluster.crash(cluster.leader(1));
             } else if (round == 10) {
-                cluster.reconfigure(KvCluster.joinChange("g2", 4, 5, 6), TIMEOUT_MS);
+                cluster.reconfigure(SimKvCluster.newJoinChange("g2", 4, 5, 6), TIMEOUT_MS);
             }
         }
         cluster.awaitMigrations(TIMEOUT_MS);
@@ -176,7 +177,7 @@ class TtlAndWatchScenarioTest {
         first.close();
         List<byte[]> keys = oneKeyPerShard();
         keys.forEach(key -> await(client.putAsync(key, key)));
-        cluster.reconfigure(KvCluster.joinChange("g2", 4, 5, 6), TIMEOUT_MS);
+        cluster.reconfigure(SimKvCluster.newJoinChange("g2", 4, 5, 6), TIMEOUT_MS);
         cluster.awaitQuiescenceAndVerify(TIMEOUT_MS);
 
         List<KeyEvent> received = new ArrayList<>();

@@ -15,12 +15,12 @@ import org.junit.jupiter.api.Test;
 class TxnSeedsTest {
     private static final int SEEDS = 6;
 
-    private static ClusterRun.Options options(long seed) {
-        return ClusterRun.Options.of(seed, ClusterSize.RANDOM).withTxn(true);
+    private static ClusterSimulationRun.Options options(long seed) {
+        return ClusterSimulationRun.Options.of(seed, ClusterSize.RANDOM).withTxnWorkload(true);
     }
 
-    private static SeedResult run(ClusterRun.Options options) {
-        return ClusterRun.run(options, new FaultCoverage());
+    private static SeedResult run(ClusterSimulationRun.Options options) {
+        return ClusterSimulationRun.run(options, new FaultCoverage());
     }
 
     @Test
@@ -36,7 +36,7 @@ class TxnSeedsTest {
 
     @Test
     void withoutFaultsKeysExpireOnTimeAndNoWatchIsLost() {
-        SeedResult faultFree = ClusterRun.runWithTrace(options(1).withOnlyFaults(List.of()), 20_000);
+        SeedResult faultFree = ClusterSimulationRun.runWithTrace(options(1).withOnlyFaults(List.of()), 20_000);
         assertThat(faultFree.violation()).isNull();
         assertThat(faultFree.counters())
                 .allMatch(count -> !count.label().startsWith("watches lost") || count.value() == 0)
@@ -48,7 +48,7 @@ class TxnSeedsTest {
     @Test
     void replayingFullScheduleWithClockJumpsReproducesRun() {
         List<FaultSchedule.InjectedFault> rows =
-                ClusterRun.recordFaultSchedule(options(3)).injectedFaults();
+                ClusterSimulationRun.recordFaultSchedule(options(3)).injectedFaults();
         assertThat(rows).anyMatch(row -> row.description().contains("jumps"));
         SeedResult replay = run(options(3)
                 .withOnlyFaults(

@@ -60,7 +60,7 @@ final class ReleasedTopologyTest {
         ReleasedNames keys = new ReleasedNames("released-topology.txt");
         keys.addJsonFields("store", rewriteAsJson(STORE));
         keys.addJsonFields("program", rewriteAsJson(PROGRAM));
-        keys.verify();
+        keys.assertNoneRemoved();
     }
 
     private static String rewriteAsJson(String yaml) throws IOException {

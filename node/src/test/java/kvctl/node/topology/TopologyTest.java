@@ -85,7 +85,7 @@ class TopologyTest {
                 .containsExactly("127.0.0.1:9000", "127.0.0.1:9001", "127.0.0.1:80");
         assertThat(topology.nodes())
                 .extracting(Topology.Node::settings)
-                .containsOnly(Topology.Settings.DEFAULT.withFaults());
+                .containsOnly(Topology.Settings.DEFAULT.withFaultInjection());
         assertThat(topology.controller()).containsExactly(1, 2, 3);
         assertThat(topology.groups()).extracting(Topology.Group::nodeIds).containsOnly(List.of(1, 2, 3));
     }
@@ -327,8 +327,8 @@ class TopologyTest {
         "2048B,2048"
     })
     void sizeUnitsArePowersOf1024(String text, long bytes) {
-        assertThat(TopologyValues.parseSize(text, 1, Long.MAX_VALUE)).isEqualTo(bytes);
-        assertThat(TopologyValues.parseSize(TopologyValues.formatSize(bytes), 1, Long.MAX_VALUE))
+        assertThat(TopologyValueCodec.parseSize(text, 1, Long.MAX_VALUE)).isEqualTo(bytes);
+        assertThat(TopologyValueCodec.parseSize(TopologyValueCodec.formatSize(bytes), 1, Long.MAX_VALUE))
                 .isEqualTo(bytes);
     }
 
@@ -336,7 +336,7 @@ class TopologyTest {
     @ValueSource(strings = {"", "m", "-1m", "1.5m", "16MB", "1t", "999999999999999g", "16MiBs"})
     void malformedSizesAreRejected(String text) {
         assertThat(catchThrowableOfType(
-                        IllegalArgumentException.class, () -> TopologyValues.parseSize(text, 1, Long.MAX_VALUE)))
+                        IllegalArgumentException.class, () -> TopologyValueCodec.parseSize(text, 1, Long.MAX_VALUE)))
                 .hasMessageContaining("must be a size");
     }
 

@@ -10,7 +10,7 @@ import jetbrains.exodus.log.RandomAccessLoggable;
 import jetbrains.exodus.tree.ITree;
 import jetbrains.exodus.tree.ITreeMutable;
 import jetbrains.exodus.tree.TreeMetaInfo;
-import jetbrains.exodus.tree.patricia.ModifiedNodes;
+import jetbrains.exodus.tree.patricia.ModifiedNodeCounter;
 import jetbrains.exodus.tree.patricia.PatriciaTree;
 
 /**
@@ -80,13 +80,13 @@ public final class SpillingEnvironment extends EnvironmentImpl {
 
     private int countNodesRetainingPages(ReadWriteTransaction txn) {
         return modified.values().stream()
-                .mapToInt(store -> ModifiedNodes.countInnerNodesRetainingPages(txn.getMutableTree(store)))
+                .mapToInt(store -> ModifiedNodeCounter.countInnerNodesRetainingPages(txn.getMutableTree(store)))
                 .sum();
     }
 
     private void spill(ReadWriteTransaction txn) {
         for (StoreImpl store : modified.values()) {
-            ITree saved = save(txn.getMutableTree(store));
+            ITree saved = saveTreeToLog(txn.getMutableTree(store));
             txn.removeTreeMutable(store);
             txn.clearImmutableTrees();
             // Xodus opens the transaction's new mutable tree through the store passed here, so pass a store that
@@ -101,7 +101,7 @@ public final class SpillingEnvironment extends EnvironmentImpl {
         modified.clear();
     }
 
-    private ITree save(ITreeMutable tree) {
+    private ITree saveTreeToLog(ITreeMutable tree) {
         Log log = getLog();
         long rootAddress;
         synchronized (commitLock) { // Xodus's log cleaner syncs and deletes files outside of transactions.

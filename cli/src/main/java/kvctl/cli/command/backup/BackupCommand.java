@@ -19,16 +19,16 @@ import kvctl.client.Machines;
 import kvctl.client.Reads;
 import kvctl.client.Result;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.LostQuorums;
+import kvctl.cluster.view.QuorumLoss;
 import kvctl.protocol.Build;
+import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Response;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
-import kvctl.protocol.SizeText;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -100,8 +100,9 @@ public final class BackupCommand implements Callable<Integer> {
         }
         long startNs = System.nanoTime();
         connection = shell.connection();
-        VersionCheck.requireSupport(connection, "backup");
-        ClusterView view = from == null ? connection.fetchView(null) : connection.fetchViewWithFullTimeout();
+        NodeVersionChecker.requireNodesSupportCommand(connection, "backup");
+        ClusterView view =
+                from == null ? connection.fetchClusterView(null) : connection.fetchClusterViewWithFullTimeout();
         sourceNodeByGroup = from == null ? Map.of() : selectSourceNodes(view, ReadOptions.resolveNodeIds(shell, from));
         totalKeys = view.nodes().stream()
                 .filter(ClusterView.Node::isUp)
@@ -120,22 +121,22 @@ public final class BackupCommand implements Callable<Integer> {
             bytes = out.bytesWritten();
         } catch (IOException e) {
             throw new UserException(
-                    ExitCode.OUTPUT, "Cannot write " + file + ": " + FileError.reason(e) + ".", null, e);
+                    ExitCode.OUTPUT, "Cannot write " + file + ": " + FileErrorMessages.reason(e) + ".", null, e);
         }
         long ms = (System.nanoTime() - startNs) / 1_000_000;
         notifyNodesOfBackup(view);
         if (piped) {
-            shell.printInfo(savedKeys + " keys saved, " + SizeText.format(bytes) + " in " + Durations.format(ms));
+            shell.printInfo(savedKeys + " keys saved, " + ByteSizeFormat.format(bytes) + " in " + Durations.format(ms));
             return 0;
         }
-        try (RowWriter rows = shell.openConfirmationRow(
+        try (RowWriter rows = shell.openConfirmationWriter(
                 "backup",
-                Column.text("file"),
-                Column.number("shards"),
-                Column.number("keys"),
-                Column.size("file_bytes", "SIZE"),
-                Column.durationMs("took_ms", "TIME"))) {
-            rows.writeRow(file, connection.map().shardGroups().length, savedKeys, bytes, ms);
+                Column.ofText("file"),
+                Column.ofInteger("shards"),
+                Column.ofInteger("keys"),
+                Column.ofByteSize("file_bytes", "SIZE"),
+                Column.ofDurationMs("took_ms", "TIME"))) {
+            rows.writeRow(file, connection.shardMap().shardGroups().length, savedKeys, bytes, ms);
         }
         return 0;
     }
@@ -163,7 +164,7 @@ public final class BackupCommand implements Callable<Integer> {
                     .filter(node -> view.leader(groupId) == null
                             || node.replica(groupId).is(Role.DIVERGED))
                     .toList();
-            LostQuorums.findMostUpToDateNode(candidates, groupId)
+            QuorumLoss.findMostUpToDateNode(candidates, groupId)
                     .ifPresent(
                             node -> sourceNodeByGroup.put(groupId, node.info().nodeId()));
         }
@@ -175,7 +176,7 @@ public final class BackupCommand implements Callable<Integer> {
      * is down or too old for this request does not fail the backup.
      */
     private void notifyNodesOfBackup(ClusterView view) {
-        connection.call(client -> view.queryEachNode(id -> Machines.noteBackup(client, id, NOTIFY_TIMEOUT_MS)));
+        connection.sendAndAwait(client -> view.queryEachNode(id -> Machines.noteBackup(client, id, NOTIFY_TIMEOUT_MS)));
     }
 
     /**
@@ -214,8 +215,8 @@ public final class BackupCommand implements Callable<Integer> {
     }
 
     private void saveAllShards(BackupWriter out) throws IOException {
-        int shards = connection.fetchMap().shardGroups().length;
-        String cluster = connection.map().clusterId();
+        int shards = connection.fetchShardMap().shardGroups().length;
+        String cluster = connection.shardMap().clusterId();
         out.write(new BackupBlock.FileHeader(cluster, Build.CURRENT.version(), System.currentTimeMillis(), shards));
         for (int shard = 0; shard < shards; shard++) {
             savedKeys += saveShardWithRetries(shard, out);
@@ -241,10 +242,10 @@ public final class BackupCommand implements Callable<Integer> {
     }
 
     private long saveShard(int shard, BackupWriter out) throws IOException {
-        ShardMap.Group owner = connection.map().owner(shard);
+        ShardMap.Group owner = connection.shardMap().owner(shard);
         int source = owner == null ? 0 : sourceNodeByGroup.getOrDefault(owner.groupId(), 0);
         Reads reads = source == 0 ? null : Reads.STALE;
-        Result first = connection.call(client -> client.with(reads).viewAsync(shard, source, 0, FIRST_KEY));
+        Result first = connection.sendAndAwait(client -> client.with(reads).viewAsync(shard, source, 0, FIRST_KEY));
         Response.ViewPage view = (Response.ViewPage) first.response();
         out.write(new BackupBlock.ShardStart(shard, view.page().shardVersion()));
         long keys = 0;
@@ -260,7 +261,7 @@ public final class BackupCommand implements Callable<Integer> {
             byte[] last = rows.get(rows.size() - 1).key();
             byte[] next = Arrays.copyOf(last, last.length + 1);
             view = (Response.ViewPage) connection
-                    .call(client -> client.viewAsync(shard, first.nodeId(), viewId, next))
+                    .sendAndAwait(client -> client.viewAsync(shard, first.nodeId(), viewId, next))
                     .response();
         }
     }

@@ -34,7 +34,7 @@ final class BackupProgress {
     /** Prints the progress, unless quiet mode is on or the previous update was too recent. */
     void update(long keys, long totalKeys) {
         long nowNs = System.nanoTime();
-        if (shell.settings().quiet()
+        if (shell.settings().isQuiet()
                 || nowNs - lastUpdateNs < (redrawsInPlace ? REDRAW_INTERVAL_NS : LOG_INTERVAL_NS)) {
             return;
         }

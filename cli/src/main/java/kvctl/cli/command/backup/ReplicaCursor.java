@@ -75,7 +75,7 @@ final class ReplicaCursor {
         for (int attempt = 1; rows.isEmpty() && !hasLastPage; attempt++) {
             try {
                 addPage((Response.ViewPage) connection
-                        .call(client -> client.viewAsync(shard, nodeId, viewId, nextKey))
+                        .sendAndAwait(client -> client.viewAsync(shard, nodeId, viewId, nextKey))
                         .response());
             } catch (KvException e) {
                 boolean isUnreachable =

@@ -23,7 +23,7 @@ import kvctl.node.VersionFloor;
 import kvctl.protocol.Response;
 import kvctl.protocol.Shards;
 import kvctl.text.ExitCode;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -105,8 +105,8 @@ public final class RestoreBackupCommand implements Callable<Integer> {
         try {
             summary = BackupSummary.verify(input, file);
             connection = shell.connection();
-            VersionCheck.requireSupport(connection, "restore");
-            shards = connection.fetchMap().shardGroups().length;
+            NodeVersionChecker.requireNodesSupportCommand(connection, "restore");
+            shards = connection.fetchShardMap().shardGroups().length;
             checkTargetCluster();
             versionFloor = VersionFloor.computeForRestore(summary.maxVersion(), System.currentTimeMillis());
             raiseShardVersions();
@@ -124,12 +124,12 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                 Files.delete(input);
             }
         }
-        try (RowWriter rows = shell.openConfirmationRow(
+        try (RowWriter rows = shell.openConfirmationWriter(
                 "restore",
-                Column.text("file"),
-                Column.number("shards"),
-                Column.number("keys"),
-                Column.durationMs("took_ms", "TIME"))) {
+                Column.ofText("file"),
+                Column.ofInteger("shards"),
+                Column.ofInteger("keys"),
+                Column.ofDurationMs("took_ms", "TIME"))) {
             rows.writeRow(file, shards, restoredKeys, (System.nanoTime() - startNs) / 1_000_000);
         }
         return 0;
@@ -153,8 +153,8 @@ public final class RestoreBackupCommand implements Callable<Integer> {
             Files.deleteIfExists(copy);
             throw new UserException(
                     ExitCode.CONFIG,
-                    "Cannot copy " + (isStdin ? "standard input" : file) + " to " + copy + ": " + FileError.reason(e)
-                            + ".",
+                    "Cannot copy " + (isStdin ? "standard input" : file) + " to " + copy + ": "
+                            + FileErrorMessages.reason(e) + ".",
                     "kvctl restore FILE reads the file without a copy",
                     e);
         }
@@ -166,7 +166,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
      */
     private void raiseShardVersions() {
         try {
-            connection.call(client -> CompletableFuture.allOf(IntStream.range(0, shards)
+            connection.sendAndAwait(client -> CompletableFuture.allOf(IntStream.range(0, shards)
                     .mapToObj(shard -> client.restoreAsync(shard, versionFloor, List.of(), null))
                     .toArray(CompletableFuture<?>[]::new)));
         } catch (KvException e) {
@@ -184,7 +184,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
      */
     private void checkTargetCluster() {
         byte[] all = new byte[0];
-        long keys = connection.call(client ->
+        long keys = connection.sendAndAwait(client ->
                 client.with(Reads.LINEARIZABLE).scan(all, all, Long.MAX_VALUE).count());
         if (keys > 0 && !onlyMissing) {
             throw new UserException(
@@ -220,7 +220,7 @@ public final class RestoreBackupCommand implements Callable<Integer> {
                 RequestId retryId =
                         lastFailure instanceof KvException e ? e.requestId().orElse(null) : null;
                 return connection
-                        .call(client -> client.restoreAsync(shard, versionFloor, batch.rows, retryId))
+                        .sendAndAwait(client -> client.restoreAsync(shard, versionFloor, batch.rows, retryId))
                         .valueBytes();
             });
         } catch (KvException e) {

@@ -67,8 +67,8 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
     public Integer call() {
         long startNs = System.nanoTime();
         connection = shell.connection();
-        VersionCheck.requireSupport(connection, "cluster verify");
-        ShardMap map = connection.fetchMap();
+        NodeVersionChecker.requireNodesSupportCommand(connection, "cluster verify");
+        ShardMap map = connection.fetchShardMap();
         if (map.moves() > 0) {
             throw new UserException(
                     ExitCode.CONFLICT, "Some shards are moving to other groups.", "kvctl wait migrated waits for them");
@@ -76,17 +76,17 @@ public final class VerifyReplicasCommand implements Callable<Integer> {
         keys = 0;
         differences = 0;
         errorsByNode.clear();
-        long totalKeys = connection.call(
+        long totalKeys = connection.sendAndAwait(
                 client -> client.scan(new byte[0], new byte[0], Long.MAX_VALUE).count());
         BackupProgress progress = new BackupProgress(shell, "compared");
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "cluster-verify",
-                Column.text("group"),
-                Column.number("shard"),
-                Column.bytes("key"),
-                Column.text("node"),
-                Column.number("version"),
-                Column.size("value_bytes", "VALUE"))) {
+                Column.ofText("group"),
+                Column.ofInteger("shard"),
+                Column.ofBytes("key"),
+                Column.ofText("node"),
+                Column.ofInteger("version"),
+                Column.ofByteSize("value_bytes", "VALUE"))) {
             for (int shard = 0; shard < map.shardGroups().length; shard++) {
                 ShardMap.Group group = map.group(map.shardGroups()[shard]);
                 if (map.shardGroups()[shard] != ShardMap.NO_GROUP) {

@@ -41,16 +41,16 @@ final class CheckpointListCommand implements Callable<Integer> {
         ClusterDir dir = ClusterDir.selected(
                 KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
         List<Checkpoint> all = Checkpoint.listAll(dir);
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "checkpoint-list",
-                Column.text("checkpoint"),
-                Column.text("saved"),
-                Column.size("size_bytes", "SIZE"),
-                Column.text("running"),
-                Column.text("paused"),
-                Column.text("down"),
-                Column.text("leaders"),
-                Column.text("faults"))) {
+                Column.ofText("checkpoint"),
+                Column.ofText("saved"),
+                Column.ofByteSize("size_bytes", "SIZE"),
+                Column.ofText("running"),
+                Column.ofText("paused"),
+                Column.ofText("down"),
+                Column.ofText("leaders"),
+                Column.ofText("faults"))) {
             for (Checkpoint checkpoint : all) {
                 printCheckpoint(checkpoint, rows);
             }

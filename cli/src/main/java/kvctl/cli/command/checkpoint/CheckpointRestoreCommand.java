@@ -5,8 +5,8 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cli.command.cluster.ClusterStartPlan;
 import kvctl.cli.command.cluster.NodeStarter;
-import kvctl.cli.command.cluster.UpPlan;
 import kvctl.cli.command.node.ProcessCommand;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.ConfirmPrompt;
@@ -19,7 +19,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.process.OrphanProcess;
+import kvctl.cluster.process.DiscoveredNodeProcess;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
@@ -93,12 +93,12 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
             restore(dir, checkpoint, manifest, waitMs);
             return null;
         });
-        try (RowWriter rows = shell.openConfirmationRow(
+        try (RowWriter rows = shell.openConfirmationWriter(
                 "checkpoint-restore",
-                Column.text("checkpoint"),
-                Column.text("saved"),
-                Column.number("nodes"),
-                Column.durationMs("took_ms", "TIME"))) {
+                Column.ofText("checkpoint"),
+                Column.ofText("saved"),
+                Column.ofInteger("nodes"),
+                Column.ofDurationMs("took_ms", "TIME"))) {
             rows.writeRow(name, saved, manifest.states().size(), (System.nanoTime() - startNs) / 1_000_000);
         }
         return 0;
@@ -144,7 +144,7 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
             // The program host, the process that runs a user's external programs, remembers what they reported after
             // the checkpoint, and would flag their restored state as a violation.
             manager.stopProgramHost();
-            List<OrphanProcess> running = OrphanProcess.findAll();
+            List<DiscoveredNodeProcess> running = DiscoveredNodeProcess.findAll();
             for (String node : nodes) {
                 for (ProcessRef process : manager.findUnrecordedProcesses(node, running)) {
                     ProcessManager.stopProcess(process, 0);
@@ -162,11 +162,12 @@ final class CheckpointRestoreCommand implements Callable<Integer> {
     /** Returns a topology that combines the checkpoint's members with the cluster's current addresses and settings. */
     private static Topology restoredTopology(ClusterDir dir, Checkpoint checkpoint) {
         try {
-            Topology topology = UpPlan.mergeTopologies(checkpoint.topology(), ProcessCommand.readTopology(dir));
+            Topology topology =
+                    ClusterStartPlan.mergeTopologies(checkpoint.topology(), ProcessCommand.readTopology(dir));
             // Validate the result, because two nodes may have used the same port at different times.
             return Topology.parse("topology.yaml", topology.toYaml());
         } catch (TopologyException e) {
-            throw UpPlan.toConfigError(e);
+            throw ClusterStartPlan.toConfigError(e);
         }
     }
 }

@@ -11,7 +11,7 @@ import java.util.function.BiPredicate;
 import java.util.stream.IntStream;
 import kvctl.cli.command.cluster.NodeStarter;
 import kvctl.cli.command.cluster.StartupProgressPrinter;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.RunningFaults.Answer;
 import kvctl.cluster.RunningFaults.Question;
@@ -20,7 +20,7 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.process.NodeStartup;
+import kvctl.cluster.process.NodeStartupCoordinator;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Fault;
@@ -80,8 +80,8 @@ final class CheckpointRestorer {
         List<Request.InjectFault> partitions = manifest.faults().stream()
                 .map(CheckpointRestorer::toPartitionFault)
                 .toList();
-        for (List<Topology.Node> wave :
-                groupIntoStartWaves(nodesInState(State.RUNNING), (a, b) -> isPartitioned(partitions, a.id(), b.id()))) {
+        for (List<Topology.Node> wave : groupIntoStartupBatches(
+                nodesInState(State.RUNNING), (a, b) -> isPartitioned(partitions, a.id(), b.id()))) {
             startNodes(wave);
             injectFaults(wave, partitions);
         }
@@ -114,7 +114,7 @@ final class CheckpointRestorer {
     }
 
     private void startNodes(List<Topology.Node> nodes) throws IOException {
-        NodeStartup boot = starter.launch(nodes, progress);
+        NodeStartupCoordinator boot = starter.launch(nodes, progress);
         if (!boot.awaitResponses(progress.elapsedMs() + waitMs, shell::isCancelled)) {
             shell.sleep(0); // The command was cancelled, so this call throws the cancellation exception.
         }
@@ -144,7 +144,7 @@ final class CheckpointRestorer {
      * Splits nodes into batches (waves) that can start together, by putting each node into the first batch that
      * contains no node it is partitioned from.
      */
-    static <T> List<List<T>> groupIntoStartWaves(Collection<T> nodes, BiPredicate<T, T> arePartitioned) {
+    static <T> List<List<T>> groupIntoStartupBatches(Collection<T> nodes, BiPredicate<T, T> arePartitioned) {
         List<List<T>> waves = new ArrayList<>();
         for (T node : nodes) {
             List<T> wave = waves.stream()
@@ -183,7 +183,7 @@ final class CheckpointRestorer {
         if (requests.isEmpty()) {
             return;
         }
-        for (Answer response : new NodeResolver(shell).sendFaultRequests(requests)) {
+        for (Answer response : new LiveClusterInfo(shell).sendFaultRequests(requests)) {
             if (response.problem() != null) {
                 shell.console()
                         .printErr(response.node() + " could not restore one of its faults: "
@@ -220,7 +220,7 @@ final class CheckpointRestorer {
      * node that cannot become leader does not delay the other groups.
      */
     private void restoreLeaders(List<Request.InjectFault> partitions) {
-        ShardMap map = shell.connection().fetchMap();
+        ShardMap map = shell.connection().fetchShardMap();
         Map<ShardMap.Group, Topology.Node> pending = new LinkedHashMap<>();
         manifest.leaders().forEach((name, leader) -> {
             ShardMap.Group group = map.group(name);
@@ -229,7 +229,7 @@ final class CheckpointRestorer {
                 pending.put(group, node);
             }
         });
-        shell.poll(waitMs, 0, () -> {
+        shell.pollUntil(waitMs, 0, () -> {
             pending.entrySet()
                     .removeIf(each -> shell.connection()
                             .transferLeadership(each.getKey(), each.getValue().id(), TRANSFER_ATTEMPT_TIMEOUT_MS));
@@ -260,7 +260,7 @@ final class CheckpointRestorer {
      * appended until the log is longer than it was.
      */
     private void advanceShardMapRevision(long revision, List<Request.InjectFault> partitions) {
-        ShardMap map = shell.connection().fetchMap();
+        ShardMap map = shell.connection().fetchShardMap();
         ShardMap.Group controller = map.group(Topology.CONTROLLER);
         if (started.stream().noneMatch(node -> canReachMajority(node.id(), controller, partitions))) {
             return; // The controller has no majority, so no new shard map can be published.
@@ -272,13 +272,13 @@ final class CheckpointRestorer {
         long rate = map.steering().bytesPerS();
         int missing = Math.toIntExact(revision - map.revision());
         shell.connection()
-                .call(client -> CompletableFuture.allOf(IntStream.range(0, missing)
+                .sendAndAwait(client -> CompletableFuture.allOf(IntStream.range(0, missing)
                         .mapToObj(i -> client.steerMovesAsync(null, rate))
                         .toArray(CompletableFuture<?>[]::new)));
         // The temporary migration rate limit is practically the same as the configured one, so no harm is done if the
         // command is interrupted before resetting it.
         long temporaryRate = rate == 0 ? UNLIMITED_BYTES_PER_S : rate + 1;
-        shell.connection().call(client -> client.steerMovesAsync(null, temporaryRate));
-        shell.connection().call(client -> client.steerMovesAsync(null, rate));
+        shell.connection().sendAndAwait(client -> client.steerMovesAsync(null, temporaryRate));
+        shell.connection().sendAndAwait(client -> client.steerMovesAsync(null, rate));
     }
 }

@@ -13,7 +13,7 @@ import java.util.stream.Collectors;
 import kvctl.cli.command.cluster.ClusterLock;
 import kvctl.cli.command.node.NodeAddCommand;
 import kvctl.cli.command.node.ProcessCommand;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
@@ -29,7 +29,7 @@ import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.StagingDirectory;
-import kvctl.cluster.process.OrphanProcess;
+import kvctl.cluster.process.DiscoveredNodeProcess;
 import kvctl.cluster.process.ProcessFreezer;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.view.Survey;
@@ -77,7 +77,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         ClusterDir dir = ClusterDir.selected(
                 KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
-        Checkpoint checkpoint = Checkpoint.of(dir, name);
+        Checkpoint checkpoint = Checkpoint.forName(dir, name);
         return ClusterLock.withLock(shell, dir, () -> save(dir, checkpoint));
     }
 
@@ -93,7 +93,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
                 .toList();
         Survey survey = Survey.of(dir, running, shell.settings().requestTimeoutMs());
         requireAllNodesLocal(dir, survey.map());
-        requireNoUnrecordedProcesses(dir, nodes);
+        requireNoUntrackedProcesses(dir, nodes);
         warnAboutUnsavedState(states, survey);
         Map<String, String> leaders = findMajorityLeaders(survey, topology);
         List<Request.InjectFault> faults = survey.answers().isEmpty() ? List.of() : collectActiveFaults(running);
@@ -110,13 +110,13 @@ final class CheckpointSaveCommand implements Callable<Integer> {
             manifest = new CheckpointManifest(savedMs, staging.sizeBytes(), launch, states, leaders, faults);
             staging.commitAs(checkpoint, topology, manifest);
         }
-        try (RowWriter rows = shell.openConfirmationRow(
+        try (RowWriter rows = shell.openConfirmationWriter(
                 "checkpoint-save",
-                Column.text("checkpoint"),
-                Column.text("saved"),
-                Column.size("size_bytes", "SIZE"),
-                Column.durationMs("stood_ms", "PAUSED FOR"),
-                Column.durationMs("took_ms", "TIME"))) {
+                Column.ofText("checkpoint"),
+                Column.ofText("saved"),
+                Column.ofByteSize("size_bytes", "SIZE"),
+                Column.ofDurationMs("stood_ms", "PAUSED FOR"),
+                Column.ofDurationMs("took_ms", "TIME"))) {
             long tookMs = (System.nanoTime() - startNs) / 1_000_000;
             rows.writeRow(
                     name, Instant.ofEpochMilli(manifest.savedMs()).toString(), manifest.bytes(), pausedMs, tookMs);
@@ -184,9 +184,9 @@ final class CheckpointSaveCommand implements Callable<Integer> {
      * Rejects the save if a node process is running that kvctl did not record. That process would not be suspended and
      * would keep writing to the files while they are copied.
      */
-    private static void requireNoUnrecordedProcesses(ClusterDir dir, List<String> nodes) {
+    private static void requireNoUntrackedProcesses(ClusterDir dir, List<String> nodes) {
         ProcessManager manager = new ProcessManager(dir);
-        List<OrphanProcess> running = OrphanProcess.findAll();
+        List<DiscoveredNodeProcess> running = DiscoveredNodeProcess.findAll();
         for (String node : nodes) {
             for (ProcessRef process : manager.findUnrecordedProcesses(node, running)) {
                 throw new UserException(
@@ -246,7 +246,7 @@ final class CheckpointSaveCommand implements Callable<Integer> {
     private List<Request.InjectFault> collectActiveFaults(List<Endpoints.Node> running) {
         Map<String, FaultStatus> found = new LinkedHashMap<>();
         Map<String, Set<Fault>> rules = new LinkedHashMap<>();
-        NodeResolver resolver = new NodeResolver(shell);
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
         List<Question> requests = running.stream()
                 // The shard map may come from a partitioned node that does not know a newly added node.
                 .filter(node -> resolver.nodeNames().contains(node.name()))

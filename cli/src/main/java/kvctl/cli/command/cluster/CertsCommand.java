@@ -26,13 +26,13 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.node.auth.AccessPolicy;
 import kvctl.node.topology.Topology;
 import kvctl.node.topology.TopologyException;
-import kvctl.protocol.Certificates;
+import kvctl.protocol.CertificateGenerator;
 import kvctl.protocol.SymbolicLinks;
 import kvctl.protocol.Tls;
+import kvctl.text.AccessTokenParser;
 import kvctl.text.ExitCode;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
-import kvctl.text.Tokens;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -64,7 +64,7 @@ import picocli.CommandLine.Option;
             "    kvctl cluster certs -f topology.yaml --new-tokens add"
         })
 final class CertsCommand implements Callable<Integer> {
-    private static final String CA_NAME = Certificates.CA_NAME;
+    private static final String CA_NAME = CertificateGenerator.CA_NAME;
     private static final List<String> TOKEN_FILES =
             List.of(AccessPolicy.ADMIN_TOKEN_FILE, AccessPolicy.DATA_TOKEN_FILE);
     private static final int DEFAULT_VALIDITY_DAYS = 365;
@@ -134,7 +134,7 @@ final class CertsCommand implements Callable<Integer> {
         resolveDirectories(topology.service(), topologyDir.resolve("certs"));
         Map<String, List<String>> hosts = hostNamesByNode(topology);
         hosts.put(Tls.CLIENT, List.of());
-        Certificates certificates = new Certificates(
+        CertificateGenerator certificates = new CertificateGenerator(
                 certsDir, LocalDateTime.now().minusHours(1), days == null ? DEFAULT_VALIDITY_DAYS : days);
         boolean isFirstRun = !Files.exists(certsDir.resolve(CA_NAME + ".pem"));
         boolean isRotation = tokenStep != null || caStep != null;
@@ -145,7 +145,8 @@ final class CertsCommand implements Callable<Integer> {
             } else if (days != null || !isRotation) {
                 checkValidityWithinCaExpiry(certificates, 0);
                 ClusterDir.createDirectories(certsDir);
-                written.addAll(days == null ? certificates.createMissing(hosts) : certificates.renew(hosts));
+                written.addAll(
+                        days == null ? certificates.createMissingCertificates(hosts) : certificates.renew(hosts));
             }
             // Renewing certificates must not create tokens: adding a data token where there was none would lock clients
             // out.
@@ -158,7 +159,7 @@ final class CertsCommand implements Callable<Integer> {
                 }
             }
             printResult(written, hosts, certificates.authorityExpiryTimesMs());
-        } catch (Certificates.MissingCaKeyException e) {
+        } catch (CertificateGenerator.MissingCaKeyException e) {
             throw new UserException(
                     ExitCode.CONFIG,
                     "The certificate authority's private key is missing: " + e.getMessage() + ".",
@@ -166,7 +167,7 @@ final class CertsCommand implements Callable<Integer> {
                     e);
         } catch (IOException e) {
             throw new UserException(
-                    ExitCode.CONFIG, "Can't write to " + certsDir + ": " + FileError.reason(e) + ".", null, e);
+                    ExitCode.CONFIG, "Can't write to " + certsDir + ": " + FileErrorMessages.reason(e) + ".", null, e);
         }
         if (isRotation) {
             printNextRotationStep(
@@ -238,7 +239,7 @@ final class CertsCommand implements Callable<Integer> {
      *
      * @param index the position of that CA in {@code ca.pem}
      */
-    private void checkValidityWithinCaExpiry(Certificates certificates, int index) throws IOException {
+    private void checkValidityWithinCaExpiry(CertificateGenerator certificates, int index) throws IOException {
         List<Long> expiries = certificates.authorityExpiryTimesMs();
         if (days != null && !expiries.isEmpty()) {
             long remainingDays = TimeUnit.MILLISECONDS.toDays(expiries.get(index) - System.currentTimeMillis());
@@ -260,13 +261,13 @@ final class CertsCommand implements Callable<Integer> {
      *
      * @return the names of the certificates that were written
      */
-    private List<String> rotateCa(RotationStep step, Certificates certificates, Map<String, List<String>> hosts)
+    private List<String> rotateCa(RotationStep step, CertificateGenerator certificates, Map<String, List<String>> hosts)
             throws IOException {
         int count = certificates.authorityExpiryTimesMs().size();
         if (count == 0) {
             throw nothingToRotateError(CA_NAME + ".pem");
         }
-        if (!isStepPending("--new-authority", step, certificates.hasPendingAuthority(), count)) {
+        if (!isRotationStepPending("--new-authority", step, certificates.hasPendingAuthority(), count)) {
             return List.of();
         }
         List<String> written = new ArrayList<>(List.of(CA_NAME));
@@ -277,7 +278,7 @@ final class CertsCommand implements Callable<Integer> {
             certificates.activatePendingAuthority(hosts);
             written.addAll(hosts.keySet());
         } else {
-            List<String> stillOnOldCa = certificates.listSignedByOldAuthorities();
+            List<String> stillOnOldCa = certificates.listCertificatesFromOldCas();
             if (!stillOnOldCa.isEmpty()) {
                 throw new UserException(
                         ExitCode.CONFLICT,
@@ -299,16 +300,16 @@ final class CertsCommand implements Callable<Integer> {
     private boolean rotateToken(RotationStep step, String name) throws IOException {
         Path tokens = tokensDir.resolve(name);
         Path markerFile = tokensDir.resolve("." + name + ".next");
-        List<String> old = Files.exists(tokens) ? Tokens.parseAll(TextDecoder.readFile(tokens)) : List.of();
+        List<String> old = Files.exists(tokens) ? AccessTokenParser.parseAll(TextDecoder.readFile(tokens)) : List.of();
         if (old.isEmpty() && name.equals(AccessPolicy.DATA_TOKEN_FILE)) {
             return false; // Data access needs no token at present, and adding one would lock clients out.
         } else if (old.isEmpty()) {
             throw nothingToRotateError(name);
         }
-        String added = Files.exists(markerFile) ? Tokens.parseFirst(Files.readString(markerFile)) : "";
+        String added = Files.exists(markerFile) ? AccessTokenParser.parseFirst(Files.readString(markerFile)) : "";
         checkTokenCanRotate(step, name, old, added);
         boolean hasNext = !added.isEmpty() && !added.equals(old.get(0));
-        if (!isStepPending("--new-tokens", step, hasNext, old.size())) {
+        if (!isRotationStepPending("--new-tokens", step, hasNext, old.size())) {
             return false;
         }
         Set<String> lines = new LinkedHashSet<>();
@@ -336,7 +337,7 @@ final class CertsCommand implements Callable<Integer> {
                     "reorder and delete its lines by hand, or start over with "
                             + commandForStep("--new-tokens", RotationStep.ADD));
         }
-        if (Tokens.looksLikeComment(old.get(0))) {
+        if (AccessTokenParser.looksLikeComment(old.get(0))) {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "The token in " + name
@@ -357,7 +358,7 @@ final class CertsCommand implements Callable<Integer> {
      * @param accepted the number of accepted credentials, old and new
      * @throws UserException if the preceding step has not been done
      */
-    private boolean isStepPending(String option, RotationStep step, boolean hasNext, int accepted) {
+    private boolean isRotationStepPending(String option, RotationStep step, boolean hasNext, int accepted) {
         if (step == RotationStep.SWITCH && accepted < 2 || step == RotationStep.DROP && hasNext) {
             RotationStep previous = step == RotationStep.SWITCH ? RotationStep.ADD : RotationStep.SWITCH;
             throw new UserException(
@@ -398,8 +399,8 @@ final class CertsCommand implements Callable<Integer> {
                 }
             }
         }
-        try (RowWriter rows =
-                shell.openRows("certificates", Column.text("made"), Column.text("hosts"), Column.text("ends"))) {
+        try (RowWriter rows = shell.openRowWriter(
+                "certificates", Column.ofText("made"), Column.ofText("hosts"), Column.ofText("ends"))) {
             written.forEach(name -> rows.writeRow(name, hosts.getOrDefault(name, List.of()), expiries.remove(name)));
             rows.writeTrailingField("folder", certsDir.toString());
         }
@@ -411,7 +412,7 @@ final class CertsCommand implements Callable<Integer> {
         try {
             return Topology.read(file);
         } catch (TopologyException e) {
-            throw UpPlan.toConfigError(e);
+            throw ClusterStartPlan.toConfigError(e);
         }
     }
 

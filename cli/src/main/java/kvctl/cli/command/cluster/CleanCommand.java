@@ -23,7 +23,7 @@ import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.NodeRun;
 import kvctl.cluster.local.ProcessRef;
-import kvctl.cluster.process.OrphanProcess;
+import kvctl.cluster.process.DiscoveredNodeProcess;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -56,7 +56,8 @@ final class CleanCommand implements Callable<Integer> {
     private boolean yes;
 
     /** A leftover process or file, with the action that removes it and whether the user must confirm that action. */
-    private record Leftover(String description, String location, CleanupAction cleanup, boolean needsConfirmation) {}
+    private record LeftoverResource(
+            String description, String location, CleanupAction cleanup, boolean needsConfirmation) {}
 
     /** An action that removes one leftover process or file. */
     private interface CleanupAction {
@@ -70,21 +71,21 @@ final class CleanCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         Path home = KvctlHome.resolve(shell.console().env());
-        List<Leftover> leftovers = new ArrayList<>(findOrphanProcesses(home));
+        List<LeftoverResource> leftovers = new ArrayList<>(findOrphanProcesses(home));
         for (ClusterDir dir : ClusterDir.all(home)) {
             leftovers.addAll(findStaleFiles(dir));
             leftovers.addAll(findUnfinishedCheckpoint(dir));
         }
-        boolean mustConfirm = !dryRun && !yes && leftovers.stream().anyMatch(Leftover::needsConfirmation);
+        boolean mustConfirm = !dryRun && !yes && leftovers.stream().anyMatch(LeftoverResource::needsConfirmation);
         if (mustConfirm && !ConfirmPrompt.confirm(shell.console(), confirmationPrompt(leftovers))) {
             throw new UserException(
                     ExitCode.UNSAFE,
                     "Not confirmed: nothing was removed.",
                     "kvctl cluster clean --dry-run lists the leftovers; --yes removes them without asking");
         }
-        try (RowWriter rows =
-                shell.openRows("cluster-clean", Column.text("what"), Column.text("where"), Column.flag("cleaned"))) {
-            for (Leftover leftover : leftovers) {
+        try (RowWriter rows = shell.openRowWriter(
+                "cluster-clean", Column.ofText("what"), Column.ofText("where"), Column.ofBoolean("cleaned"))) {
+            for (LeftoverResource leftover : leftovers) {
                 if (!dryRun) {
                     leftover.cleanup().run();
                 }
@@ -97,10 +98,10 @@ final class CleanCommand implements Callable<Integer> {
         return 0;
     }
 
-    private static String confirmationPrompt(List<Leftover> leftovers) {
+    private static String confirmationPrompt(List<LeftoverResource> leftovers) {
         return "Remove these leftovers: "
                 + leftovers.stream()
-                        .filter(Leftover::needsConfirmation)
+                        .filter(LeftoverResource::needsConfirmation)
                         .map(leftover -> leftover.description() + " (" + leftover.location() + ")")
                         .collect(Collectors.joining(", "))
                 + "?";
@@ -110,7 +111,7 @@ final class CleanCommand implements Callable<Integer> {
      * Finds orphaned node processes: those whose data directory is under {@code home} but whose pid is not in any run
      * file.
      */
-    private static List<Leftover> findOrphanProcesses(Path home) {
+    private static List<LeftoverResource> findOrphanProcesses(Path home) {
         Set<Long> recordedPids = new HashSet<>();
         for (ClusterDir dir : ClusterDir.all(home)) {
             if (dir.exists()) {
@@ -118,9 +119,9 @@ final class CleanCommand implements Callable<Integer> {
                 dir.endpoints().nodes().forEach(node -> recordedPids.add(manager.pid(node.name())));
             }
         }
-        return OrphanProcess.findAll().stream()
+        return DiscoveredNodeProcess.findAll().stream()
                 .filter(orphan -> orphan.dataDir().startsWith(home) && !recordedPids.contains(orphan.pid()))
-                .map(orphan -> new Leftover(
+                .map(orphan -> new LeftoverResource(
                         "process " + orphan.pid(), orphan.dataDir().toString(), () -> stopProcess(orphan.pid()), true))
                 .toList();
     }
@@ -149,7 +150,7 @@ final class CleanCommand implements Callable<Integer> {
      * Finds the files of an interrupted {@code checkpoint save}. A save that is still in progress holds the cluster
      * lock, so its files are not reported.
      */
-    private List<Leftover> findUnfinishedCheckpoint(ClusterDir dir) throws IOException {
+    private List<LeftoverResource> findUnfinishedCheckpoint(ClusterDir dir) throws IOException {
         Path directory = Checkpoint.stagingPath(dir);
         if (!dir.exists() || !Files.exists(directory)) {
             return List.of();
@@ -163,15 +164,15 @@ final class CleanCommand implements Callable<Integer> {
             ClusterDir.deleteTree(directory);
             return null;
         });
-        return List.of(new Leftover("half-written checkpoint", directory.toString(), cleanup, false));
+        return List.of(new LeftoverResource("half-written checkpoint", directory.toString(), cleanup, false));
     }
 
-    private static List<Leftover> findStaleFiles(ClusterDir dir) throws IOException {
-        List<Leftover> leftovers = new ArrayList<>();
+    private static List<LeftoverResource> findStaleFiles(ClusterDir dir) throws IOException {
+        List<LeftoverResource> leftovers = new ArrayList<>();
         if (!dir.exists()) {
             // Data can be left over from an interrupted purge or from a cluster whose metadata is corrupt.
             boolean hasData = hasData(dir);
-            leftovers.add(new Leftover(
+            leftovers.add(new LeftoverResource(
                     hasData ? "data without a cluster" : "directory without a cluster",
                     dir.root().toString(),
                     dir::delete,
@@ -181,14 +182,14 @@ final class CleanCommand implements Callable<Integer> {
         for (Endpoints.Node node : dir.endpoints().nodes()) {
             Path file = dir.runFile(node.name());
             if (dir.state(node.name()) == NodeRun.State.DIED) {
-                leftovers.add(new Leftover(
+                leftovers.add(new LeftoverResource(
                         "record of a dead process", file.toString(), () -> dir.forgetRun(node.name()), false));
             }
         }
         for (Path directory : List.of(dir.root(), dir.root().resolve("run"))) {
             if (Files.isDirectory(directory)) {
                 try (DirectoryStream<Path> temps = Files.newDirectoryStream(directory, ".*.tmp")) {
-                    temps.forEach(temp -> leftovers.add(new Leftover(
+                    temps.forEach(temp -> leftovers.add(new LeftoverResource(
                             "half-written file", temp.toString(), () -> Files.deleteIfExists(temp), false)));
                 }
             }

@@ -13,7 +13,7 @@ import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.process.ProcessManager;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import picocli.CommandLine.Command;
 
 /** Implements {@code kvctl cluster list}, which lists the user's local clusters and marks the current one. */
@@ -33,15 +33,15 @@ final class ClusterListCommand implements Callable<Integer> {
     public Integer call() {
         Path home = KvctlHome.resolve(shell.console().env());
         ClusterDir current = CurrentCluster.resolve(shell).orElse(null);
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "cluster-list",
-                Column.text("current").withHeading(""),
-                Column.text("cluster"),
-                Column.number("nodes"),
-                Column.number("running"),
-                Column.text("mode"),
-                Column.text("started"),
-                Column.text("dir"))) {
+                Column.ofText("current").withHeading(""),
+                Column.ofText("cluster"),
+                Column.ofInteger("nodes"),
+                Column.ofInteger("running"),
+                Column.ofText("mode"),
+                Column.ofText("started"),
+                Column.ofText("dir"))) {
             for (ClusterDir dir : ClusterDir.all(home)) {
                 if (dir.exists()) {
                     printCluster(dir, dir.equals(current), rows);
@@ -69,7 +69,7 @@ final class ClusterListCommand implements Callable<Integer> {
                     Instant.ofEpochMilli(endpoints.startedMs()).toString(),
                     dir.root().toString());
         } catch (UncheckedIOException e) {
-            shell.console().printErr(FileError.describe(e.getCause()));
+            shell.console().printErr(FileErrorMessages.describe(e.getCause()));
         }
     }
 }

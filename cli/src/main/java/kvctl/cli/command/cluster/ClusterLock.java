@@ -63,7 +63,7 @@ public final class ClusterLock implements AutoCloseable {
     public static <T> T withLock(
             Shell shell, ClusterDir dir, long waitMs, BooleanSupplier cancelled, LockedAction<T> action)
             throws IOException {
-        Optional<ClusterLock> lock = shell.poll(
+        Optional<ClusterLock> lock = shell.pollUntil(
                 Math.max(DEFAULT_TIMEOUT_MS, waitMs),
                 POLL_INTERVAL_MS,
                 () -> tryAcquire(dir),

@@ -79,12 +79,12 @@ public final class DownCommand implements Callable<Integer> {
         }
         Optional<ClusterDir> before = CurrentCluster.resolve(shell);
         int code = 0;
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "cluster-down",
-                Column.text("cluster"),
-                Column.number("stopped"),
-                Column.number("killed"),
-                Column.flag("purged"))) {
+                Column.ofText("cluster"),
+                Column.ofInteger("stopped"),
+                Column.ofInteger("killed"),
+                Column.ofBoolean("purged"))) {
             for (ClusterDir dir : dirs) {
                 try {
                     ClusterLock.withLock(shell, dir, () -> stopCluster(dir, rows));
@@ -92,8 +92,8 @@ public final class DownCommand implements Callable<Integer> {
                     if (!all) {
                         throw e;
                     }
-                    int errorCode =
-                            shell.errors().report(e); // Continue with the remaining clusters despite this failure.
+                    int errorCode = shell.errorReporter()
+                            .report(e); // Continue with the remaining clusters despite this failure.
                     code = code == 0 ? errorCode : code;
                 }
             }

@@ -15,7 +15,7 @@ import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.process.NodeWatcher;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.process.StartedProcess;
-import kvctl.node.external.ProgramDiagnostic;
+import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.node.topology.Topology;
 import kvctl.text.Durations;
 
@@ -33,11 +33,12 @@ final class ForegroundSession {
     private static final long EXIT_CODE_TIMEOUT_MS = 10_000;
 
     private final Shell shell;
-    private final UpPlan plan;
+    private final ClusterStartPlan plan;
     private final Map<Topology.Node, StartedProcess> processes;
     private final SignalHandler signals;
 
-    ForegroundSession(Shell shell, UpPlan plan, Map<Topology.Node, StartedProcess> processes, SignalHandler signals) {
+    ForegroundSession(
+            Shell shell, ClusterStartPlan plan, Map<Topology.Node, StartedProcess> processes, SignalHandler signals) {
         this.shell = shell;
         this.plan = plan;
         this.processes = processes;
@@ -81,8 +82,8 @@ final class ForegroundSession {
         try {
             long lastReportedMs = System.currentTimeMillis();
             while (!signals.awaitSignal(POLL_INTERVAL_MS)) {
-                for (ProgramDiagnostic diagnostic :
-                        ProgramHostDir.of(plan.dir()).readDiagnostics(lastReportedMs + 1)) {
+                for (ExternalProgramDiagnostic diagnostic :
+                        ProgramHostDir.forCluster(plan.dir()).readDiagnostics(lastReportedMs + 1)) {
                     shell.printInfo(diagnostic.formatWithTime());
                     lastReportedMs = diagnostic.atMs();
                 }

@@ -10,7 +10,7 @@ import kvctl.cluster.local.InitialTopology;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.StoredTopology;
 import kvctl.cluster.process.NodeLauncher;
-import kvctl.cluster.process.NodeStartup;
+import kvctl.cluster.process.NodeStartupCoordinator;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.node.topology.Topology;
 import kvctl.text.Durations;
@@ -35,9 +35,9 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
      * responds; anything that keeps it from reaching the leaders of its groups is reported as a note, not as an error.
      */
     public void start(List<Topology.Node> nodes, long waitMs) throws IOException {
-        NodeStartup boot = launch(nodes, new StartupProgressPrinter(shell));
+        NodeStartupCoordinator boot = launch(nodes, new StartupProgressPrinter(shell));
         if (waitMs > 0 && boot.awaitReady(waitMs, shell::isCancelled)) {
-            boot.obstacles().forEach(each -> shell.printInfo("The nodes have started, but " + each + "."));
+            boot.leaderElectionBlockers().forEach(each -> shell.printInfo("The nodes have started, but " + each + "."));
         }
     }
 
@@ -46,14 +46,15 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
      * nodes to copy data from their leaders.
      */
     public void startAndJoin(List<Topology.Node> nodes, long waitMs) throws IOException {
-        NodeStartup boot = launch(nodes, new StartupProgressPrinter(shell));
+        NodeStartupCoordinator boot = launch(nodes, new StartupProgressPrinter(shell));
         if (waitMs > 0 && boot.awaitReady(waitMs, shell::isCancelled) && boot.readinessError() != null) {
             throw boot.readinessError();
         }
     }
 
     /** Launches the node processes and returns without waiting for them to become ready. */
-    public NodeStartup launch(List<Topology.Node> nodes, StartupProgressPrinter progress) throws IOException {
+    public NodeStartupCoordinator launch(List<Topology.Node> nodes, StartupProgressPrinter progress)
+            throws IOException {
         ProcessManager manager = new ProcessManager(dir);
         if (manager.filterAlive(nodeNames(topology.present())).isEmpty()) {
             // Creates an access token if the cluster comes from a release that had no tokens. All nodes must be down,
@@ -62,7 +63,7 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
         }
         Launch launch = dir.launch().map(Launch::now).orElse(Launch.PLAIN);
         for (Topology.Node node : nodes) {
-            UpPlan.checkResourcesAvailable(dir, topology, node, launch);
+            ClusterStartPlan.checkResourcesAvailable(dir, topology, node, launch);
         }
         Topology current = resetIfInMemory(
                 shell,
@@ -74,7 +75,7 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
             dir.write(StoredTopology.toEndpoints(current, dir.endpoints().startedMs()));
         }
         dir.write(launch);
-        NodeStartup boot = new NodeStartup(
+        NodeStartupCoordinator boot = new NodeStartupCoordinator(
                 dir, current, new NodeLauncher(dir, launch, shell.console().env()), progress);
         boot.start(nodes.stream().map(node -> current.node(node.name())).toList());
         return boot;
@@ -94,7 +95,7 @@ public record NodeStarter(Shell shell, ClusterDir dir, Topology topology) {
                 || !manager.filterAlive(nodeNames(topology.present())).isEmpty()) {
             return topology;
         }
-        Topology initial = InitialTopology.of(topology);
+        Topology initial = InitialTopology.fromTopology(topology);
         if (!initial.equals(topology) && Files.notExists(dir.appliedFile())) {
             // Record the old topology as the last applied one, so that "cluster up" still accepts the original topology
             // file for this cluster.

@@ -45,8 +45,10 @@ final class SetupCommand implements Callable<Integer> {
                     "kvctl works without them, but starts more slowly",
                     e);
         }
-        try (RowWriter rows = shell.openRows("setup", Column.text("file"), Column.size("size_bytes", "SIZE"))) {
-            for (Path file : List.of(archive.nodeArchive(), archive.commandArchive(), archive.dataCommandArchive())) {
+        try (RowWriter rows =
+                shell.openRowWriter("setup", Column.ofText("file"), Column.ofByteSize("size_bytes", "SIZE"))) {
+            for (Path file :
+                    List.of(archive.nodeArchivePath(), archive.cliArchivePath(), archive.keyCommandArchivePath())) {
                 rows.writeRow(file.toString(), Files.size(file));
             }
         }

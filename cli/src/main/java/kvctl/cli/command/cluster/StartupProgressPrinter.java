@@ -4,14 +4,14 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cluster.process.NodeStartup;
+import kvctl.cluster.process.NodeStartupCoordinator;
 import kvctl.text.Durations;
 
 /**
  * Reports the progress of node startup on standard error, with one line for each node and each group. On a terminal the
  * lines are redrawn in place; otherwise each step is printed as a plain line. A repeated step is printed only once.
  */
-public final class StartupProgressPrinter implements NodeStartup.Progress {
+public final class StartupProgressPrinter implements NodeStartupCoordinator.ProgressListener {
     private final Console console;
     private final boolean redrawInPlace;
     private final boolean quiet;
@@ -23,7 +23,7 @@ public final class StartupProgressPrinter implements NodeStartup.Progress {
     public StartupProgressPrinter(Shell shell) {
         this.console = shell.console();
         this.redrawInPlace = console.errIsTty() && !"dumb".equals(console.env().get("TERM"));
-        this.quiet = shell.settings().quiet();
+        this.quiet = shell.settings().isQuiet();
     }
 
     @Override
@@ -32,7 +32,7 @@ public final class StartupProgressPrinter implements NodeStartup.Progress {
     }
 
     @Override
-    public void onStep(String subject, String step) {
+    public void onStartupStep(String subject, String step) {
         if (step.equals(lastSteps.put(subject, step)) || quiet) {
             return;
         }

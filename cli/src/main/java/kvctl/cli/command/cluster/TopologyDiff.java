@@ -61,14 +61,14 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
                 return null;
             }
             Topology stored = StoredTopology.read(dir);
-            boolean isUnchanged = UpPlan.hasSameMembers(desired, stored) || isAlreadyApplied(dir, desired);
+            boolean isUnchanged = ClusterStartPlan.hasSameDataLayout(desired, stored) || isAlreadyApplied(dir, desired);
             if (!isCompatible(desired, stored) || !force && isUnchanged) {
                 return null;
             }
             List<List<String>> commands = planCommands(dir, desired);
             return commands == null ? null : new TopologyDiff(dir, file, desired, commands);
         } catch (TopologyException e) {
-            throw UpPlan.toConfigError(e);
+            throw ClusterStartPlan.toConfigError(e);
         }
     }
 
@@ -107,7 +107,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
      */
     static boolean isAlreadyApplied(ClusterDir dir, Topology desired) {
         Path appliedFile = dir.appliedFile();
-        return Files.exists(appliedFile) && UpPlan.hasSameMembers(desired, Topology.read(appliedFile));
+        return Files.exists(appliedFile) && ClusterStartPlan.hasSameDataLayout(desired, Topology.read(appliedFile));
     }
 
     /**
@@ -226,7 +226,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
      * Returns the correct topology line for each added node that has a different address in the file. The cluster
      * stores the address at which a node was added, and a restart does not change it.
      */
-    private static List<String> addedNodeAddressConflicts(Topology current, Topology desired) {
+    private static List<String> findAddressConflicts(Topology current, Topology desired) {
         return current.present().stream()
                 .filter(Topology.Node::added)
                 .filter(existing -> desired.present(existing.name()) != null
@@ -284,7 +284,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
     }
 
     int printCommands(Shell shell) {
-        try (RowWriter rows = shell.openRows("cluster-changes", Column.text("command"))) {
+        try (RowWriter rows = shell.openRowWriter("cluster-changes", Column.ofText("command"))) {
             commands.forEach(command -> rows.writeRow(formatCommand(command)));
         }
         reportUnappliedChanges(shell);
@@ -343,7 +343,7 @@ record TopologyDiff(ClusterDir dir, Path file, Topology desired, List<List<Strin
      */
     private boolean reportUnappliedChanges(Shell shell) {
         Topology current = StoredTopology.read(dir);
-        List<String> conflicts = addedNodeAddressConflicts(current, desired);
+        List<String> conflicts = findAddressConflicts(current, desired);
         conflicts.forEach(node -> shell.printInfo("An added node keeps its address; in " + file + " write " + node));
         Set<String> settings = changedSettings(current, desired);
         if (!settings.isEmpty()) {

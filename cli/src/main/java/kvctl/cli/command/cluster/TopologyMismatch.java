@@ -16,7 +16,7 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
     private static final List<String> IMMUTABLE_PROPERTIES =
             List.of("nodes", "shards", "storage", "nodes of the controller", "groups");
 
-    UserException toException(UpPlan.UpRequest request) {
+    UserException toException(ClusterStartPlan.ClusterUpOptions request) {
         String name = dir.name();
         boolean running = dir.running();
         return new UserException(
@@ -29,8 +29,8 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
                                 ? "it keeps running unchanged: kvctl -c " + name + " status"
                                 : "kvctl cluster up " + name + " starts it unchanged"
                                         + (stored.isInMemory() ? "" : ", with its data")
-                                        + applyHint(request),
-                        secondClusterHint(request, running),
+                                        + hintForApplyOption(request),
+                        hintForSecondCluster(request, running),
                         "kvctl cluster down " + name + " --purge deletes all data of '" + name
                                 + "' permanently, so that you can reuse the name"));
     }
@@ -39,10 +39,10 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
      * Returns a hint that suggests {@code --apply} if the topologies differ only in their nodes and groups, since these
      * can be changed while the cluster runs. Otherwise returns an empty string.
      */
-    private String applyHint(UpPlan.UpRequest request) {
-        boolean onlyMembers = immutableValues(stored)
+    private String hintForApplyOption(ClusterStartPlan.ClusterUpOptions request) {
+        boolean onlyMembers = immutablePropertyValues(stored)
                 .subList(1, 3)
-                .equals(immutableValues(desired).subList(1, 3));
+                .equals(immutablePropertyValues(desired).subList(1, 3));
         return request.file() == null || !onlyMembers || desired.program() != null
                 ? ""
                 : "; then kvctl cluster up -f "
@@ -56,8 +56,8 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
                     ? "nodes (kvctl's own; now an external program)"
                     : "nodes (an external program; now kvctl's own)";
         }
-        List<String> before = immutableValues(stored);
-        List<String> now = immutableValues(desired);
+        List<String> before = immutablePropertyValues(stored);
+        List<String> now = immutablePropertyValues(desired);
         int i = 0;
         while (i < IMMUTABLE_PROPERTIES.size() - 1 && before.get(i).equals(now.get(i))) {
             i++;
@@ -66,7 +66,7 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
     }
 
     /** Returns the topology's value for each entry of {@link #IMMUTABLE_PROPERTIES}, in the same order. */
-    private static List<String> immutableValues(Topology topology) {
+    private static List<String> immutablePropertyValues(Topology topology) {
         return List.of(
                 topology.nodes().stream().map(Topology.Node::name).collect(Collectors.joining(", ")),
                 Integer.toString(topology.shards()),
@@ -85,7 +85,7 @@ record TopologyMismatch(Path home, ClusterDir dir, Topology stored, Topology des
      * Returns a hint on how to start the requested topology as a second cluster, with an unused name and, if necessary,
      * different ports.
      */
-    private String secondClusterHint(UpPlan.UpRequest request, boolean running) {
+    private String hintForSecondCluster(ClusterStartPlan.ClusterUpOptions request, boolean running) {
         int number = 2;
         while (ClusterDir.of(home, dir.name() + number).exists()) {
             number++;

@@ -18,10 +18,10 @@ import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.Launch;
 import kvctl.cluster.local.ProcessRef;
 import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.process.ExternalProgramCommand;
 import kvctl.cluster.process.NodeLauncher;
-import kvctl.cluster.process.NodeStartup;
+import kvctl.cluster.process.NodeStartupCoordinator;
 import kvctl.cluster.process.ProcessManager;
-import kvctl.cluster.process.ProgramCommand;
 import kvctl.node.topology.Program;
 import kvctl.node.topology.Topology;
 import kvctl.text.Durations;
@@ -145,7 +145,7 @@ final class UpCommand implements Callable<Integer> {
         if (diff != null) {
             return handleTopologyChange(diff);
         }
-        UpPlan plan = createPlan(home, requestedClusterName(home));
+        ClusterStartPlan plan = createPlan(home, requestedClusterName(home));
         if (apply) {
             String dir = plan.dir().name();
             throw new UserException(
@@ -159,11 +159,12 @@ final class UpCommand implements Callable<Integer> {
         }
         ProcessManager manager = new ProcessManager(plan.dir());
         Optional<ClusterDir> before = CurrentCluster.resolve(shell);
-        try (SignalHandler signals = new SignalHandler(shell.console().ownsProcess(), () -> abort(manager, plan))) {
+        try (SignalHandler signals =
+                new SignalHandler(shell.console().mayHandleSignals(), () -> abort(manager, plan))) {
             StartupProgressPrinter progress = new StartupProgressPrinter(shell);
             // Another command may be starting the same cluster right now, so the plan is computed again once the lock
             // is held.
-            NodeStartup boot = ClusterLock.withLock(
+            NodeStartupCoordinator boot = ClusterLock.withLock(
                     shell,
                     plan.dir(),
                     waitMs,
@@ -173,7 +174,7 @@ final class UpCommand implements Callable<Integer> {
                 return signals.exitCode();
             }
             ClusterDir.chooseNone(home);
-            return afterStartup(plan, boot, before, progress.elapsedMs(), signals);
+            return reportStartupAndSupervise(plan, boot, before, progress.elapsedMs(), signals);
         }
     }
 
@@ -181,15 +182,20 @@ final class UpCommand implements Callable<Integer> {
      * Prints the result once the nodes respond and, unless detached, supervises them in the foreground. If some groups
      * have no leader, the cluster keeps running, because the other groups can still serve requests.
      */
-    private int afterStartup(
-            UpPlan plan, NodeStartup boot, Optional<ClusterDir> before, long readyMs, SignalHandler signals)
+    private int reportStartupAndSupervise(
+            ClusterStartPlan plan,
+            NodeStartupCoordinator boot,
+            Optional<ClusterDir> before,
+            long readyMs,
+            SignalHandler signals)
             throws IOException {
         Settings clusterSettings = shell.baseSettings().withCluster(plan.dir().name());
         if (shell.isRepl()) {
             shell.setBaseSettings(clusterSettings);
         }
-        int code =
-                boot.readinessError() == null ? 0 : shell.errors().report(withKeepRunningNote(boot.readinessError()));
+        int code = boot.readinessError() == null
+                ? 0
+                : shell.errorReporter().report(appendNodesKeepRunningNote(boot.readinessError()));
         if (code == 0) {
             printResult(plan, boot.groupCount(), readyMs);
         }
@@ -203,7 +209,7 @@ final class UpCommand implements Callable<Integer> {
             shell.printInfo("The nodes stop when you leave the REPL; --detach leaves them running.");
         }
         if (shell.isRepl()) {
-            shell.console().setImpliedOption("--detach");
+            shell.console().setOptionForRecording("--detach");
             return code;
         }
         int sessionCode =
@@ -212,7 +218,7 @@ final class UpCommand implements Callable<Integer> {
         return sessionCode == 0 ? code : sessionCode;
     }
 
-    private static UserException withKeepRunningNote(UserException error) {
+    private static UserException appendNodesKeepRunningNote(UserException error) {
         return new UserException(error.code(), error.getMessage() + " Its nodes keep running.", error.hint(), error);
     }
 
@@ -226,9 +232,10 @@ final class UpCommand implements Callable<Integer> {
         return diff.apply(shell, commands);
     }
 
-    private UpPlan createPlan(Path home, String clusterName) {
+    private ClusterStartPlan createPlan(Path home, String clusterName) {
         Program requested = programOptions.toProgram(wait == null ? 0 : Durations.parseMs(wait));
-        return UpPlan.of(home, new UpPlan.UpRequest(file, clusterName, nodes, groups, basePort, requested));
+        return ClusterStartPlan.fromRequest(
+                home, new ClusterStartPlan.ClusterUpOptions(file, clusterName, nodes, groups, basePort, requested));
     }
 
     /**
@@ -257,14 +264,15 @@ final class UpCommand implements Callable<Integer> {
      *
      * @return null if a signal interrupted the startup or the cluster is already running as requested
      */
-    private NodeStartup startNodes(
-            UpPlan requested, long waitMs, SignalHandler signals, StartupProgressPrinter progress) throws IOException {
+    private NodeStartupCoordinator startNodes(
+            ClusterStartPlan requested, long waitMs, SignalHandler signals, StartupProgressPrinter progress)
+            throws IOException {
         ProcessManager manager = new ProcessManager(requested.dir());
         if (isAlreadyRunning(requested, manager)) {
             printResult(requested, requested.topology().groups().size(), 0);
             return null;
         }
-        Launch launch = createLaunch();
+        Launch launch = createLaunchOptions();
         // A program host (the process that runs a user's external programs) left over from an earlier run has no live
         // programs and may be configured with a different command.
         manager.stopProgramHost();
@@ -279,9 +287,10 @@ final class UpCommand implements Callable<Integer> {
                 requested.dir(),
                 requested.topology(),
                 "Cluster '" + requested.dir().name() + "' had its data in memory, so it starts again empty.");
-        UpPlan plan = new UpPlan(requested.dir(), topology, requested.existing());
+        ClusterStartPlan plan = new ClusterStartPlan(requested.dir(), topology, requested.existing());
         plan.persist(launch);
-        NodeStartup boot = new NodeStartup(plan.dir(), plan.topology(), createLauncher(plan, launch), progress);
+        NodeStartupCoordinator boot =
+                new NodeStartupCoordinator(plan.dir(), plan.topology(), createLauncher(plan, launch), progress);
         boolean ready = false;
         killNodesOnAbort = true;
         try {
@@ -312,7 +321,7 @@ final class UpCommand implements Callable<Integer> {
      *
      * @throws UserException if the cluster is running in a different way than requested
      */
-    private boolean isAlreadyRunning(UpPlan plan, ProcessManager manager) {
+    private boolean isAlreadyRunning(ClusterStartPlan plan, ProcessManager manager) {
         List<String> alive = manager.filterAlive(plan.nodeNames());
         if (alive.isEmpty()) {
             return false;
@@ -340,7 +349,7 @@ final class UpCommand implements Callable<Integer> {
                         + " stops it; --name NAME with --base-port PORT starts a second cluster");
     }
 
-    private void abort(ProcessManager manager, UpPlan plan) {
+    private void abort(ProcessManager manager, ClusterStartPlan plan) {
         try {
             manager.kill(killNodesOnAbort ? plan.nodeNames() : List.of());
             if (killNodesOnAbort && plan.topology().program() != null) {
@@ -353,7 +362,7 @@ final class UpCommand implements Callable<Integer> {
         Runtime.getRuntime().halt(ExitCode.INTERRUPTED.code());
     }
 
-    private void printResult(UpPlan plan, int groups, long readyMs) {
+    private void printResult(ClusterStartPlan plan, int groups, long readyMs) {
         ClusterDir dir = plan.dir();
         Topology topology = plan.topology();
         ProcessManager manager = new ProcessManager(dir);
@@ -367,8 +376,8 @@ final class UpCommand implements Callable<Integer> {
                     topology.program() == null ? shards : "",
                     Durations.format(readyMs)));
         }
-        try (RowWriter rows =
-                shell.openRows("cluster-up", Column.text("node"), Column.text("addr"), Column.number("pid"))) {
+        try (RowWriter rows = shell.openRowWriter(
+                "cluster-up", Column.ofText("node"), Column.ofText("addr"), Column.ofInteger("pid"))) {
             for (Topology.Node node : topology.present()) {
                 rows.writeRow(node.name(), node.address(), manager.pid(node.name()));
             }
@@ -387,21 +396,21 @@ final class UpCommand implements Callable<Integer> {
                         : "      kvctl" + option + " check run --nemesis "
                                 + (topology.program().keepsData() ? "kill," : "") + "partition");
         shell.printInfo("      kvctl cluster down " + dir.name());
-        ProgramHostDir.of(dir)
+        ProgramHostDir.forCluster(dir)
                 .readDiagnostics(0)
                 .forEach(diagnostic -> shell.console().printErr(diagnostic.text()));
     }
 
-    private int printPlan(UpPlan plan) {
-        NodeLauncher launcher =
-                createLauncher(plan, new Launch(Optional.empty(), createLaunch().jvmArgs(), insecure));
-        try (RowWriter rows = shell.openRows(
+    private int printPlan(ClusterStartPlan plan) {
+        NodeLauncher launcher = createLauncher(
+                plan, new Launch(Optional.empty(), createLaunchOptions().jvmArgs(), insecure));
+        try (RowWriter rows = shell.openRowWriter(
                 "cluster-plan",
-                Column.text("node"),
-                Column.text("addr"),
-                Column.text("groups"),
-                Column.text("data_dir"),
-                Column.text("command"))) {
+                Column.ofText("node"),
+                Column.ofText("addr"),
+                Column.ofText("groups"),
+                Column.ofText("data_dir"),
+                Column.ofText("command"))) {
             for (Topology.Node node : plan.topology().present()) {
                 rows.writeRow(
                         node.name(),
@@ -419,14 +428,14 @@ final class UpCommand implements Callable<Integer> {
 
     /** Joins arguments into a command line, quoted so that a shell parses it back into the same arguments. */
     static String quoteForShell(List<String> args) {
-        return args.stream().map(ProgramCommand::shellQuote).collect(Collectors.joining(" "));
+        return args.stream().map(ExternalProgramCommand::shellQuote).collect(Collectors.joining(" "));
     }
 
-    private NodeLauncher createLauncher(UpPlan plan, Launch launch) {
+    private NodeLauncher createLauncher(ClusterStartPlan plan, Launch launch) {
         return new NodeLauncher(plan.dir(), launch, shell.console().env());
     }
 
-    private Launch createLaunch() {
+    private Launch createLaunchOptions() {
         Optional<ProcessRef> launcher = detach ? Optional.empty() : Optional.of(ProcessRef.self());
         return new Launch(launcher, jvmArgs == null ? List.of() : jvmArgs, insecure);
     }

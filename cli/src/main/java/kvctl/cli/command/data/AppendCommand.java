@@ -2,7 +2,7 @@ package kvctl.cli.command.data;
 
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.AckOption;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.protocol.Op;
@@ -54,7 +54,7 @@ public final class AppendCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        byte[] k = Keys.parse(key);
+        byte[] k = KeyText.parse(key);
         ValueArgument.warnAboutInvisibleCharacters(shell, key, value);
         byte[] v = valueSource.read(shell, spec, value);
         return new WriteRequest(Op.APPEND, k, 0, v, requestIdOption.id(), ack.resolve(shell)).run(shell);

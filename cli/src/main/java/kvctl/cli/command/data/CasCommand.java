@@ -3,7 +3,7 @@ package kvctl.cli.command.data;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.AckOption;
 import kvctl.cli.core.options.TtlOption;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.client.Programs;
@@ -79,7 +79,7 @@ public final class CasCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        byte[] k = Keys.parse(key);
+        byte[] k = KeyText.parse(key);
         ValueArgument.warnAboutInvisibleCharacters(shell, key, value);
         long ttlMs = ttl.ttlMs(shell);
         byte[] v = valueSource.read(shell, spec, value);
@@ -95,7 +95,7 @@ public final class CasCommand implements Callable<Integer> {
                         parseVersion(),
                         v,
                         requestIdOption.id(),
-                        AckOption.requireQuorum(ack, "A cas"),
+                        AckOption.requireQuorumAck(ack, "A cas"),
                         ttlMs));
     }
 
@@ -106,7 +106,7 @@ public final class CasCommand implements Callable<Integer> {
             throw new UserException(
                     ExitCode.USAGE,
                     "'" + version + "' is not a valid VERSION: it must be a number.",
-                    "kvctl get " + Keys.quoteForCommand(Keys.parse(key)) + " -o json",
+                    "kvctl get " + KeyText.quoteForCommand(KeyText.parse(key)) + " -o json",
                     e);
         }
     }
@@ -114,17 +114,17 @@ public final class CasCommand implements Callable<Integer> {
     private int casByValue(byte[] k, byte[] v) {
         if (requestIdOption.id() != null) {
             throw UserException.usage(
-                    "A cas by value can't be retried with --request-id.", "kvctl get " + Keys.quoteForCommand(k));
+                    "A cas by value can't be retried with --request-id.", "kvctl get " + KeyText.quoteForCommand(k));
         }
         byte[] expected = Bytes.of(version);
-        Result result = shell.dataConnection().write("cas", k, client -> Programs.cas(client, k, expected, v));
+        Result result = shell.keyValueConnection().write("cas", k, client -> Programs.cas(client, k, expected, v));
         if (!result.done()) {
             String state =
-                    result.version() == 0 ? " does not exist" : " does not hold " + Keys.formatForMessage(expected);
+                    result.version() == 0 ? " does not exist" : " does not hold " + KeyText.formatForMessage(expected);
             throw new UserException(
                     ExitCode.CONFLICT,
-                    "Key " + Keys.formatForMessage(k) + state + "; nothing was changed.",
-                    "kvctl get " + Keys.quoteForCommand(k));
+                    "Key " + KeyText.formatForMessage(k) + state + "; nothing was changed.",
+                    "kvctl get " + KeyText.quoteForCommand(k));
         }
         return WriteRequest.printResult(shell, "cas", k, result);
     }
@@ -137,7 +137,7 @@ public final class CasCommand implements Callable<Integer> {
         if (write.version() < 0) {
             throw UserException.usage("A version must be 0 or more, not " + write.version() + ".", null);
         }
-        Result result = shell.dataConnection().write(write);
+        Result result = shell.keyValueConnection().write(write);
         if (!result.done()) {
             throw conflictError(write.key(), write.version(), result.version());
         }
@@ -145,10 +145,10 @@ public final class CasCommand implements Callable<Integer> {
     }
 
     private static UserException conflictError(byte[] key, long expected, long actual) {
-        String state = "Key " + Keys.formatForMessage(key) + " " + describeMismatch(expected, actual);
+        String state = "Key " + KeyText.formatForMessage(key) + " " + describeMismatch(expected, actual);
         String hint = actual == 0
-                ? "kvctl cas " + Keys.quoteForCommand(key) + " 0 VALUE"
-                : "kvctl get " + Keys.quoteForCommand(key) + " -o json";
+                ? "kvctl cas " + KeyText.quoteForCommand(key) + " 0 VALUE"
+                : "kvctl get " + KeyText.quoteForCommand(key) + " -o json";
         return new UserException(ExitCode.CONFLICT, state + "; nothing was changed.", hint);
     }
 

@@ -33,7 +33,7 @@ public final class ClientCommand implements Callable<Integer> {
     @Parameters(
             index = "0",
             paramLabel = "at|anywhere",
-            completionCandidates = PlacementCandidates.class,
+            completionCandidates = PlacementCompletions.class,
             description = "'at' with a NODE, or 'anywhere' to reach every node again.")
     private String placement;
 
@@ -51,18 +51,18 @@ public final class ClientCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         if (placement.equals("anywhere") && node == null) {
-            shell.colocateClient(0);
+            shell.colocateClientWithNode(0);
             return 0;
         }
         if (!placement.equals("at") || node == null) {
             throw UserException.usage("'client' needs 'at NODE' or 'anywhere'.", "client at n1");
         }
-        shell.colocateClient(ReadOptions.resolveNodeId(shell, node));
+        shell.colocateClientWithNode(ReadOptions.resolveNodeId(shell, node));
         return 0;
     }
 
     /** Supplies the tab-completion candidates {@code at} and {@code anywhere}. */
-    static final class PlacementCandidates implements Iterable<String> {
+    static final class PlacementCompletions implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
             return List.of("at", "anywhere").iterator();

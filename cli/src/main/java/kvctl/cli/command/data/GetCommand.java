@@ -8,11 +8,11 @@ import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.output.LargeText;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Connection;
-import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.Reads;
 import kvctl.client.Result;
@@ -72,8 +72,8 @@ public final class GetCommand implements Callable<Integer> {
         if (keys.size() > 1) {
             return MultiKeyGet.run(shell, keys, reads);
         }
-        byte[] bytes = Keys.parse(keys.get(0));
-        Connection connection = shell.dataConnection();
+        byte[] bytes = KeyText.parse(keys.get(0));
+        Connection connection = shell.keyValueConnection();
         Result result = connection.get(bytes, reads);
         if (!result.done()) {
             reportStaleness(result);
@@ -90,7 +90,7 @@ public final class GetCommand implements Callable<Integer> {
         } else {
             List<Column> columns = new ArrayList<>();
             List<Object> cells = buildRow(shell, bytes, result, columns);
-            try (RowWriter rows = shell.openSingleRow("get", columns.toArray(Column[]::new))) {
+            try (RowWriter rows = shell.openSingleRowWriter("get", columns.toArray(Column[]::new))) {
                 rows.writeRow(cells.toArray());
             }
         }
@@ -99,7 +99,7 @@ public final class GetCommand implements Callable<Integer> {
 
     private void reportStaleness(Result result) {
         if (result.relaxed() != null) {
-            Consistency.printFreshness(shell, result);
+            ConsistencyLevels.printFreshness(shell, result);
         }
     }
 
@@ -128,12 +128,12 @@ public final class GetCommand implements Callable<Integer> {
      */
     static List<Object> buildRow(Shell shell, byte[] key, Result result, List<Column> columns) {
         columns.addAll(List.of(
-                Column.bytes("key"),
-                Column.bytes("value"),
-                Column.number("version"),
-                Column.number("shard"),
-                Column.text("group"),
-                Column.number("index")));
+                Column.ofBytes("key"),
+                Column.ofBytes("value"),
+                Column.ofInteger("version"),
+                Column.ofInteger("shard"),
+                Column.ofText("group"),
+                Column.ofInteger("index")));
         List<Object> cells = new ArrayList<>(Arrays.asList(
                 key,
                 result.value(),
@@ -143,9 +143,9 @@ public final class GetCommand implements Callable<Integer> {
                 result.index()));
         if (TtlCommand.showsTtlColumn(shell)) {
             columns.add(Column.TTL);
-            cells.add(Column.ttlCell(result.ttlMs()));
+            cells.add(Column.ttlCellValue(result.ttlMs()));
         }
-        Consistency.addFreshnessColumns(result, columns, cells);
+        ConsistencyLevels.addFreshnessColumns(result, columns, cells);
         return cells;
     }
 }

@@ -3,7 +3,7 @@ package kvctl.cli.command.data;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.Result;
@@ -48,23 +48,24 @@ public final class IncrCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        byte[] k = Keys.parse(key);
+        byte[] k = KeyText.parse(key);
         ValueArgument.warnAboutInvisibleCharacters(shell, key, null);
-        Result result = shell.dataConnection().transact("incr", Txn.of(Txn.Write.incr(k, delta)), requestIdOption.id());
+        Result result =
+                shell.keyValueConnection().transact("incr", Txn.of(Txn.Write.incr(k, delta)), requestIdOption.id());
         Format format = shell.settings().format();
         if (format == Format.AUTO || format == Format.RAW) {
             shell.console().println(Long.toString(result.sum()));
             shell.console().flush();
             return 0;
         }
-        try (RowWriter rows = shell.openSingleRow(
+        try (RowWriter rows = shell.openSingleRowWriter(
                 "incr",
-                Column.bytes("key"),
-                Column.number("sum"),
-                Column.number("version"),
-                Column.number("shard"),
-                Column.text("group"),
-                Column.number("index"))) {
+                Column.ofBytes("key"),
+                Column.ofInteger("sum"),
+                Column.ofInteger("version"),
+                Column.ofInteger("shard"),
+                Column.ofText("group"),
+                Column.ofInteger("index"))) {
             String group = shell.connection().groupName(result.groupId());
             rows.writeRow(k, result.sum(), result.version(), result.shardId(), group, result.index());
         }

@@ -4,10 +4,10 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Connection;
-import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Scan;
@@ -56,7 +56,7 @@ public final class KeysCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Connection connection = shell.dataConnection();
+        Connection connection = shell.keyValueConnection();
         Scan scan = connection.scan(
                 Bytes.of(prefix), new byte[0], Long.MAX_VALUE, shell.settings().reads());
         Format format = shell.settings().format();
@@ -70,7 +70,7 @@ public final class KeysCommand implements Callable<Integer> {
                             && shell.console().outIsTty());
         } else {
             // The writer is closed only after the last page, so that a partial result does not look complete.
-            RowWriter rows = shell.openRows("keys", Column.bytes("key"));
+            RowWriter rows = shell.openRowWriter("keys", Column.ofBytes("key"));
             try {
                 for (var page = connection.await(scan.next()); !page.isEmpty(); page = connection.await(scan.next())) {
                     page.forEach(row -> rows.writeRow((Object) row.key()));
@@ -82,7 +82,7 @@ public final class KeysCommand implements Callable<Integer> {
             }
             rows.close();
         }
-        Consistency.printFreshness(shell, scan.oldest());
+        ConsistencyLevels.printFreshness(shell, scan.oldest());
         connection.explainEmptyScan(keys, prefix);
         return 0;
     }
@@ -100,7 +100,7 @@ public final class KeysCommand implements Callable<Integer> {
                 count++;
                 if (isForTerminal && count > MAX_TERMINAL_KEYS) {
                     shell.printInfo("-- more: kvctl scan " + (prefix.isEmpty() ? "" : CliText.quote(prefix) + " ")
-                            + "--from " + Keys.quoteForCommand(row.key()) + " --keys-only");
+                            + "--from " + KeyText.quoteForCommand(row.key()) + " --keys-only");
                     return count;
                 } else if (isForTerminal) {
                     console.println(Bytes.toPrintable(row.key(), false));

@@ -5,7 +5,7 @@ import java.util.function.ToIntFunction;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.ConfirmPrompt;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.RequestPipeline;
@@ -38,7 +38,7 @@ final class MultiKeyDelete {
         this.shell = shell;
         this.ack = ack;
         this.mustExist = mustExist;
-        this.connection = shell.dataConnection();
+        this.connection = shell.keyValueConnection();
         this.pipeline = new RequestPipeline<>(connection, this::recordResult);
     }
 
@@ -58,9 +58,9 @@ final class MultiKeyDelete {
     }
 
     int deleteKeys(List<String> args) {
-        List<byte[]> keys = args.stream().map(Keys::parse).toList();
+        List<byte[]> keys = args.stream().map(KeyText::parse).toList();
         keys.forEach(this::sendDelete);
-        return finish(shell.console().outIsTty());
+        return awaitDeletesAndReport(shell.console().outIsTty());
     }
 
     int deletePrefix(List<String> args, boolean skipConfirmation) {
@@ -71,7 +71,7 @@ final class MultiKeyDelete {
         if (prefix.length == 0) {
             throw UserException.usage("An empty prefix would match every key.", "kvctl keys lists them all");
         }
-        String prefixClause = " that begin with " + Keys.formatForMessage(prefix);
+        String prefixClause = " that begin with " + KeyText.formatForMessage(prefix);
         long count = connection.await(startScan(prefix).count());
         if (count == 0 && mustExist) {
             throw new UserException(ExitCode.NOT_FOUND, "There are no keys" + prefixClause + ".", null);
@@ -90,7 +90,7 @@ final class MultiKeyDelete {
                 sendDelete(row.key());
             }
         }
-        return finish(true);
+        return awaitDeletesAndReport(true);
     }
 
     private Scan startScan(byte[] prefix) {
@@ -98,7 +98,7 @@ final class MultiKeyDelete {
     }
 
     private void sendDelete(byte[] key) {
-        pipeline.send(key, key, 0, () -> connection.send(new WriteRequest(Op.DELETE, key, 0, null, null, ack)));
+        pipeline.send(key, key, 0, () -> connection.sendWrite(new WriteRequest(Op.DELETE, key, 0, null, null, ack)));
     }
 
     private void recordResult(byte[] key, Result result) {
@@ -108,14 +108,14 @@ final class MultiKeyDelete {
         }
         missing++;
         if (mustExist) {
-            exitCode = shell.errors().report(connection.keyNotFoundError(key, result));
+            exitCode = shell.errorReporter().report(connection.keyNotFoundError(key, result));
         }
     }
 
-    private int finish(boolean printSummary) {
+    private int awaitDeletesAndReport(boolean printSummary) {
         pipeline.awaitAll();
         if (pipeline.failure() != null && deleted > 0) {
-            UserException error = shell.errors().toUserException(pipeline.failure());
+            UserException error = shell.errorReporter().toUserException(pipeline.failure());
             throw new UserException(
                             error.code(),
                             error.getMessage(),
@@ -128,7 +128,8 @@ final class MultiKeyDelete {
         }
         Format format = shell.settings().format();
         if (format != Format.AUTO && format != Format.RAW) {
-            try (RowWriter rows = shell.openSingleRow("deleted", Column.number("deleted"), Column.number("missing"))) {
+            try (RowWriter rows =
+                    shell.openSingleRowWriter("deleted", Column.ofInteger("deleted"), Column.ofInteger("missing"))) {
                 rows.writeRow(deleted, missing);
             }
         } else if (printSummary) {

@@ -6,10 +6,10 @@ import java.util.List;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Connection;
-import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.RequestPipeline;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.Reads;
@@ -37,12 +37,12 @@ final class MultiKeyGet {
 
     private MultiKeyGet(Shell shell) {
         this.shell = shell;
-        this.connection = shell.dataConnection();
+        this.connection = shell.keyValueConnection();
         this.format = shell.settings().format();
     }
 
     static int run(Shell shell, List<String> args, Reads reads) {
-        List<byte[]> keys = args.stream().map(Keys::parse).toList();
+        List<byte[]> keys = args.stream().map(KeyText::parse).toList();
         return new MultiKeyGet(shell).readAll(keys, reads);
     }
 
@@ -66,7 +66,7 @@ final class MultiKeyGet {
 
     private void printResult(byte[] key, Result result) {
         if (!result.done()) {
-            exitCode = shell.errors().report(connection.keyNotFoundError(key, result));
+            exitCode = shell.errorReporter().report(connection.keyNotFoundError(key, result));
         }
         Console console = shell.console();
         if (format != Format.AUTO && format != Format.RAW) {
@@ -77,7 +77,7 @@ final class MultiKeyGet {
             printLine(result.done() ? result.value() : new byte[0]);
         } else if (result.done()) {
             GetCommand.printForTerminal(shell, result);
-            Consistency.printFreshness(shell, result);
+            ConsistencyLevels.printFreshness(shell, result);
         }
     }
 
@@ -86,7 +86,7 @@ final class MultiKeyGet {
         List<Object> cells = GetCommand.buildRow(shell, key, result, rowColumns);
         if (rows == null) {
             columns.addAll(rowColumns);
-            rows = shell.openRows("get", columns.toArray(Column[]::new));
+            rows = shell.openRowWriter("get", columns.toArray(Column[]::new));
         }
         rows.writeRow(Arrays.copyOf(cells.toArray(), columns.size()));
     }

@@ -3,7 +3,7 @@ package kvctl.cli.command.data;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.options.AckOption;
 import kvctl.cli.core.options.TtlOption;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.protocol.Ack;
@@ -81,16 +81,16 @@ public final class PutCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        byte[] k = Keys.parse(key);
+        byte[] k = KeyText.parse(key);
         ValueArgument.warnAboutInvisibleCharacters(shell, key, value);
         long ttlMs = ttl.ttlMs(shell);
         byte[] v = valueSource.read(shell, spec, value);
         if (ifVersion != null) {
-            Ack ackLevel = ack.requireQuorum("A write with --if-version");
+            Ack ackLevel = ack.requireQuorumAck("A write with --if-version");
             return CasCommand.sendAndReport(
                     shell, "put", new WriteRequest(Op.CAS, k, ifVersion, v, requestIdOption.id(), ackLevel, ttlMs));
         }
-        Ack ackLevel = ttlMs == 0 ? ack.resolve(shell) : ack.requireQuorum("A write with --ttl");
+        Ack ackLevel = ttlMs == 0 ? ack.resolve(shell) : ack.requireQuorumAck("A write with --ttl");
         return new WriteRequest(Op.PUT, k, 0, v, requestIdOption.id(), ackLevel, ttlMs).run(shell);
     }
 }

@@ -6,10 +6,10 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.options.ReadOptions;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Connection;
-import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Result;
@@ -81,11 +81,11 @@ public final class ScanCommand implements Callable<Integer> {
         long maxKeys = limit != null ? limit : shell.console().outIsTty() ? DEFAULT_TERMINAL_LIMIT : Long.MAX_VALUE;
         byte[] nextKey = null;
         Column[] columns = selectFields(
-                        Column.bytes("key"), Column.number("version"), Column.TTL, Column.bytes("value"))
+                        Column.ofBytes("key"), Column.ofInteger("version"), Column.TTL, Column.ofBytes("value"))
                 .toArray(Column[]::new);
         // The writer is closed only after the last page, so that a partial result does not look complete.
-        RowWriter rows = shell.openRows("scan", columns);
-        Connection connection = shell.dataConnection();
+        RowWriter rows = shell.openRowWriter("scan", columns);
+        Connection connection = shell.keyValueConnection();
         // Request one extra key to find out whether more keys follow the limit.
         long requestLimit = maxKeys == Long.MAX_VALUE ? maxKeys : maxKeys + 1;
         kvctl.client.Scan scan = startScan(connection, requestLimit);
@@ -96,8 +96,9 @@ public final class ScanCommand implements Callable<Integer> {
                     if (remaining-- == 0) {
                         nextKey = row.key();
                     } else {
-                        rows.writeRow(selectFields(row.key(), row.version(), Column.ttlCell(row.ttlMs()), row.value())
-                                .toArray());
+                        rows.writeRow(
+                                selectFields(row.key(), row.version(), Column.ttlCellValue(row.ttlMs()), row.value())
+                                        .toArray());
                     }
                 }
             }
@@ -114,7 +115,7 @@ public final class ScanCommand implements Callable<Integer> {
         connection.explainEmptyScan(maxKeys - remaining, prefix);
         if (nextKey != null && shell.console().errIsTty()) {
             shell.printInfo("-- more: kvctl scan " + (prefix.isEmpty() ? "" : CliText.quote(prefix) + " ") + "--from "
-                    + Keys.quoteForCommand(nextKey) + (keysOnly ? " --keys-only" : ""));
+                    + KeyText.quoteForCommand(nextKey) + (keysOnly ? " --keys-only" : ""));
         }
         return 0;
     }
@@ -136,14 +137,14 @@ public final class ScanCommand implements Callable<Integer> {
 
     private int printCount() {
         Format format = shell.settings().format();
-        RowWriter rows = format == Format.AUTO ? null : shell.openSingleRow("count", Column.number("keys"));
-        Connection connection = shell.dataConnection();
+        RowWriter rows = format == Format.AUTO ? null : shell.openSingleRowWriter("count", Column.ofInteger("keys"));
+        Connection connection = shell.keyValueConnection();
         kvctl.client.Scan scan = startScan(connection, limit == null ? Long.MAX_VALUE : limit);
         long keys = connection.await(scan.count());
         if (rows == null) {
             shell.console().println("" + keys);
             shell.console().flush();
-            Consistency.printFreshness(shell, scan.oldest());
+            ConsistencyLevels.printFreshness(shell, scan.oldest());
         } else {
             rows.writeRow(keys);
             reportStaleness(scan.oldest(), rows);
@@ -159,11 +160,12 @@ public final class ScanCommand implements Callable<Integer> {
      */
     private void reportStaleness(Result oldest, RowWriter rows) {
         if (oldest != null) {
-            rows.writeTrailingField("read", Consistency.format(oldest.relaxed().level()));
+            rows.writeTrailingField(
+                    "read", ConsistencyLevels.format(oldest.relaxed().level()));
             rows.writeTrailingField(
                     "heard_ms",
                     oldest.relaxed().heardMs() < 0 ? null : oldest.relaxed().heardMs());
-            Consistency.printFreshness(shell, oldest);
+            ConsistencyLevels.printFreshness(shell, oldest);
         }
     }
 

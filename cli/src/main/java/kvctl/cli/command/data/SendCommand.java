@@ -3,7 +3,7 @@ package kvctl.cli.command.data;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.Programs;
@@ -39,7 +39,7 @@ public final class SendCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ShardMap map = shell.connection().fetchMap();
+        ShardMap map = shell.connection().fetchShardMap();
         if (!map.isOfPrograms()) {
             throw new UserException(
                     ExitCode.USAGE,
@@ -47,12 +47,12 @@ public final class SendCommand implements Callable<Integer> {
                     "kvctl cluster up --program COMMAND");
         }
         String name = NodeSelector.isRoleSelector(node)
-                ? new NodeSelector(new NodeResolver(shell), RandomGenerator.getDefault())
+                ? new NodeSelector(new LiveClusterInfo(shell), RandomGenerator.getDefault())
                         .select(List.of(node))
                         .get(0)
                 : node;
         int nodeId = NodeSelector.requireNode(map, name).nodeId();
-        String reply = shell.connection().call(client -> Programs.send(client, nodeId, body));
+        String reply = shell.connection().sendAndAwait(client -> Programs.send(client, nodeId, body));
         shell.console().println(shell.console().outIsTty() ? Bytes.toPrintable(Bytes.of(reply), false) : reply);
         return 0;
     }

@@ -4,9 +4,9 @@ import java.util.concurrent.Callable;
 import kvctl.cli.core.options.TtlOption;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.client.Result;
@@ -52,7 +52,7 @@ public final class TtlCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        byte[] k = Keys.parse(key);
+        byte[] k = KeyText.parse(key);
         if (time != null) {
             Txn txn = Txn.when(Txn.Condition.exists(k)).then(Txn.Write.expire(k, TtlOption.parseMs(time)));
             return updateTtl(shell, "expire", txn, requestIdOption);
@@ -60,12 +60,12 @@ public final class TtlCommand implements Callable<Integer> {
         if (requestIdOption.id() != null) {
             throw UserException.usage("--request-id retries a write, but 'ttl' without TIME only reads.", null);
         }
-        Result result = shell.dataConnection().get(k, shell.settings().reads());
+        Result result = shell.keyValueConnection().get(k, shell.settings().reads());
         if (!result.done()) {
-            throw shell.dataConnection().keyNotFoundError(k, result);
+            throw shell.keyValueConnection().keyNotFoundError(k, result);
         }
         printTtl(k, result);
-        Consistency.printFreshness(shell, result);
+        ConsistencyLevels.printFreshness(shell, result);
         return 0;
     }
 
@@ -78,8 +78,9 @@ public final class TtlCommand implements Callable<Integer> {
             shell.console().flush();
             return;
         }
-        try (RowWriter rows = shell.openSingleRow("ttl", Column.bytes("key"), Column.TTL, Column.number("version"))) {
-            rows.writeRow(k, Column.ttlCell(ms), found.version());
+        try (RowWriter rows =
+                shell.openSingleRowWriter("ttl", Column.ofBytes("key"), Column.TTL, Column.ofInteger("version"))) {
+            rows.writeRow(k, Column.ttlCellValue(ms), found.version());
         }
     }
 
@@ -92,9 +93,9 @@ public final class TtlCommand implements Callable<Integer> {
     }
 
     private static int updateTtl(Shell shell, String commandName, Txn txn, RequestIdOption requestIdOption) {
-        Result result = shell.dataConnection().transact(commandName, txn, requestIdOption.id());
+        Result result = shell.keyValueConnection().transact(commandName, txn, requestIdOption.id());
         if (!result.done() && result.version() == 0) {
-            throw shell.dataConnection().keyNotFoundError(txn.firstKey(), result);
+            throw shell.keyValueConnection().keyNotFoundError(txn.firstKey(), result);
         }
         return WriteRequest.printResult(shell, commandName, txn.firstKey(), result);
     }
@@ -105,7 +106,7 @@ public final class TtlCommand implements Callable<Integer> {
             header = "Remove a key's TTL, so it never expires.",
             description = "%nA key without a TTL is not changed. If the key does not exist, the exit code is 3.",
             footer = {"  Keep a key that was stored with --ttl:", "    kvctl persist session:ann"})
-    static final class Persist implements Callable<Integer> {
+    static final class PersistCommand implements Callable<Integer> {
         private final Shell shell;
 
         @Parameters(paramLabel = "KEY", description = "The key, 1 to 1024 bytes.")
@@ -114,13 +115,13 @@ public final class TtlCommand implements Callable<Integer> {
         @Mixin
         private final RequestIdOption requestIdOption = new RequestIdOption();
 
-        Persist(Shell shell) {
+        PersistCommand(Shell shell) {
             this.shell = shell;
         }
 
         @Override
         public Integer call() {
-            byte[] k = Keys.parse(key);
+            byte[] k = KeyText.parse(key);
             return updateTtl(
                     shell, "persist", Txn.when(Txn.Condition.hasTtl(k)).then(Txn.Write.persist(k)), requestIdOption);
         }

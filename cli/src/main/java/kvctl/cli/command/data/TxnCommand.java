@@ -5,7 +5,7 @@ import java.util.Stack;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
@@ -47,7 +47,7 @@ public final class TxnCommand implements Callable<Integer> {
     @Parameters(
             arity = "1..*",
             paramLabel = "STEP",
-            completionCandidates = TxnParser.KeywordCandidates.class,
+            completionCandidates = TxnParser.KeywordCompletions.class,
             description =
                     "Conditions: KEY is VALUE, KEY is-not VALUE, KEY version N, KEY exists, KEY absent. Writes: put KEY "
                             + "VALUE, append KEY VALUE, delete KEY, incr KEY [N], ttl KEY TIME, persist KEY. If a key or "
@@ -73,7 +73,7 @@ public final class TxnCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         Txn txn = TxnParser.parse(steps);
-        Result result = shell.dataConnection().transact("txn", txn, requestIdOption.id());
+        Result result = shell.keyValueConnection().transact("txn", txn, requestIdOption.id());
         if (result.response() instanceof Response.Unmet unmet) {
             throw unmetConditionError(txn.conditions().get(unmet.condition()), unmet.version());
         }
@@ -87,13 +87,13 @@ public final class TxnCommand implements Callable<Integer> {
                             : "version " + result.version() + (hasIncrement ? ", last sum " + result.sum() : ""));
             return 0;
         }
-        try (RowWriter rows = shell.openSingleRow(
+        try (RowWriter rows = shell.openSingleRowWriter(
                 "txn",
-                Column.number("version"),
-                Column.number("sum"),
-                Column.number("shard"),
-                Column.text("group"),
-                Column.number("index"))) {
+                Column.ofInteger("version"),
+                Column.ofInteger("sum"),
+                Column.ofInteger("shard"),
+                Column.ofText("group"),
+                Column.ofInteger("index"))) {
             String group = shell.connection().groupName(result.groupId());
             rows.writeRow(
                     result.version(), hasIncrement ? result.sum() : null, result.shardId(), group, result.index());
@@ -114,12 +114,12 @@ public final class TxnCommand implements Callable<Integer> {
             state = "does not exist";
         } else {
             state = (condition.test() == Txn.Test.VALUE_IS ? "does not hold " : "holds ")
-                    + Keys.formatForMessage(condition.value());
+                    + KeyText.formatForMessage(condition.value());
         }
         return new UserException(
                 ExitCode.CONFLICT,
-                "Key " + Keys.formatForMessage(condition.key()) + " " + state + "; nothing was changed.",
-                version == 0 ? null : "kvctl get " + Keys.quoteForCommand(condition.key()) + " -o json");
+                "Key " + KeyText.formatForMessage(condition.key()) + " " + state + "; nothing was changed.",
+                version == 0 ? null : "kvctl get " + KeyText.quoteForCommand(condition.key()) + " -o json");
     }
 
     /**

@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import kvctl.cli.core.options.TtlOption;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.protocol.Txn;
 import kvctl.text.Bytes;
 import kvctl.text.UserException;
@@ -81,7 +81,7 @@ final class TxnParser {
     }
 
     private byte[] parseKey() {
-        return Keys.parse(nextToken("a KEY"));
+        return KeyText.parse(nextToken("a KEY"));
     }
 
     private byte[] parseValue() {
@@ -129,7 +129,7 @@ final class TxnParser {
     }
 
     private String quoteToken(int index) {
-        return Keys.formatForMessage(Bytes.of(tokens.get(index)));
+        return KeyText.formatForMessage(Bytes.of(tokens.get(index)));
     }
 
     static UserException misplacedTtlError() {
@@ -141,7 +141,7 @@ final class TxnParser {
     }
 
     /** Supplies the keywords of the transaction syntax for tab completion. */
-    static final class KeywordCandidates implements Iterable<String> {
+    static final class KeywordCompletions implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
             return List.of("if and then is is-not version exists absent put append delete incr ttl persist".split(" "))

@@ -7,10 +7,10 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.InvisibleCharacters;
+import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.Limits;
-import kvctl.protocol.SizeText;
 import kvctl.text.Bytes;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -47,7 +47,7 @@ final class ValueArgument {
      * unchanged.
      */
     static void warnAboutInvisibleCharacters(Shell shell, String key, String value) {
-        if (!shell.console().errIsTty() || shell.isRepl() || shell.position() != null) {
+        if (!shell.console().errIsTty() || shell.isRepl() || shell.scriptPosition() != null) {
             return;
         }
         String keyWarning = InvisibleCharacters.describe(key);
@@ -83,7 +83,7 @@ final class ValueArgument {
         } catch (NoSuchFileException e) {
             throw UserException.usage("There is no file " + file + ".", null);
         } catch (IOException e) {
-            throw UserException.usage("Cannot read " + file + ": " + FileError.reason(e) + ".", null);
+            throw UserException.usage("Cannot read " + file + ": " + FileErrorMessages.reason(e) + ".", null);
         }
     }
 
@@ -100,7 +100,7 @@ final class ValueArgument {
                 // The error cannot give the total size: a pipe has no length and may never end.
                 throw UserException.usage(
                         "Standard input is larger than the limit for a value, "
-                                + SizeText.format(Limits.MAX_VALUE_BYTES) + ".",
+                                + ByteSizeFormat.format(Limits.MAX_VALUE_BYTES) + ".",
                         null);
             }
             return value;

@@ -9,13 +9,13 @@ import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.output.LargeText;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignal;
+import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.client.KvException;
 import kvctl.client.Watch;
@@ -94,21 +94,21 @@ public final class WatchCommand implements Callable<Integer> {
                     "'watch' without --count or --for never stops, so its output can't be one JSON" + " document.",
                     "-o ndjson");
         }
-        byte[] watched = isPrefix && key.isEmpty() ? new byte[0] : Keys.parse(key);
+        byte[] watched = isPrefix && key.isEmpty() ? new byte[0] : KeyText.parse(key);
         RowWriter rows = shell.isTableOutput()
                 ? null // A table would buffer all rows until the end, so events are printed as plain lines instead.
-                : shell.openRows(
+                : shell.openRowWriter(
                         "watch",
-                        Column.number("version"),
-                        Column.text("event"),
-                        Column.bytes("key"),
-                        Column.bytes("value"),
-                        Column.text("position"));
-        Connection connection = shell.dataConnection();
+                        Column.ofInteger("version"),
+                        Column.ofText("event"),
+                        Column.ofBytes("key"),
+                        Column.ofBytes("value"),
+                        Column.ofText("position"));
+        Connection connection = shell.keyValueConnection();
         KeyEvent.Scope scope = isPrefix ? KeyEvent.Scope.PREFIX : KeyEvent.Scope.KEY;
         try (Watch watch = connection.watch(scope, watched, from)) {
             connection.await(watch.begun());
-            try (StopSignal stop = new StopSignal(shell)) {
+            try (StopSignalHandler stop = new StopSignalHandler(shell)) {
                 printStartNote(watched);
                 boolean reachedCount = streamEvents(connection, watch, stop, rows);
                 if (rows != null) {
@@ -117,9 +117,9 @@ public final class WatchCommand implements Callable<Integer> {
                 }
                 shell.printInfo("To resume from here: " + shell.commandPrefix() + " watch --from " + watch.position()
                         + (isPrefix ? " --prefix" : "") + (key.startsWith("-") ? " -- " : " ")
-                        + Keys.quoteForCommand(watched));
+                        + KeyText.quoteForCommand(watched));
                 if (!reachedCount && !stop.isStopRequested()) {
-                    requireAvailable(connection, scope, watched);
+                    requireWatchedShardsAvailable(connection, scope, watched);
                 }
                 return stop.exitCode();
             }
@@ -130,7 +130,7 @@ public final class WatchCommand implements Callable<Integer> {
      * Fails unless all watched shards respond now, because otherwise the absence of events does not prove that nothing
      * changed. The watch itself detects an outage only after a request timeout.
      */
-    private static void requireAvailable(Connection connection, KeyEvent.Scope scope, byte[] watched) {
+    private static void requireWatchedShardsAvailable(Connection connection, KeyEvent.Scope scope, byte[] watched) {
         try (Watch probe = connection.watch(scope, watched, null)) {
             connection.await(probe.begun());
         }
@@ -138,10 +138,10 @@ public final class WatchCommand implements Callable<Integer> {
 
     private void printStartNote(byte[] watched) {
         String target = !isPrefix
-                ? "the key " + Keys.formatForMessage(watched)
-                : key.isEmpty() ? "all keys" : "the keys that begin with " + Keys.formatForMessage(watched);
+                ? "the key " + KeyText.formatForMessage(watched)
+                : key.isEmpty() ? "all keys" : "the keys that begin with " + KeyText.formatForMessage(watched);
         String hint = "";
-        if (Keys.prefixBeforeWildcard(key) != null) {
+        if (KeyText.prefixBeforeWildcard(key) != null) {
             hint = " Patterns are not supported; use --prefix to watch all keys with a prefix.";
         } else if (shell.isRepl() && CommandTable.isTopLevelCommand(key)) {
             hint = " \\watch " + key + " would repeat the command.";
@@ -150,8 +150,8 @@ public final class WatchCommand implements Callable<Integer> {
     }
 
     /** Prints events until the watch stops, and returns whether it stopped because {@code --count} was reached. */
-    private boolean streamEvents(Connection connection, Watch watch, StopSignal stop, RowWriter rows) {
-        long startNs = shell.time().nowNs();
+    private boolean streamEvents(Connection connection, Watch watch, StopSignalHandler stop, RowWriter rows) {
+        long startNs = shell.clock().nowNs();
         outageReported = false;
         long remaining = count == null ? Long.MAX_VALUE : count;
         boolean isStopped = false;
@@ -176,11 +176,11 @@ public final class WatchCommand implements Callable<Integer> {
      * Waits for the next batch of events and reports outages in the meantime. Returns false if the {@code --for} time
      * elapses or a signal stops the wait.
      */
-    private boolean awaitEvents(CompletableFuture<?> next, Watch watch, StopSignal stop, long startNs) {
+    private boolean awaitEvents(CompletableFuture<?> next, Watch watch, StopSignalHandler stop, long startNs) {
         while (true) {
             long remainingMs = durationMs == null
                     ? Long.MAX_VALUE
-                    : durationMs - (shell.time().nowNs() - startNs) / 1_000_000;
+                    : durationMs - (shell.clock().nowNs() - startNs) / 1_000_000;
             boolean isDone = stop.awaitCompletion(next, Math.min(remainingMs, OUTAGE_CHECK_INTERVAL_MS));
             reportOutage(watch.outage());
             if (isDone

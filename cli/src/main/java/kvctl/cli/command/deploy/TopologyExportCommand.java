@@ -25,7 +25,7 @@ import kvctl.node.topology.TopologyException;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.SymbolicLinks;
 import kvctl.text.ExitCode;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -125,7 +125,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
                 ? out
                 : Path.of(topology.cluster() + "-" + platform.name().toLowerCase(Locale.ROOT));
         checkNoConflictingFiles(outputDir, bundle.files());
-        try (RowWriter rows = shell.openRows("topology-export", Column.text("file"))) {
+        try (RowWriter rows = shell.openRowWriter("topology-export", Column.ofText("file"))) {
             Files.createDirectories(outputDir);
             for (Map.Entry<String, String> each : bundle.files().entrySet()) {
                 rows.writeRow(Files.writeString(outputDir.resolve(each.getKey()), each.getValue())
@@ -136,7 +136,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
             }
         } catch (IOException e) {
             throw new UserException(
-                    ExitCode.CONFIG, "Can't write to " + outputDir + ": " + FileError.reason(e) + ".", null, e);
+                    ExitCode.CONFIG, "Can't write to " + outputDir + ": " + FileErrorMessages.reason(e) + ".", null, e);
         }
         if (bundle.hasImage() && topology.service().redis() == Topology.RedisRoute.MOVED) {
             shell.printInfo(
@@ -159,7 +159,7 @@ public final class TopologyExportCommand implements Callable<Integer> {
     private Topology loadTopology() {
         try {
             if (file != null) {
-                return InitialTopology.of(Topology.read(file));
+                return InitialTopology.fromTopology(Topology.read(file));
             }
             ClusterDir dir = ClusterDir.selected(
                     KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
@@ -169,12 +169,12 @@ public final class TopologyExportCommand implements Callable<Integer> {
                             .map()
                     : null;
             if (currentMap != null) {
-                return InitialTopology.of(stored, currentMap);
+                return InitialTopology.fromShardMap(stored, currentMap);
             }
             shell.printInfo(
                     "Cluster '" + dir.name() + "' does not respond, so the files contain its original groups, on "
                             + "its current nodes. While the cluster runs, its current groups are exported.");
-            return InitialTopology.of(stored);
+            return InitialTopology.fromTopology(stored);
         } catch (TopologyException e) {
             throw new UserException(ExitCode.CONFIG, e.getMessage(), null, e);
         }

@@ -6,7 +6,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cluster.RunningFaults.Answer;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
@@ -34,12 +34,12 @@ record ActiveFaults(List<Entry> entries, List<String> unresponsive, List<String>
     record Entry(
             String id, String command, long ageMs, long remainingMs, long hits, List<String> nodes, Set<Fault> rules) {}
 
-    static ActiveFaults fetch(NodeResolver resolver) {
+    static ActiveFaults fetch(LiveClusterInfo resolver) {
         Map<String, List<FaultStatus>> byId = new LinkedHashMap<>();
         Map<String, List<String>> nodes = new LinkedHashMap<>();
         List<String> unresponsive = new ArrayList<>();
         List<String> paused = new ArrayList<>();
-        for (Answer result : resolver.faults().askAll(new Request.ListFaults())) {
+        for (Answer result : resolver.faultController().askAll(new Request.ListFaults())) {
             if (result.response() instanceof Response.FaultsReply reply) {
                 for (FaultStatus fault : reply.faults()) {
                     byId.computeIfAbsent(fault.id(), id -> new ArrayList<>()).add(fault);

@@ -4,7 +4,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.IntFunction;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
 import kvctl.text.UserException;
@@ -40,7 +40,7 @@ public final class ClockCommand implements Callable<Integer> {
     @Parameters(
             index = "1",
             paramLabel = "CHANGE",
-            completionCandidates = KindCandidates.class,
+            completionCandidates = FaultKindCompletions.class,
             description = "+TIME, back TIME, or rate FACTOR.")
     private String kind;
 
@@ -60,15 +60,15 @@ public final class ClockCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        IntFunction<Fault> ruleFactory = parseRuleFactory();
-        NodeResolver resolver = new NodeResolver(shell);
+        IntFunction<Fault> ruleFactory = parseClockFault();
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
         String argsText = kind + (amount == null ? "" : " " + amount);
         return new FaultInjector(shell, resolver, options)
                 .inject(links -> DiskCommand.createNodeFault(
                         "clock", links.resolveNodes(nodeArg), argsText, resolver, ruleFactory));
     }
 
-    private IntFunction<Fault> parseRuleFactory() {
+    private IntFunction<Fault> parseClockFault() {
         if (kind.startsWith("+") && amount == null) {
             int ms = DelayCommand.parseDurationMs(kind.substring(1));
             return id -> new Fault.ClockJump(id, ms);
@@ -94,7 +94,7 @@ public final class ClockCommand implements Callable<Integer> {
     }
 
     /** Tab completion candidates for the kind of clock fault. */
-    static final class KindCandidates implements Iterable<String> {
+    static final class FaultKindCompletions implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
             return List.of("+5s", "back", "rate").iterator();

@@ -2,7 +2,7 @@ package kvctl.cli.command.fault;
 
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
 import kvctl.text.Durations;
@@ -43,7 +43,7 @@ public final class DelayCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver resolver = new NodeResolver(shell);
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
         String amount = LinkFaultCommand.requireAmountArgument("delay", args, "80ms");
         int delayMs = parseDurationMs(amount);
         int jitterMs = jitter == null ? 0 : parseDurationMs(jitter);

@@ -4,7 +4,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.IntFunction;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.FaultSpec;
 import kvctl.protocol.Fault;
@@ -40,7 +40,7 @@ public final class DiskCommand implements Callable<Integer> {
     @Parameters(
             index = "1",
             paramLabel = "FAULT",
-            completionCandidates = KindCandidates.class,
+            completionCandidates = FaultKindCompletions.class,
             description = "slow, full or error.")
     private String kind;
 
@@ -60,14 +60,14 @@ public final class DiskCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        IntFunction<Fault> ruleFactory = parseRuleFactory();
-        NodeResolver resolver = new NodeResolver(shell);
+        IntFunction<Fault> ruleFactory = parseDiskFault();
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
         String argsText = kind + (time == null ? "" : " " + time);
         return new FaultInjector(shell, resolver, options)
                 .inject(links -> createNodeFault("disk", links.resolveNodes(nodeArg), argsText, resolver, ruleFactory));
     }
 
-    private IntFunction<Fault> parseRuleFactory() {
+    private IntFunction<Fault> parseDiskFault() {
         if (kind.equals("slow") == (time == null)) {
             throw UserException.usage(
                     time == null ? "'disk NODE slow' needs a time." : "'disk NODE " + kind + "' does not take a time.",
@@ -92,7 +92,7 @@ public final class DiskCommand implements Callable<Integer> {
             String commandName,
             List<String> nodes,
             String argsText,
-            NodeResolver resolver,
+            LiveClusterInfo resolver,
             IntFunction<Fault> ruleFactory) {
         List<Fault> rules = nodes.stream()
                 .map(name -> ruleFactory.apply(resolver.nodeId(name)))
@@ -101,7 +101,7 @@ public final class DiskCommand implements Callable<Integer> {
     }
 
     /** Tab completion candidates for the kind of disk fault. */
-    static final class KindCandidates implements Iterable<String> {
+    static final class FaultKindCompletions implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
             return List.of("slow", "full", "error").iterator();

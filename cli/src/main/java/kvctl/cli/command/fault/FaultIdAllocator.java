@@ -59,7 +59,7 @@ final class FaultIdAllocator {
 
     /** Returns the file that stores the last allocated id, or null if the cluster does not run on this machine. */
     private static Path lastIdFile(Shell shell) {
-        Target target = shell.connection().target();
+        Target target = shell.connection().targetCluster();
         ClusterDir dir = target.dir() != null
                 ? target.dir()
                 : ClusterDir.running(

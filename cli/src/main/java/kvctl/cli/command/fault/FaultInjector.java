@@ -5,7 +5,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
@@ -25,14 +25,14 @@ final class FaultInjector {
     private static final long ROLE_POLL_INTERVAL_MS = 200;
 
     private final Shell shell;
-    private final NodeResolver resolver;
+    private final LiveClusterInfo resolver;
     private final RunningFaults faults;
     private final FaultOptions options;
 
-    FaultInjector(Shell shell, NodeResolver resolver, FaultOptions options) {
+    FaultInjector(Shell shell, LiveClusterInfo resolver, FaultOptions options) {
         this.shell = shell;
         this.resolver = resolver;
-        this.faults = resolver.faults();
+        this.faults = resolver.faultController();
         this.options = options;
     }
 
@@ -44,10 +44,10 @@ final class FaultInjector {
         long durationMs = options.durationMs();
         FaultSpec spec = resolveFault(faultFactory);
         String id = FaultIdAllocator.allocate(shell, ActiveFaults.fetch(resolver));
-        long injectedNs = shell.time().nowNs();
+        long injectedNs = shell.clock().nowNs();
         Set<String> unresponsive = sendToNodes(id, spec, durationMs);
         RunningFaults.Proof probeResult = faults.prove(spec, unresponsive, injectedNs);
-        boolean expired = durationMs > 0 && shell.time().nowNs() - injectedNs >= durationMs * 1_000_000;
+        boolean expired = durationMs > 0 && shell.clock().nowNs() - injectedNs >= durationMs * 1_000_000;
         if (probeResult.open() > 0 && expired) {
             probeResult = new RunningFaults.Proof(0, 0); // The fault may have expired before the probes were sent.
         }
@@ -84,14 +84,14 @@ final class FaultInjector {
 
     private void printResult(
             String id, FaultSpec spec, long durationMs, Set<String> unresponsive, RunningFaults.Proof probeResult) {
-        try (RowWriter rows = shell.openSingleRow(
+        try (RowWriter rows = shell.openSingleRowWriter(
                 "fault",
-                Column.text("id"),
-                Column.text("fault"),
-                Column.number("rules"),
-                Column.number("seed"),
-                Column.durationMs("for_ms", "FOR"),
-                Column.text("verified"))) {
+                Column.ofText("id"),
+                Column.ofText("fault"),
+                Column.ofInteger("rules"),
+                Column.ofInteger("seed"),
+                Column.ofDurationMs("for_ms", "FOR"),
+                Column.ofText("verified"))) {
             String probed = probeResult.cuts() == 0
                     ? null
                     : probeResult.open() == 0
@@ -113,12 +113,12 @@ final class FaultInjector {
     private void followRoleChanges(
             String id, FaultSpec initial, Function<LinkSelector, FaultSpec> faultFactory, long durationMs) {
         FaultSpec current = initial;
-        long deadlineNs = shell.time().nowNs() + durationMs * 1_000_000;
+        long deadlineNs = shell.clock().nowNs() + durationMs * 1_000_000;
         try {
-            while (durationMs == 0 || shell.time().nowNs() < deadlineNs) {
+            while (durationMs == 0 || shell.clock().nowNs() < deadlineNs) {
                 shell.sleep(ROLE_POLL_INTERVAL_MS);
-                resolver.invalidateView();
-                FaultSpec next = resolveOrKeepCurrent(faultFactory, current);
+                resolver.invalidateClusterView();
+                FaultSpec next = resolveFaultOrKeepCurrent(faultFactory, current);
                 if (!next.rules().equals(current.rules())) {
                     Set<String> noLongerAffected = faults.concerned(current);
                     noLongerAffected.removeAll(faults.concerned(next));
@@ -139,7 +139,7 @@ final class FaultInjector {
      * Resolves the fault again for the current roles. Returns {@code current} if that is not possible, for example
      * while the group has no leader.
      */
-    private FaultSpec resolveOrKeepCurrent(Function<LinkSelector, FaultSpec> faultFactory, FaultSpec current) {
+    private FaultSpec resolveFaultOrKeepCurrent(Function<LinkSelector, FaultSpec> faultFactory, FaultSpec current) {
         try {
             return resolveFault(faultFactory);
         } catch (UserException e) {

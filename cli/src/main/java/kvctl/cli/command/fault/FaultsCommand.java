@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
@@ -40,7 +40,7 @@ public final class FaultsCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver resolver = new NodeResolver(shell);
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
         ActiveFaults faults = ActiveFaults.fetch(resolver);
         Console console = shell.console();
         if (asScript) {
@@ -55,16 +55,16 @@ public final class FaultsCommand implements Callable<Integer> {
         return 0;
     }
 
-    private void printFaults(NodeResolver resolver, ActiveFaults faults) {
+    private void printFaults(LiveClusterInfo resolver, ActiveFaults faults) {
         Console console = shell.console();
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "faults",
-                Column.text("id"),
-                Column.text("fault"),
-                Column.durationMs("age_ms", "AGE"),
-                Column.durationMs("left_ms", "LEFT"),
-                Column.number("hits"),
-                Column.text("nodes"))) {
+                Column.ofText("id"),
+                Column.ofText("fault"),
+                Column.ofDurationMs("age_ms", "AGE"),
+                Column.ofDurationMs("left_ms", "LEFT"),
+                Column.ofInteger("hits"),
+                Column.ofText("nodes"))) {
             for (ActiveFaults.Entry entry : faults.entries()) {
                 Long remainingMs = entry.remainingMs() == 0 ? null : entry.remainingMs();
                 rows.writeRow(
@@ -89,7 +89,7 @@ public final class FaultsCommand implements Callable<Integer> {
         }
     }
 
-    private void printLinkMatrix(NodeResolver resolver, ActiveFaults faults, Console console) {
+    private void printLinkMatrix(LiveClusterInfo resolver, ActiveFaults faults, Console console) {
         Map<String, Character> symbols = new TreeMap<>();
         for (ActiveFaults.Entry entry : faults.entries()) {
             for (Fault rule : entry.rules()) {

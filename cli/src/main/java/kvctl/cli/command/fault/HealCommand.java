@@ -3,7 +3,7 @@ package kvctl.cli.command.fault;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
@@ -35,7 +35,7 @@ public final class HealCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver resolver = new NodeResolver(shell);
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
         ActiveFaults before = ActiveFaults.fetch(resolver);
         List<ActiveFaults.Entry> healed = new ArrayList<>(before.entries());
         if (!ids.isEmpty()) {
@@ -48,9 +48,9 @@ public final class HealCommand implements Callable<Integer> {
                 }
             }
         }
-        List<String> unresponsive = resolver.faults().heal(ids.isEmpty() ? List.of("") : ids);
-        try (RowWriter rows =
-                shell.openRows("healed", Column.text("id"), Column.text("fault"), Column.durationMs("age_ms", "AGE"))) {
+        List<String> unresponsive = resolver.faultController().heal(ids.isEmpty() ? List.of("") : ids);
+        try (RowWriter rows = shell.openRowWriter(
+                "healed", Column.ofText("id"), Column.ofText("fault"), Column.ofDurationMs("age_ms", "AGE"))) {
             healed.forEach(entry -> rows.writeRow(entry.id(), entry.command(), entry.ageMs()));
         }
         if (!unresponsive.isEmpty()) {

@@ -4,7 +4,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -41,12 +41,12 @@ public final class IsolateCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver resolver = new NodeResolver(shell);
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
         return new FaultInjector(shell, resolver, options).inject(links -> {
             List<String> nodes = links.resolveNodes(String.join(",", nodeArgs));
             Set<LinkSelector.Link> cut = new LinkedHashSet<>();
             nodes.forEach(node -> cut.addAll(links.parse(List.of(node + ">all", "all>" + node))));
-            return PartitionCommand.createCutFault("isolate " + String.join(" ", nodes), cut, resolver);
+            return PartitionCommand.createLinkCutFault("isolate " + String.join(" ", nodes), cut, resolver);
         });
     }
 }

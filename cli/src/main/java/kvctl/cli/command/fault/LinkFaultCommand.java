@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.function.BiFunction;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cluster.FaultSpec;
@@ -46,13 +46,13 @@ final class LinkFaultCommand implements Callable<Integer> {
     @Spec
     void configureHelp(CommandSpec spec) {
         spec.usageMessage()
-                .header(faultType.header())
-                .footer(faultType.examples().toArray(String[]::new));
+                .header(faultType.helpSummary())
+                .footer(faultType.helpExamples().toArray(String[]::new));
     }
 
     @Override
     public Integer call() {
-        NodeResolver resolver = new NodeResolver(shell);
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
         String amount = faultType.takesProbability() ? requireAmountArgument(faultType.commandName(), args, "10%") : "";
         int probability = faultType.takesProbability() ? parsePercentage(amount) : 0;
         List<String> links = faultType.takesProbability() ? args.subList(0, args.size() - 1) : args;

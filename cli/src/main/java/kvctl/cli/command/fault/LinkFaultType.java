@@ -52,11 +52,11 @@ enum LinkFaultType {
         return name().toLowerCase(Locale.ROOT);
     }
 
-    String header() {
+    String helpSummary() {
         return header;
     }
 
-    List<String> examples() {
+    List<String> helpExamples() {
         return examples;
     }
 

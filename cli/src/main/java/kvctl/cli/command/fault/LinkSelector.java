@@ -160,7 +160,7 @@ final class LinkSelector {
      *
      * @param oneWay whether to cut only the links leaving the first side
      */
-    Set<Link> partitionCuts(List<List<String>> sides, boolean oneWay) {
+    Set<Link> linksToCutForPartition(List<List<String>> sides, boolean oneWay) {
         List<List<String>> all = new ArrayList<>(sides);
         List<String> rest = new ArrayList<>(nodes);
         sides.forEach(rest::removeAll);
@@ -197,7 +197,7 @@ final class LinkSelector {
      * Returns the links to cut for a random bridge partition, in which two halves can reach each other only through one
      * node.
      */
-    Set<Link> bridgeCuts(long seed) {
+    Set<Link> linksToCutForBridge(long seed) {
         List<String> order = shuffledNodes(seed);
         int half = (order.size() - 1) / 2;
         List<String> left = order.subList(0, half);
@@ -214,7 +214,7 @@ final class LinkSelector {
      * Returns the links to cut for a ring partition. The nodes are arranged in a ring in random order and reach only
      * their nearest neighbors, so that each node sees a majority but no two see the same one.
      */
-    Set<Link> ringCuts(long seed) {
+    Set<Link> linksToCutForRing(long seed) {
         List<String> order = shuffledNodes(seed);
         int size = order.size();
         int reach = (size / 2 + 1) / 2; // Reachable neighbors in each direction around the ring.

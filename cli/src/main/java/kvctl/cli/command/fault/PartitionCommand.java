@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.FaultSpec;
 import kvctl.protocol.Fault;
@@ -57,20 +57,20 @@ public final class PartitionCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver resolver = new NodeResolver(shell);
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
         return new FaultInjector(shell, resolver, options).inject(links -> createPartitionFault(links, resolver));
     }
 
-    private FaultSpec createPartitionFault(LinkSelector links, NodeResolver resolver) {
+    private FaultSpec createPartitionFault(LinkSelector links, LiveClusterInfo resolver) {
         String text = String.join(",", args).trim();
         boolean isShape = text.equals("bridge") || text.equals("ring") || text.equals("halves");
         if (isShape && oneWay) {
             throw UserException.usage("--one-way needs named sides, but '" + text + "' chooses them at random.", null);
         }
         if (text.equals("bridge")) {
-            return createCutFault("partition bridge", links.bridgeCuts(options.seed()), resolver);
+            return createLinkCutFault("partition bridge", links.linksToCutForBridge(options.seed()), resolver);
         } else if (text.equals("ring")) {
-            return createCutFault("partition ring", links.ringCuts(options.seed()), resolver);
+            return createLinkCutFault("partition ring", links.linksToCutForRing(options.seed()), resolver);
         }
         List<List<String>> sides = new ArrayList<>();
         if (text.equals("halves")) {
@@ -82,10 +82,10 @@ public final class PartitionCommand implements Callable<Integer> {
         }
         String sidesText = sides.stream().map(side -> String.join(",", side)).collect(Collectors.joining(" | "));
         String command = "partition '" + sidesText + "'" + (oneWay ? " --one-way" : "");
-        return createCutFault(command, links.partitionCuts(sides, oneWay), resolver);
+        return createLinkCutFault(command, links.linksToCutForPartition(sides, oneWay), resolver);
     }
 
-    static FaultSpec createCutFault(String command, Set<LinkSelector.Link> links, NodeResolver resolver) {
+    static FaultSpec createLinkCutFault(String command, Set<LinkSelector.Link> links, LiveClusterInfo resolver) {
         List<Fault> rules = new ArrayList<>();
         links.forEach(link -> rules.add(new Fault.Cut(resolver.nodeId(link.from()), resolver.nodeId(link.to()))));
         return new FaultSpec(command, rules);

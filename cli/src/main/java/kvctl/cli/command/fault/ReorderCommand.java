@@ -2,7 +2,7 @@ package kvctl.cli.command.fault;
 
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
 import picocli.CommandLine.Command;
@@ -47,7 +47,7 @@ public final class ReorderCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver resolver = new NodeResolver(shell);
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
         String amount = LinkFaultCommand.requireAmountArgument("reorder", args, "20%");
         int probability = LinkFaultCommand.parsePercentage(amount);
         int withinMs = DelayCommand.parseDurationMs(within);

@@ -1,7 +1,7 @@
 package kvctl.cli.command.fault;
 
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
@@ -36,8 +36,8 @@ public final class SlowCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         int factor = SlowMotion.factor(factorArg);
-        SlowMotion.set(new NodeResolver(shell).faults(), factor);
-        try (RowWriter rows = shell.openConfirmationRow("slow", Column.number("times_slower"))) {
+        SlowMotion.set(new LiveClusterInfo(shell).faultController(), factor);
+        try (RowWriter rows = shell.openConfirmationWriter("slow", Column.ofInteger("times_slower"))) {
             rows.writeRow(factor);
         }
         if (factor > 1) {

@@ -2,7 +2,7 @@ package kvctl.cli.command.fault;
 
 import java.util.List;
 import java.util.concurrent.Callable;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.RateParser;
 import kvctl.cli.core.shell.Shell;
 import kvctl.protocol.Fault;
@@ -42,7 +42,7 @@ public final class ThrottleCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver resolver = new NodeResolver(shell);
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
         String amount = LinkFaultCommand.requireAmountArgument("throttle", args, "64KiB/s");
         long rate = RateParser.parse(amount);
         if (rate > Fault.BYTES_PER_S_MAX) {

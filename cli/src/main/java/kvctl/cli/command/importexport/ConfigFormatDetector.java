@@ -39,7 +39,7 @@ final class ConfigFormatDetector {
             throws IOException {
         if (options.hasFormat("env")) {
             return new EnvEntryReader(text, false, warnings);
-        } else if (options.isProperties()) {
+        } else if (options.isPropertiesFormat()) {
             if (options.format() == null && options.separator() != null) {
                 warnings.add(
                         "Because of its name, the file was read in the properties format, where a key ends at the first "
@@ -48,7 +48,7 @@ final class ConfigFormatDetector {
             boolean isTable = options.isAutoDetect()
                     && TABLE_HEADER.matcher(text.peekRestOfLine()).matches();
             return isTable ? null : new PropertiesEntryReader(text);
-        } else if (!options.isAutoDetect() && !options.separatesAtEquals()) {
+        } else if (!options.isAutoDetect() && !options.isEqualsSeparatorOnly()) {
             return null;
         }
         List<String> lines = text.peekLines(ConfigFormatDetector::isCommentOrEmpty);

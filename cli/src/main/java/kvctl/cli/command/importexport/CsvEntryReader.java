@@ -69,7 +69,7 @@ final class CsvEntryReader implements EntryReader {
             }
             String ttl = extractTtl(cells);
             checkCellCount(start, cells);
-            return ImportEntry.of(
+            return ImportEntry.createValidated(
                     text,
                     start,
                     decodeCell(start, cells.get(columns.key())),

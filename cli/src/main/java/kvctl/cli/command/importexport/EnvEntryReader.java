@@ -90,7 +90,7 @@ final class EnvEntryReader implements EntryReader {
             throw text.syntaxError(
                     valueStart, "Does this line set several variables?", "write one per line, or " + QUOTE_HINT);
         }
-        return ImportEntry.of(text, start, Bytes.of(name), Bytes.of(value));
+        return ImportEntry.createValidated(text, start, Bytes.of(name), Bytes.of(value));
     }
 
     private String readName() throws IOException {
@@ -138,7 +138,7 @@ final class EnvEntryReader implements EntryReader {
         while (isContinued) {
             String line = text.readRestOfLine();
             int end = findCommentStart(line, followsSpace && joined.isEmpty());
-            isContinued = end == line.length() && line.endsWith("\\") && startContinuationLine(start, line);
+            isContinued = end == line.length() && line.endsWith("\\") && advanceToContinuationLine(start, line);
             line.chars().limit(isContinued ? end - 1 : end).forEach(c -> text.appendToCell(joined, c, start));
         }
         String value = ImportLexer.stripSpaces(joined.toString());
@@ -146,7 +146,7 @@ final class EnvEntryReader implements EntryReader {
             throw text.syntaxError(
                     start, "Are the quotes part of the value?", "only ' and \" quote a value; " + QUOTE_HINT);
         }
-        warnOfVariables(start, value);
+        warnAboutUnexpandedVariables(start, value);
         return value;
     }
 
@@ -154,7 +154,7 @@ final class EnvEntryReader implements EntryReader {
      * Moves past a line that ends with a backslash, and returns whether the next line continues it. A shell always joins the two, whereas
      * dotenv libraries keep the backslash, as in {@code DIR=C:\temp\}.
      */
-    private boolean startContinuationLine(SourceReader.Position start, String line) throws IOException {
+    private boolean advanceToContinuationLine(SourceReader.Position start, String line) throws IOException {
         text.skipLineEnd();
         String next = text.peekRestOfLine();
         if (!NEW_ASSIGNMENT.matcher(next).lookingAt()) {
@@ -195,7 +195,7 @@ final class EnvEntryReader implements EntryReader {
         }
         text.readRestOfLine();
         if (quote == '"') {
-            warnOfVariables(start, value);
+            warnAboutUnexpandedVariables(start, value);
         }
         return value.toString();
     }
@@ -214,7 +214,7 @@ final class EnvEntryReader implements EntryReader {
         }
     }
 
-    private void warnOfVariables(SourceReader.Position start, CharSequence value) {
+    private void warnAboutUnexpandedVariables(SourceReader.Position start, CharSequence value) {
         if (!hasWarnedOfVariables && VARIABLE.matcher(value).find()) {
             hasWarnedOfVariables = true;
             warnings.add("The $ in line " + start.line() + " was kept: variables are not expanded.");

@@ -21,7 +21,7 @@ import kvctl.client.Scan;
 import kvctl.protocol.Response;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -130,20 +130,21 @@ public final class ExportKeysCommand implements Callable<Integer> {
     private long exportToFile(TtlOutputMode ttlMode) {
         Console console = shell.console();
         try (AtomicOutputStream file = AtomicOutputStream.open(Path.of(out))) {
-            Console.Destination previousTarget =
-                    console.redirect(new Console.Destination(new BufferedOutputStream(file), false));
+            Console.OutputDestination previousTarget =
+                    console.redirectOutput(new Console.OutputDestination(new BufferedOutputStream(file), false));
             long keys;
             try {
                 keys = writeRows(ttlMode);
             } finally {
-                console.restore(previousTarget);
+                console.restoreOutput(previousTarget);
             }
             if (keys != RESTART_NEEDED) {
                 file.commit();
             }
             return keys;
         } catch (IOException e) {
-            throw new UserException(ExitCode.OUTPUT, "Cannot write " + out + ": " + FileError.reason(e) + ".", null, e);
+            throw new UserException(
+                    ExitCode.OUTPUT, "Cannot write " + out + ": " + FileErrorMessages.reason(e) + ".", null, e);
         }
     }
 
@@ -153,12 +154,12 @@ public final class ExportKeysCommand implements Callable<Integer> {
      * page, so that a partial result does not look complete.
      */
     private long writeRows(TtlOutputMode ttlMode) {
-        Connection connection = shell.dataConnection();
+        Connection connection = shell.keyValueConnection();
         Scan scan =
                 connection.scan(Bytes.of(prefix), new byte[0], Long.MAX_VALUE, ReadOptions.resolve(shell, level, node));
         List<Response.Row> page = connection.await(scan.next());
-        Column[] columns = {Column.bytes("key"), Column.number("version"), Column.bytes("value"), Column.TTL};
-        RowWriter rows = shell.openRows("scan", Arrays.copyOf(columns, ttlMode == TtlOutputMode.COLUMN ? 4 : 3));
+        Column[] columns = {Column.ofBytes("key"), Column.ofInteger("version"), Column.ofBytes("value"), Column.TTL};
+        RowWriter rows = shell.openRowWriter("scan", Arrays.copyOf(columns, ttlMode == TtlOutputMode.COLUMN ? 4 : 3));
         long keys = 0;
         while (!page.isEmpty()) {
             if (ttlMode == TtlOutputMode.RESTART_ON_TTL && Response.Row.anyEnds(page)) {
@@ -166,7 +167,7 @@ public final class ExportKeysCommand implements Callable<Integer> {
             }
             for (Response.Row row : page) {
                 if (ttlMode == TtlOutputMode.COLUMN) {
-                    rows.writeRow(row.key(), row.version(), row.value(), Column.ttlCell(row.ttlMs()));
+                    rows.writeRow(row.key(), row.version(), row.value(), Column.ttlCellValue(row.ttlMs()));
                 } else if (row.ttlMs() == 0) {
                     rows.writeRow(row.key(), row.version(), row.value());
                 } else {

@@ -38,7 +38,7 @@ final class FormatDetector {
          *
          * @throws UserException if the format or the separator is invalid, or if they cannot be combined
          */
-        static FormatOptions of(String format, String separator, String file) {
+        static FormatOptions parse(String format, String separator, String file) {
             String formatName = format == null ? null : format.toLowerCase(Locale.ROOT);
             formatName = "ndjson".equals(formatName) || "jsonl".equals(formatName) ? "json" : formatName;
             if (formatName != null && !FORMATS.contains(formatName)) {
@@ -75,12 +75,12 @@ final class FormatDetector {
         }
 
         /** Returns whether the only option is {@code --separator =}, which is commonly given for configuration files. */
-        boolean separatesAtEquals() {
+        boolean isEqualsSeparatorOnly() {
             return format == null && separator != null && separator == '=';
         }
 
         /** Returns whether the options or the file's name select the properties format. */
-        boolean isProperties() {
+        boolean isPropertiesFormat() {
             return hasFormat("properties")
                     || format == null
                             && (separator == null || separator == '=' || separator == ':')
@@ -146,11 +146,11 @@ final class FormatDetector {
             text.readRestOfLine();
             text.skipLineEnds();
         }
-        TitleRows.skipToHeader(text, options, separators, warnings);
+        TitleRowSkipper.skipToHeader(text, options, separators, warnings);
         first = normalizeSpaces(text.peekRestOfLine());
         if (options.isAutoDetect()) {
             String[] tokens = (first.strip() + " ").split(" +", 2);
-            LineEntryReader.rejectLineMarker(text, text.position(), tokens[0], tokens[1]);
+            LineEntryReader.rejectPromptOrListMarker(text, text.position(), tokens[0], tokens[1]);
         }
         for (char separator : separators.toCharArray()) {
             List<String> names = parseColumnNames(first, separator);
@@ -163,10 +163,10 @@ final class FormatDetector {
         EntryReader entries = separator == ' ' && options.isAutoDetect()
                 ? new LineEntryReader(text, false, warnings)
                 : openTableWithoutHeader(first, separator);
-        if (options.separatesAtEquals()) {
-            return ConfigFormatDetector.rejectConfigSyntax(text, detectPadding(first, separator), entries);
+        if (options.isEqualsSeparatorOnly()) {
+            return ConfigFormatDetector.rejectConfigSyntax(text, detectCellPadding(first, separator), entries);
         }
-        return options.isAutoDetect() ? TitleRows.rejectLateHeader(text, entries) : entries;
+        return options.isAutoDetect() ? TitleRowSkipper.rejectLateHeader(text, entries) : entries;
     }
 
     static boolean isHeader(List<String> names) {
@@ -239,7 +239,7 @@ final class FormatDetector {
         var dialect = new CsvEntryReader.Dialect(
                 separator,
                 options.hasFormat("tsv") || options.isAutoDetect() && isExportHeader && separator == '\t',
-                hasBorders || detectPadding(first, separator),
+                hasBorders || detectCellPadding(first, separator),
                 hasBorders,
                 isExplicit);
         return new CsvEntryReader(
@@ -258,15 +258,15 @@ final class FormatDetector {
      * decision relies on the CSV that kvctl exports always having a version column, commas and LF line endings.
      */
     private FormulaUnescaper createFormulaUnescaper(char separator, boolean hasVersions, boolean hasCarriageReturn) {
-        FormulaUnescaper.Origin origin;
+        FormulaUnescaper.CsvProducer origin;
         if (!hasVersions || separator != ',' && separator != ';') {
-            origin = FormulaUnescaper.Origin.FOREIGN;
+            origin = FormulaUnescaper.CsvProducer.FOREIGN;
         } else if (separator == ';' || options.separator() != null) {
-            origin = FormulaUnescaper.Origin.SPREADSHEET;
+            origin = FormulaUnescaper.CsvProducer.SPREADSHEET;
         } else {
             origin = hasCarriageReturn && options.isAutoDetect()
-                    ? FormulaUnescaper.Origin.UNKNOWN
-                    : FormulaUnescaper.Origin.KVCTL;
+                    ? FormulaUnescaper.CsvProducer.UNKNOWN
+                    : FormulaUnescaper.CsvProducer.KVCTL;
         }
         return new FormulaUnescaper(text, origin, warnings);
     }
@@ -305,7 +305,11 @@ final class FormatDetector {
             warnings.add("There is no header, so the first line was read as data.");
         }
         var dialect = new CsvEntryReader.Dialect(
-                separator, options.hasFormat("tsv"), detectPadding(first, separator), false, !options.isAutoDetect());
+                separator,
+                options.hasFormat("tsv"),
+                detectCellPadding(first, separator),
+                false,
+                !options.isAutoDetect());
         return new CsvEntryReader(
                 text,
                 dialect,
@@ -317,7 +321,7 @@ final class FormatDetector {
      * Returns whether the first line has spaces around its cells, as in a hand-written {@code key, value}, and adds a
      * warning if so. In a generated file, a space after a separator is part of the data.
      */
-    private boolean detectPadding(String first, char separator) {
+    private boolean detectCellPadding(String first, char separator) {
         boolean isPadded = options.format() == null
                 && separator != '\t'
                 && separator != ' '

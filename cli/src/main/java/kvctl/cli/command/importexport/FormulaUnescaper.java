@@ -1,12 +1,12 @@
 package kvctl.cli.command.importexport;
 
 import java.util.Set;
-import kvctl.cli.core.output.CsvFormulas;
+import kvctl.cli.core.output.CsvFormulaEscaping;
 import kvctl.text.SourceReader;
 
 /**
  * Removes the leading apostrophe that CSV output adds to cells that a spreadsheet would evaluate as formulas
- * ({@link CsvFormulas}).
+ * ({@link CsvFormulaEscaping}).
  *
  * <p>kvctl always quotes an escaped cell. If a cell looks escaped but has no quotes, then either the apostrophe is
  * data, written by a release that did not escape formulas, or a spreadsheet saved the file again and dropped the
@@ -14,7 +14,7 @@ import kvctl.text.SourceReader;
  */
 final class FormulaUnescaper {
     /** The program that last wrote a CSV file, which determines whether leading apostrophes are escapes or data. */
-    enum Origin {
+    enum CsvProducer {
         /** The table was not exported by kvctl as CSV, so apostrophes are data. */
         FOREIGN,
         KVCTL,
@@ -28,11 +28,11 @@ final class FormulaUnescaper {
     }
 
     private final ImportLexer text;
-    private final Origin origin;
+    private final CsvProducer origin;
     private final Set<String> warnings;
     private boolean hasWarned;
 
-    FormulaUnescaper(ImportLexer text, Origin origin, Set<String> warnings) {
+    FormulaUnescaper(ImportLexer text, CsvProducer origin, Set<String> warnings) {
         this.text = text;
         this.origin = origin;
         this.warnings = warnings;
@@ -43,13 +43,13 @@ final class FormulaUnescaper {
      * apostrophe is data.
      */
     String unescape(SourceReader.Position start, String cell, boolean isQuoted) {
-        if (origin == Origin.FOREIGN || !CsvFormulas.isEscaped(cell)) {
+        if (origin == CsvProducer.FOREIGN || !CsvFormulaEscaping.isEscaped(cell)) {
             return cell;
         }
-        if (isQuoted || origin == Origin.SPREADSHEET) {
+        if (isQuoted || origin == CsvProducer.SPREADSHEET) {
             return cell.substring(1);
         }
-        if (origin == Origin.UNKNOWN) {
+        if (origin == CsvProducer.UNKNOWN) {
             throw text.syntaxError(
                     start,
                     "Is the apostrophe part of the text?",

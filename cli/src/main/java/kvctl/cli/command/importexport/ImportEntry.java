@@ -1,7 +1,7 @@
 package kvctl.cli.command.importexport;
 
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.protocol.Limits;
 import kvctl.text.Bytes;
 import kvctl.text.SourceReader;
@@ -20,8 +20,8 @@ record ImportEntry(byte[] key, byte[] value, long ttlMs, int line) {
     static final String TTL_CELL_PREFIX = TTL_FIELD + "=";
 
     /** Creates a validated entry without a TTL. */
-    static ImportEntry of(ImportLexer text, SourceReader.Position start, byte[] key, byte[] value) {
-        return of(text, start, key, value, "");
+    static ImportEntry createValidated(ImportLexer text, SourceReader.Position start, byte[] key, byte[] value) {
+        return createValidated(text, start, key, value, "");
     }
 
     /**
@@ -29,7 +29,8 @@ record ImportEntry(byte[] key, byte[] value, long ttlMs, int line) {
      *
      * @param ttl the TTL in milliseconds; empty or 0 if the key never expires
      */
-    static ImportEntry of(ImportLexer text, SourceReader.Position start, byte[] key, byte[] value, String ttl) {
+    static ImportEntry createValidated(
+            ImportLexer text, SourceReader.Position start, byte[] key, byte[] value, String ttl) {
         String problem = Limits.validateKey(key);
         problem = problem == null ? Limits.validateValueSize(value.length) : problem;
         if (problem != null) {
@@ -38,7 +39,7 @@ record ImportEntry(byte[] key, byte[] value, long ttlMs, int line) {
         if (!ttl.isEmpty() && !ttl.matches("[0-9]+")) {
             throw text.syntaxError(
                     start,
-                    TTL_FIELD + " is " + Keys.formatForMessage(Bytes.of(ttl))
+                    TTL_FIELD + " is " + KeyText.formatForMessage(Bytes.of(ttl))
                             + ", which is not a number of milliseconds.",
                     "for a key that never expires, leave out " + TTL_FIELD + " or use 0");
         }
@@ -56,8 +57,8 @@ record ImportEntry(byte[] key, byte[] value, long ttlMs, int line) {
         }
         throw text.syntaxError(
                 start,
-                TTL_FIELD + " is " + Keys.formatForMessage(Bytes.of(digits)) + ", but the limit is " + Limits.MAX_TTL_MS
-                        + ".",
+                TTL_FIELD + " is " + KeyText.formatForMessage(Bytes.of(digits)) + ", but the limit is "
+                        + Limits.MAX_TTL_MS + ".",
                 "use 0 for a key that never expires");
     }
 }

@@ -15,7 +15,7 @@ import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.RequestPipeline;
@@ -23,7 +23,7 @@ import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.WriteRequest;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Op;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -70,7 +70,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
     @Option(
             names = "--format",
             paramLabel = "TYPE",
-            completionCandidates = FormatCandidates.class,
+            completionCandidates = FormatCompletions.class,
             description =
                     "lines, env, properties, or csv, tsv or json exactly as 'scan -o' writes them. Needed only if the "
                             + "file is ambiguous.")
@@ -109,7 +109,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
             throw UserException.usage("'import' needs FILE; - is standard input.", "kvctl help import");
         }
         FormatDetector.FormatOptions options =
-                FormatDetector.FormatOptions.of(format, separator, isStdin ? "stdin" : file);
+                FormatDetector.FormatOptions.parse(format, separator, isStdin ? "stdin" : file);
         boolean isFile = !isStdin && Files.isRegularFile(Path.of(file));
         long found = 0;
         if (isFile || dryRun) {
@@ -125,7 +125,8 @@ public final class ImportKeysCommand implements Callable<Integer> {
     private void printSummary(long keys) {
         warnings.forEach(shell::printInfo);
         if (shell.settings().format() != Format.AUTO) {
-            try (RowWriter rows = shell.openSingleRow("import", Column.number("keys"), Column.flag("written"))) {
+            try (RowWriter rows =
+                    shell.openSingleRowWriter("import", Column.ofInteger("keys"), Column.ofBoolean("written"))) {
                 rows.writeRow(keys, !dryRun);
             }
             return;
@@ -143,14 +144,15 @@ public final class ImportKeysCommand implements Callable<Integer> {
     private void writeEntries(FormatDetector.FormatOptions options, boolean isValidated) throws IOException {
         shell.applySettings(
                 shell.settings().withTimeout(shell.settings().timeoutOrDefault(DEFAULT_REQUEST_TIMEOUT_MS)));
-        Connection connection = shell.dataConnection();
+        Connection connection = shell.keyValueConnection();
         RequestPipeline<Integer> pipeline = new RequestPipeline<>(connection, (line, result) -> written++);
         Ack ack = shell.settings().ack();
         shell.setInFlightWrite("import of " + options.file());
         try {
             readEntries(options, entry -> {
                 WriteRequest write = new WriteRequest(Op.PUT, entry.key(), 0, entry.value(), null, ack, entry.ttlMs());
-                return pipeline.send(entry.line(), entry.key(), entry.value().length, () -> connection.send(write));
+                return pipeline.send(
+                        entry.line(), entry.key(), entry.value().length, () -> connection.sendWrite(write));
             });
             pipeline.awaitAll();
         } catch (UserException e) {
@@ -165,7 +167,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
             shell.setInFlightWrite(null);
         }
         if (pipeline.failure() != null) {
-            throw toImportError(options, pipeline.failedLabel(), pipeline.failure());
+            throw toImportError(options, pipeline.failedRequestLabel(), pipeline.failure());
         }
     }
 
@@ -173,7 +175,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
         if (written == 0) {
             return failure;
         }
-        UserException error = shell.errors().toUserException(failure);
+        UserException error = shell.errorReporter().toUserException(failure);
         return new UserException(
                         error.code(),
                         options.file() + ":" + line + ": " + error.getMessage(),
@@ -210,8 +212,9 @@ public final class ImportKeysCommand implements Callable<Integer> {
                 if (previousLine != null) {
                     warnOnce(
                             "Key ",
-                            Keys.formatForMessage(entry.key()) + " is in line " + previousLine + " and again in line "
-                                    + entry.line() + ": if a key occurs several times, its last value wins.");
+                            KeyText.formatForMessage(entry.key()) + " is in line " + previousLine
+                                    + " and again in line " + entry.line()
+                                    + ": if a key occurs several times, its last value wins.");
                 }
                 if (isSpaceOrTab(entry.key()[0]) || isSpaceOrTab(entry.key()[entry.key().length - 1])) {
                     warnOnce("The spaces ", "around the key in line " + entry.line() + " are part of it.");
@@ -225,7 +228,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
                             + e.getMessage().substring(1) + ".",
                     null);
         } catch (IOException e) {
-            throw UserException.usage("Cannot read " + options.file() + ": " + FileError.reason(e) + ".", null);
+            throw UserException.usage("Cannot read " + options.file() + ": " + FileErrorMessages.reason(e) + ".", null);
         }
     }
 
@@ -253,7 +256,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
             return new TextDecoder(shell.console().in());
         }
         Path path = Path.of(file);
-        if (options.isProperties() && Files.isRegularFile(path) && Latin1Detector.isLatin1(path)) {
+        if (options.isPropertiesFormat() && Files.isRegularFile(path) && Latin1Detector.isLatin1(path)) {
             warnings.add("The file is not UTF-8, so it was read as ISO 8859-1.");
             return Files.newBufferedReader(path, StandardCharsets.ISO_8859_1);
         }
@@ -261,7 +264,7 @@ public final class ImportKeysCommand implements Callable<Integer> {
     }
 
     /** Supplies the values of {@code --format} for tab completion. */
-    static final class FormatCandidates implements Iterable<String> {
+    static final class FormatCompletions implements Iterable<String> {
         @Override
         public Iterator<String> iterator() {
             return FormatDetector.FORMATS.iterator();

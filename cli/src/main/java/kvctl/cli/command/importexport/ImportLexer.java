@@ -164,7 +164,7 @@ final class ImportLexer extends SourceReader {
     UserException confusableCharacterError(Position start, String cell, int index, String hint) {
         return syntaxError(
                 new Position(start.line(), start.column() + index),
-                Confusables.formatAdvice(cell.charAt(index)) + ".",
+                Confusables.formatCorrectionHint(cell.charAt(index)) + ".",
                 hint);
     }
 

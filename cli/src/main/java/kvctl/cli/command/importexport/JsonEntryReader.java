@@ -164,7 +164,8 @@ final class JsonEntryReader implements EntryReader {
             otherFields.removeAll(KVCTL_METADATA_FIELDS);
             otherFields.forEach(name -> warnings.add("Only key and value were read, not '" + name + "'."));
         }
-        return ImportEntry.of(text, start, found.get("key"), found.get("value"), ttl.equals("null") ? "" : ttl);
+        return ImportEntry.createValidated(
+                text, start, found.get("key"), found.get("value"), ttl.equals("null") ? "" : ttl);
     }
 
     private UserException missingFieldError(SourceReader.Position start, Set<String> found, List<String> otherFields) {

@@ -85,13 +85,14 @@ final class LineEntryReader implements EntryReader {
             throw text.missingSeparatorError(start, key.toString(), "There is no value after the key.", hint);
         }
         if (!isExplicit) {
-            rejectLineMarker(text, start, key.toString(), value);
+            rejectPromptOrListMarker(text, start, key.toString(), value);
             rejectAmbiguousLine(start, key.toString(), value);
             text.rejectInvisibleCharacters(start, key.toString(), true, FORMAT_LINES_HINT);
             text.rejectInvisibleCharacters(valueStart, value, false, FORMAT_LINES_HINT);
             warnAboutInvisibleCharacter(start, value);
         }
-        return ImportEntry.of(text, start, CsvEntryReader.toBytes(key.toString()), CsvEntryReader.toBytes(value));
+        return ImportEntry.createValidated(
+                text, start, CsvEntryReader.toBytes(key.toString()), CsvEntryReader.toBytes(value));
     }
 
     /**
@@ -101,7 +102,7 @@ final class LineEntryReader implements EntryReader {
      * @param first the first token of the line
      * @param rest the remainder of the line
      */
-    static void rejectLineMarker(ImportLexer text, SourceReader.Position start, String first, String rest) {
+    static void rejectPromptOrListMarker(ImportLexer text, SourceReader.Position start, String first, String rest) {
         if (isCommand(rest.split("[ \t]", 2)[0]) && first.matches(".*[$%>]|.+#")) {
             throw text.syntaxError(
                     start, "Is '" + first + "' a shell prompt or a key?", RUN_SCRIPT_HINT + FORMAT_LINES_HINT);

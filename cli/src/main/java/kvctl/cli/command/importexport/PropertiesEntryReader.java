@@ -75,6 +75,6 @@ final class PropertiesEntryReader implements EntryReader {
             throw text.syntaxError(
                     start, "The line has an unpaired surrogate: \\ud800 to \\udfff must come in pairs.", null);
         }
-        return ImportEntry.of(text, start, Bytes.of(key), Bytes.of(value));
+        return ImportEntry.createValidated(text, start, Bytes.of(key), Bytes.of(value));
     }
 }

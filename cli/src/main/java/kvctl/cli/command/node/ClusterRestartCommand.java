@@ -51,6 +51,6 @@ final class ClusterRestartCommand implements Callable<Integer> {
                 KvctlHome.resolve(shell.console().env()),
                 name != null ? name : shell.settings().cluster());
         return new ProcessCommand(shell, CommandTable.lookup("restart"))
-                .applyToAll(dir, restartOptions, NodeStarter.startTimeoutMs(shell, wait));
+                .applyActionToAllNodes(dir, restartOptions, NodeStarter.startTimeoutMs(shell, wait));
     }
 }

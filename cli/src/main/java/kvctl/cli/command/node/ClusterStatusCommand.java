@@ -15,7 +15,7 @@ import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.NodeRun.State;
 import kvctl.cluster.process.ProcessManager;
 import kvctl.cluster.view.Survey;
-import kvctl.cluster.view.WipedNode;
+import kvctl.cluster.view.WipedNodeDetector;
 import kvctl.node.NodeMain;
 import kvctl.protocol.NodeStatus;
 import kvctl.text.UserException;
@@ -70,19 +70,19 @@ final class ClusterStatusCommand implements Callable<Integer> {
                 ? ClusterDir.all(home).stream().filter(ClusterDir::exists).toList()
                 : List.of(ClusterDir.selected(
                         home, name != null ? name : shell.settings().cluster()));
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "cluster-status",
-                Column.text("cluster"),
-                Column.text("node"),
-                Column.text("state"),
-                Column.number("pid"),
-                Column.text("addr"),
-                Column.text("leads"),
-                Column.text("holds").asOptional(),
-                Column.durationMs("uptime_ms", "UPTIME").asOptional(),
-                Column.size("rss_bytes", "MEMORY").asOptional(),
-                Column.size("data_bytes", "DISK").asOptional(),
-                Column.text("apart"))) {
+                Column.ofText("cluster"),
+                Column.ofText("node"),
+                Column.ofText("state"),
+                Column.ofInteger("pid"),
+                Column.ofText("addr"),
+                Column.ofText("leads"),
+                Column.ofText("holds").asOptional(),
+                Column.ofDurationMs("uptime_ms", "UPTIME").asOptional(),
+                Column.ofByteSize("rss_bytes", "MEMORY").asOptional(),
+                Column.ofByteSize("data_bytes", "DISK").asOptional(),
+                Column.ofText("apart"))) {
             for (ClusterDir dir : dirs) {
                 printCluster(dir, rows);
             }
@@ -121,7 +121,7 @@ final class ClusterStatusCommand implements Callable<Integer> {
                     status == null ? null : (Object) status.dataBytes(),
                     status == null ? List.of() : survey.apart(node.name()));
             if (status == null && NodeMain.hasLostData(dir.dataDir(node.name()))) {
-                shell.printInfo(WipedNode.messageWithHint(node.name()));
+                shell.printInfo(WipedNodeDetector.messageWithHint(node.name()));
             }
         }
     }

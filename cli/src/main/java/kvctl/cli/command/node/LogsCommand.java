@@ -83,7 +83,7 @@ final class LogsCommand implements Callable<Integer> {
         Map<LogTail, String> tails = new LinkedHashMap<>();
         List<String[]> lines = new ArrayList<>();
         for (String name : node == null ? names : List.of(node)) {
-            for (Path file : List.of(NodeLauncher.outFile(dir, name), NodeLauncher.logFile(dir, name))) {
+            for (Path file : List.of(NodeLauncher.jvmOutputFile(dir, name), NodeLauncher.logFile(dir, name))) {
                 LogTail tail = new LogTail(file);
                 tails.put(tail, name);
                 tail.readLastLines(count).forEach(line -> lines.add(new String[] {name, line}));
@@ -101,7 +101,7 @@ final class LogsCommand implements Callable<Integer> {
             lines.forEach(this::printPlainLine);
             return;
         }
-        try (RowWriter rows = shell.openRows("cluster-logs", Column.text("node"), Column.text("line"))) {
+        try (RowWriter rows = shell.openRowWriter("cluster-logs", Column.ofText("node"), Column.ofText("line"))) {
             lines.forEach(line -> rows.writeRow(line[0], line[1]));
         }
     }

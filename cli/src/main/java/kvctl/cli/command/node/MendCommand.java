@@ -9,7 +9,7 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import kvctl.cli.command.cluster.ClusterLock;
 import kvctl.cli.command.cluster.NodeStarter;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
@@ -56,7 +56,7 @@ public final class MendCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         long waitMs = NodeStarter.startTimeoutMs(shell, wait);
-        ClusterDir dir = shell.connection().target().dir();
+        ClusterDir dir = shell.connection().targetCluster().dir();
         List<RepairAction> repairs = new ArrayList<>();
         if (dir == null) {
             removeAllFaults(repairs);
@@ -66,11 +66,13 @@ public final class MendCommand implements Callable<Integer> {
                 return null;
             });
         }
-        try (RowWriter rows = shell.openRows("mend", Column.text("what"), Column.text("done"), Column.text("fault"))) {
+        try (RowWriter rows =
+                shell.openRowWriter("mend", Column.ofText("what"), Column.ofText("done"), Column.ofText("fault"))) {
             repairs.forEach(each -> rows.writeRow(each.target(), each.action(), each.fault()));
         }
-        String problem =
-                waitMs == 0 ? null : shell.poll(waitMs, POLL_INTERVAL_MS, this::findHealthProblem, Objects::isNull);
+        String problem = waitMs == 0
+                ? null
+                : shell.pollUntil(waitMs, POLL_INTERVAL_MS, this::findHealthProblem, Objects::isNull);
         if (problem != null) {
             throw new UserException(
                     ExitCode.EXPECTATION,
@@ -109,7 +111,7 @@ public final class MendCommand implements Callable<Integer> {
     }
 
     private void removeAllFaults(List<RepairAction> repairs) {
-        RunningFaults faults = new NodeResolver(shell).faults();
+        RunningFaults faults = new LiveClusterInfo(shell).faultController();
         Map<String, String> descriptions = new LinkedHashMap<>();
         faults.inForce().forEach(fault -> descriptions.putIfAbsent(fault.id(), fault.description()));
         List<String> unresponsive = faults.heal(List.of(""));
@@ -126,7 +128,7 @@ public final class MendCommand implements Callable<Integer> {
     /** Returns a description of the first reason why the cluster is unhealthy, or null if it is healthy. */
     private String findHealthProblem() {
         try {
-            return shell.connection().fetchView(null).unhealthyReason();
+            return shell.connection().fetchClusterView(null).unhealthyReason();
         } catch (KvException | UserException e) {
             return e.getMessage();
         }

@@ -5,8 +5,8 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.List;
 import java.util.concurrent.Callable;
+import kvctl.cli.command.cluster.ClusterStartPlan;
 import kvctl.cli.command.cluster.NodeStarter;
-import kvctl.cli.command.cluster.UpPlan;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
@@ -80,24 +80,25 @@ public final class NodeAddCommand implements Callable<Integer> {
         if (host != null) {
             return addRemoteNode();
         }
-        LocalMembership cluster = new LocalMembership(shell);
+        LocalMembershipManager cluster = new LocalMembershipManager(shell);
         boolean isNew = cluster.withLock(() -> addLocalNode(cluster, waitMs));
         if (!isNew) {
             shell.printInfo("Node '" + name + "' already exists.");
         }
         if (!empty) {
             // Rebalance even if the node already existed, because an earlier attempt may have failed at this step.
-            LocalMembership.rebalanceAndWait(shell, "rebalance", List.of());
+            LocalMembershipManager.rebalanceAndWait(shell, "rebalance", List.of());
         }
         printResult(cluster);
         return 0;
     }
 
     /** Registers and starts a local node. Returns false if the node is already running. */
-    private boolean addLocalNode(LocalMembership cluster, long waitMs) throws IOException {
+    private boolean addLocalNode(LocalMembershipManager cluster, long waitMs) throws IOException {
         cluster.removeLeftoverNode(name); // An earlier removal of a node with this name may have been interrupted.
         if (!wasStarted(cluster)) {
-            cluster.recordMissingNodes(); // An interrupted earlier attempt may have left an added node unrecorded.
+            cluster.addMissingNodesToTopology(); // An interrupted earlier attempt may have left an added node
+            // unrecorded.
         }
         Topology.Node node = cluster.findNode(name);
         if (wasStarted(cluster)) {
@@ -123,7 +124,7 @@ public final class NodeAddCommand implements Callable<Integer> {
      * Returns whether the node is an initial member or has been started on this machine, as opposed to only being
      * registered with the controller.
      */
-    private boolean wasStarted(LocalMembership cluster) {
+    private boolean wasStarted(LocalMembershipManager cluster) {
         Topology.Node node = cluster.findNode(name);
         return node != null && (!node.added() || cluster.dir().run(name).isPresent());
     }
@@ -136,7 +137,7 @@ public final class NodeAddCommand implements Callable<Integer> {
      * Registers a new local node with the controller and records it. Local checks such as port availability come first,
      * because a registered node would have to be removed again if it could not start.
      */
-    private Topology.Node registerLocalNode(LocalMembership cluster) throws IOException {
+    private Topology.Node registerLocalNode(LocalMembershipManager cluster) throws IOException {
         Topology before = cluster.topology();
         int nodePort = port != null
                 ? port
@@ -145,12 +146,12 @@ public final class NodeAddCommand implements Callable<Integer> {
                                 .mapToInt(Topology.Node::port)
                                 .max()
                                 .orElse(Topology.DEFAULT_BASE_PORT);
-        Topology next = LocalMembership.validate(
+        Topology next = LocalMembershipManager.validateTopology(
                 before.adding(before.nodes().size() + 1, name, Topology.DEFAULT_HOST, nodePort));
         Launch launch = cluster.dir().launch().map(Launch::now).orElse(Launch.PLAIN);
-        UpPlan.checkResourcesAvailable(cluster.dir(), next, next.node(name), launch);
+        ClusterStartPlan.checkResourcesAvailable(cluster.dir(), next, next.node(name), launch);
         registerWithController(Topology.DEFAULT_HOST, nodePort);
-        cluster.recordMissingNodes();
+        cluster.addMissingNodesToTopology();
         return cluster.topology().node(name);
     }
 
@@ -161,9 +162,10 @@ public final class NodeAddCommand implements Callable<Integer> {
     /** Registers a node on another machine with the controller and prints instructions for starting it there. */
     private int addRemoteNode() {
         boolean isRemote = !isLoopback(host);
-        if (shell.connection().target().dir() != null
+        if (shell.connection().targetCluster().dir() != null
                 || isRemote
-                        && shell.connection().fetchMap().nodes().stream().anyMatch(node -> isLoopback(node.host()))) {
+                        && shell.connection().fetchShardMap().nodes().stream()
+                                .anyMatch(node -> isLoopback(node.host()))) {
             throw new UserException(
                     ExitCode.CONFLICT,
                     "The nodes of this cluster run on this machine and could not reach a node on another one.",
@@ -174,11 +176,11 @@ public final class NodeAddCommand implements Callable<Integer> {
         try {
             registerWithController(host, nodePort);
         } catch (KvException e) {
-            if (e.code() != KvException.Code.BAD_REQUEST || !LocalMembership.isMember(shell, name)) {
+            if (e.code() != KvException.Code.BAD_REQUEST || !LocalMembershipManager.isMember(shell, name)) {
                 throw e;
             } // Otherwise the node is already a member, registered by an earlier attempt.
         }
-        ShardMap map = LocalMembership.committedShardMap(shell);
+        ShardMap map = LocalMembershipManager.committedShardMap(shell);
         ShardMap.Node added = NodeSelector.requireNode(map, name);
         if (!added.host().equals(host) || added.port() != nodePort) {
             throw alreadyExistsError();
@@ -196,8 +198,8 @@ public final class NodeAddCommand implements Callable<Integer> {
         shell.printInfo("  kvctl node run --topology topology.yaml --tokens TOKENS --node " + name + " --data DATA");
         shell.printInfo("When it runs, give it its share of the replicas:");
         shell.printInfo("  kvctl rebalance");
-        try (RowWriter rows =
-                shell.openSingleRow("node-add", Column.text("node"), Column.text("addr"), Column.number("pid"))) {
+        try (RowWriter rows = shell.openSingleRowWriter(
+                "node-add", Column.ofText("node"), Column.ofText("addr"), Column.ofInteger("pid"))) {
             rows.writeRow(name, added.host() + ":" + added.port(), null);
         }
         return 0;
@@ -211,10 +213,10 @@ public final class NodeAddCommand implements Callable<Integer> {
         }
     }
 
-    private void printResult(LocalMembership cluster) {
+    private void printResult(LocalMembershipManager cluster) {
         Topology.Node node = cluster.topology().node(name);
-        try (RowWriter rows =
-                shell.openSingleRow("node-add", Column.text("node"), Column.text("addr"), Column.number("pid"))) {
+        try (RowWriter rows = shell.openSingleRowWriter(
+                "node-add", Column.ofText("node"), Column.ofText("addr"), Column.ofInteger("pid"))) {
             rows.writeRow(name, node.address(), new ProcessManager(cluster.dir()).pid(name));
         }
     }

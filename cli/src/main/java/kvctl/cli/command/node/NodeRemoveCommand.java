@@ -53,7 +53,8 @@ final class NodeRemoveCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        LocalMembership cluster = LocalMembership.isRemoteCluster(shell) ? null : new LocalMembership(shell);
+        LocalMembershipManager cluster =
+                LocalMembershipManager.isRemoteCluster(shell) ? null : new LocalMembershipManager(shell);
         if (cluster != null && !cluster.hasLeftoverNode(name) && wasRemoved(cluster)) {
             shell.printInfo("Node '" + name + "' was already removed.");
         } else if (cluster == null || !cluster.hasLeftoverNode(name)) {
@@ -72,13 +73,13 @@ final class NodeRemoveCommand implements Callable<Integer> {
                 return 0;
             });
         }
-        try (RowWriter rows = shell.openConfirmationRow("node-remove", Column.text("node"))) {
+        try (RowWriter rows = shell.openConfirmationWriter("node-remove", Column.ofText("node"))) {
             rows.writeRow(name);
         }
         return 0;
     }
 
-    private boolean wasRemoved(LocalMembership cluster) {
+    private boolean wasRemoved(LocalMembershipManager cluster) {
         return cluster.findNode(name) == null
                 && cluster.topology().nodes().stream()
                         .anyMatch(node -> node.removed() && node.firstName().equals(name));
@@ -88,8 +89,8 @@ final class NodeRemoveCommand implements Callable<Integer> {
      * Moves all replicas off the node and removes it from the cluster's membership. The node's process is not stopped.
      */
     private ShardMap.Node removeFromCluster() {
-        ShardMap.Node node = NodeSelector.requireNode(shell.connection().fetchMap(), name);
-        int remaining = shell.connection().fetchMap().nodes().size() - 1;
+        ShardMap.Node node = NodeSelector.requireNode(shell.connection().fetchShardMap(), name);
+        int remaining = shell.connection().fetchShardMap().nodes().size() - 1;
         if (remaining == 0) {
             throw new UserException(ExitCode.UNSAFE, "'" + name + "' is the last node.", "kvctl cluster down");
         }
@@ -100,9 +101,9 @@ final class NodeRemoveCommand implements Callable<Integer> {
                             + " would remain: losing one more would make groups unavailable.",
                     "add another node first: kvctl node add NAME; --yes removes it anyway");
         }
-        if (shell.connection().fetchMap().groups().stream()
+        if (shell.connection().fetchShardMap().groups().stream()
                 .anyMatch(group -> group.nodeIds().contains(node.nodeId()))) {
-            LocalMembership.rebalanceAndWait(shell, "node remove " + name, List.of(node.nodeId()));
+            LocalMembershipManager.rebalanceAndWait(shell, "node remove " + name, List.of(node.nodeId()));
         }
         shell.connection().reconfigure("node remove " + name, new Change.RemoveNode(node.nodeId()), 0);
         return node;

@@ -58,8 +58,8 @@ final class NodeReplaceCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         long waitMs = NodeStarter.startTimeoutMs(shell, wait);
-        LocalMembership cluster = new LocalMembership(shell);
-        ShardMap.Node node = NodeSelector.requireNode(shell.connection().fetchMap(), name);
+        LocalMembershipManager cluster = new LocalMembershipManager(shell);
+        ShardMap.Node node = NodeSelector.requireNode(shell.connection().fetchShardMap(), name);
         boolean needsConfirmation = !yes
                 && shell.console().isInteractive()
                 && !NodeMain.hasLostData(cluster.dir().dataDir(name));
@@ -70,18 +70,19 @@ final class NodeReplaceCommand implements Callable<Integer> {
         cluster.withLock(() -> {
             // Check under the lock: if two nodes were replaced concurrently, each check would rely on the other node's
             // data.
-            RemovalSafetyCheck.requireRemovable(shell, cluster.dir(), node);
+            NodeRemovalSafetyCheck.requireRemovable(shell, cluster.dir(), node);
             new ProcessManager(cluster.dir()).stop(List.of(name), DownCommand.STOP_TIMEOUT_MS);
             cluster.dir().forgetNode(name);
             cluster.startNode(cluster.topology().node(node.nodeId()), waitMs);
             return 0;
         });
-        RemovalSafetyCheck.awaitCondition(
+        NodeRemovalSafetyCheck.awaitCondition(
                 shell,
-                RemovalSafetyCheck.createPoller(shell),
+                NodeRemovalSafetyCheck.createPoller(shell),
                 CATCH_UP_TIMEOUT_MS,
                 check -> check.isCaughtUpInAllGroups(node.nodeId()));
-        try (RowWriter rows = shell.openSingleRow("node-replace", Column.text("node"), Column.number("pid"))) {
+        try (RowWriter rows =
+                shell.openSingleRowWriter("node-replace", Column.ofText("node"), Column.ofInteger("pid"))) {
             rows.writeRow(name, new ProcessManager(cluster.dir()).pid(name));
         }
         return 0;

@@ -37,7 +37,7 @@ enum ProcessAction {
         return name().toLowerCase(java.util.Locale.ROOT);
     }
 
-    String header() {
+    String helpSummary() {
         return header;
     }
 

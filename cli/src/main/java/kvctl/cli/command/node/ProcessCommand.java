@@ -13,9 +13,9 @@ import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cli.command.cluster.ClusterStartPlan;
 import kvctl.cli.command.cluster.NodeStarter;
-import kvctl.cli.command.cluster.UpPlan;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
@@ -79,7 +79,9 @@ public final class ProcessCommand implements Callable<Integer> {
         if (action == ProcessAction.RESTART) {
             spec.addMixin("manner", CommandSpec.forAnnotatedObject(restartOptions));
         }
-        spec.usageMessage().header(action.header()).footer(action.helpExamples().toArray(String[]::new));
+        spec.usageMessage()
+                .header(action.helpSummary())
+                .footer(action.helpExamples().toArray(String[]::new));
     }
 
     @Override
@@ -87,24 +89,24 @@ public final class ProcessCommand implements Callable<Integer> {
         long waitMs = NodeStarter.startTimeoutMs(shell, wait);
         ClusterDir dir = ClusterDir.selected(
                 KvctlHome.resolve(shell.console().env()), shell.settings().cluster());
-        return applyToSelection(dir, waitMs);
+        return applyActionToSelectedNodes(dir, waitMs);
     }
 
     /** Applies this command's action to all nodes of a cluster. */
-    int applyToAll(ClusterDir dir, RestartOptions options, long waitMs) throws IOException {
+    int applyActionToAllNodes(ClusterDir dir, RestartOptions options, long waitMs) throws IOException {
         selectors = List.of("all");
         restartOptions = options;
-        return applyToSelection(dir, waitMs);
+        return applyActionToSelectedNodes(dir, waitMs);
     }
 
-    private int applyToSelection(ClusterDir dir, long waitMs) throws IOException {
+    private int applyActionToSelectedNodes(ClusterDir dir, long waitMs) throws IOException {
         Topology topology = readTopology(dir);
         NodeSelection selection = selectNodes(shell, dir, selectors);
         Survey before = selection.survey();
         return ClusterLock.withLock(shell, dir, () -> {
-            List<Topology.Node> nodes = applicableNodes(dir, selection.nodes());
+            List<Topology.Node> nodes = filterNodesToChange(dir, selection.nodes());
             if (nodes.isEmpty()) {
-                openResultRows().close();
+                openResultWriter().close();
                 shell.printInfo(
                         "Nothing to " + action.commandName() + ": " + describeStates(dir, selection.nodes()) + ".");
                 return 0;
@@ -122,11 +124,11 @@ public final class ProcessCommand implements Callable<Integer> {
             OutageImpact impact = OutageImpact.NONE;
             Map<String, List<String>> ledGroups = new TreeMap<>();
             if (action.isDisruptive()) {
-                boolean hasLeadersAfterwards =
-                        action == ProcessAction.RESTART && (!restartOptions.isAtOnce() || topology.program() != null);
+                boolean hasLeadersAfterwards = action == ProcessAction.RESTART
+                        && (!restartOptions.shouldRestartAllAtOnce() || topology.program() != null);
                 impact = hasLeadersAfterwards
                         ? impact
-                        : OutageImpact.of(
+                        : OutageImpact.compute(
                                 topology, before, Set.copyOf(names), runningNodes, action != ProcessAction.RESTART);
                 names.forEach(node -> ledGroups.put(node, before.leads(node)));
             }
@@ -154,8 +156,8 @@ public final class ProcessCommand implements Callable<Integer> {
         Topology topology = readTopology(dir);
         return shell.retry(shell.settings().requestTimeoutMs(), POLL_INTERVAL_MS, ProcessCommand::isRetryable, last -> {
             Survey survey = Survey.of(dir, runningEndpoints(dir), STATUS_TIMEOUT_MS);
-            NodeSelector selector =
-                    new NodeSelector(NodeSelector.clusterInfoOf(survey, topology), RandomGenerator.getDefault());
+            NodeSelector selector = new NodeSelector(
+                    NodeSelector.clusterInfoFromStatuses(survey, topology), RandomGenerator.getDefault());
             try {
                 return new NodeSelection(
                         survey,
@@ -177,7 +179,7 @@ public final class ProcessCommand implements Callable<Integer> {
         try {
             return StoredTopology.read(dir);
         } catch (TopologyException e) {
-            throw UpPlan.toConfigError(e);
+            throw ClusterStartPlan.toConfigError(e);
         }
     }
 
@@ -201,7 +203,7 @@ public final class ProcessCommand implements Callable<Integer> {
      * @throws UserException for the first node that cannot be brought into the target state, unless the user selected
      *     {@code all}
      */
-    private List<Topology.Node> applicableNodes(ClusterDir dir, List<Topology.Node> selected) {
+    private List<Topology.Node> filterNodesToChange(ClusterDir dir, List<Topology.Node> selected) {
         List<Topology.Node> applicable = selected.stream()
                 .filter(node -> action.appliesTo(dir.state(node.name())))
                 .toList();
@@ -288,7 +290,7 @@ public final class ProcessCommand implements Callable<Integer> {
                 }
             }
             case RESTART -> {
-                if (restartOptions.isAtOnce() || topology.program() != null) {
+                if (restartOptions.shouldRestartAllAtOnce() || topology.program() != null) {
                     // A user's external program cannot be asked to transfer leadership, so it gets no rolling restart.
                     checkRestartKeepsData(topology, selected);
                     starter.restart(selected, () -> {}, waitMs);
@@ -314,7 +316,9 @@ public final class ProcessCommand implements Callable<Integer> {
         boolean mayHaveStaleFault = action == ProcessAction.RESUME
                 && returnedNodes.get(0).settings().faults();
         if (isSlow || mayHaveStaleFault && !before.answers().isEmpty()) {
-            SlowMotion.align(new NodeResolver(shell).faults(), before.answers().keySet());
+            SlowMotion.align(
+                    new LiveClusterInfo(shell).faultController(),
+                    before.answers().keySet());
         }
     }
 
@@ -328,15 +332,15 @@ public final class ProcessCommand implements Callable<Integer> {
         }
     }
 
-    private RowWriter openResultRows() {
-        return shell.openRows(
+    private RowWriter openResultWriter() {
+        return shell.openRowWriter(
                 "node-" + action.commandName(),
-                Column.text("node"),
-                Column.text("state"),
-                Column.number("old_pid"),
-                Column.number("new_pid"),
-                Column.text("leaders_lost"),
-                Column.text("without_quorum"));
+                Column.ofText("node"),
+                Column.ofText("state"),
+                Column.ofInteger("old_pid"),
+                Column.ofInteger("new_pid"),
+                Column.ofText("leaders_lost"),
+                Column.ofText("without_quorum"));
     }
 
     private void printResult(
@@ -344,7 +348,7 @@ public final class ProcessCommand implements Callable<Integer> {
             Map<String, Long> oldPids,
             Map<String, List<String>> ledGroups,
             OutageImpact impact) {
-        try (RowWriter rows = openResultRows()) {
+        try (RowWriter rows = openResultWriter()) {
             oldPids.forEach((name, old) -> {
                 long now = manager.pid(name);
                 rows.writeRow(

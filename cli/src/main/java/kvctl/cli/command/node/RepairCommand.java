@@ -74,15 +74,15 @@ final class RepairCommand implements Callable<Integer> {
         Path quarantineDir = nextQuarantineDir(data);
         ClusterLock.withLock(shell, dir, () -> {
             try (RollingRestart restart = new RollingRestart(new NodeStarter(shell, dir, topology))) {
-                restart.repair(node, () -> Files.move(data, quarantineDir), Durations.parseMs(wait));
+                restart.restartForRepair(node, () -> Files.move(data, quarantineDir), Durations.parseMs(wait));
             }
             return null;
         });
-        try (RowWriter rows = shell.openSingleRow(
+        try (RowWriter rows = shell.openSingleRowWriter(
                 "cluster-repair",
-                Column.text("node"),
-                Column.text("set_aside"),
-                Column.durationMs("took_ms", "TIME"))) {
+                Column.ofText("node"),
+                Column.ofText("set_aside"),
+                Column.ofDurationMs("took_ms", "TIME"))) {
             rows.writeRow(name, quarantineDir.toString(), (System.nanoTime() - startNs) / 1_000_000);
         }
         shell.printInfo(name + " has copied everything from the others. The old data is in " + quarantineDir

@@ -13,7 +13,7 @@ final class RestartOptions {
     @Option(names = "--at-once", description = "Stop all nodes, then start them: quicker, but clients must wait.")
     private boolean atOnce;
 
-    boolean isAtOnce() {
+    boolean shouldRestartAllAtOnce() {
         if (rolling && atOnce) {
             throw UserException.usage("Give either --rolling or --at-once, not both.", null);
         }

@@ -97,9 +97,10 @@ final class RollingRestart implements AutoCloseable {
      * @throws UserException if one of the node's groups would have no majority or no replica to copy from, and this
      *     does not resolve quickly; nothing has been changed in that case
      */
-    void repair(Topology.Node node, NodeStarter.WhileStoppedAction whileStopped, long waitMs) throws IOException {
-        ShardMap.Group group = RemovalSafetyCheck.awaitRemovable(shell, starter.dir(), this::pollCluster, node.id())
-                .findDependentGroup(node.id());
+    void restartForRepair(Topology.Node node, NodeStarter.WhileStoppedAction whileStopped, long waitMs)
+            throws IOException {
+        ShardMap.Group group = NodeRemovalSafetyCheck.awaitRemovable(shell, starter.dir(), this::pollCluster, node.id())
+                .findGroupDependingOnNode(node.id());
         if (group != null) {
             throw new UserException(
                     ExitCode.UNSAFE,
@@ -153,12 +154,13 @@ final class RollingRestart implements AutoCloseable {
         boolean losesDataOnStop = starter.topology().isInMemory();
         // Restarting this one node may be what fixes the cluster, and its data is safe on disk.
         boolean proceedAnyway = nodes.size() == 1 && !losesDataOnStop;
-        RemovalSafetyCheck check = RemovalSafetyCheck.awaitCondition(
+        NodeRemovalSafetyCheck check = NodeRemovalSafetyCheck.awaitCondition(
                 shell, this::pollCluster, proceedAnyway ? ClusterView.ELECTION_WAIT_MS : waitMs, each -> {
-                    RemovalSafetyCheck.BlockingNode blocker = each.findRestartBlocker(next.id(), down, losesDataOnStop);
+                    NodeRemovalSafetyCheck.BlockingNode blocker =
+                            each.findRestartBlocker(next.id(), down, losesDataOnStop);
                     return blocker == null || down.contains(blocker.nodeId());
                 });
-        RemovalSafetyCheck.BlockingNode blocker = check.findRestartBlocker(next.id(), down, losesDataOnStop);
+        NodeRemovalSafetyCheck.BlockingNode blocker = check.findRestartBlocker(next.id(), down, losesDataOnStop);
         if (blocker == null || proceedAnyway) {
             return;
         }
@@ -210,7 +212,7 @@ final class RollingRestart implements AutoCloseable {
             return pollCluster();
         }
         List<Integer> pendingLeaderIds = List.of(0, nodeId);
-        ClusterView view = shell.poll(
+        ClusterView view = shell.pollUntil(
                 Math.max(LEADER_TRANSFER_TIMEOUT_MS, shell.settings().requestTimeoutMs()),
                 POLL_INTERVAL_MS,
                 this::pollCluster,

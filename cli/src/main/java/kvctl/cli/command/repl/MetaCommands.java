@@ -23,7 +23,7 @@ import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.text.Bytes;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
 import org.jline.reader.History;
 import org.jline.utils.InfoCmp.Capability;
@@ -56,7 +56,7 @@ public final class MetaCommands {
     private final Shell shell;
     private final Repl repl;
     private final CommandRunner commands;
-    private Console.Destination terminalTarget;
+    private Console.OutputDestination terminalTarget;
     private int exitCode;
 
     MetaCommands(Shell shell, Repl repl, CommandRunner commands) {
@@ -65,7 +65,7 @@ public final class MetaCommands {
         this.commands = commands;
     }
 
-    static String describe(String name) {
+    static String describeCommand(String name) {
         return HELP_TEXTS.get(name).replaceFirst("^.*  ", "");
     }
 
@@ -75,7 +75,7 @@ public final class MetaCommands {
         try {
             dispatch(text, line);
         } catch (UserException | Shell.CancelledException e) {
-            exitCode = shell.errors().report(e);
+            exitCode = shell.errorReporter().report(e);
         }
         return exitCode;
     }
@@ -154,7 +154,7 @@ public final class MetaCommands {
             case "suggest" -> repl.setSuggestionsEnabled(settings.isOn("suggest"));
             case "vertical" ->
                 shell.setBaseSettings(shell.baseSettings()
-                        .withOutput(shell.baseSettings().output().withVertical(settings.isOn("vertical"))));
+                        .withOutput(shell.baseSettings().output().withVerticalLayout(settings.isOn("vertical"))));
             case "format" ->
                 shell.setBaseSettings(
                         shell.baseSettings().withFormat(ReplSettings.parseFormat(settings.get("format"))));
@@ -162,9 +162,10 @@ public final class MetaCommands {
                 shell.setBaseSettings(shell.baseSettings().withTimeout(Durations.parseMs(settings.get("timeout"))));
             case "read" ->
                 shell.setBaseSettings(
-                        shell.baseSettings().withReads(ReplSettings.parseReadLevel(settings.get("read"))));
+                        shell.baseSettings().withReadMode(ReplSettings.parseReadLevel(settings.get("read"))));
             case "ack" ->
-                shell.setBaseSettings(shell.baseSettings().withAck(ReplSettings.parseAckLevel(settings.get("ack"))));
+                shell.setBaseSettings(
+                        shell.baseSettings().withAckMode(ReplSettings.parseAckLevel(settings.get("ack"))));
             default -> {}
         }
     }
@@ -175,8 +176,8 @@ public final class MetaCommands {
             applySetting(args[1]);
             return;
         }
-        try (RowWriter rows =
-                shell.openRows("settings", Column.text("name"), Column.text("value"), Column.text("default"))) {
+        try (RowWriter rows = shell.openRowWriter(
+                "settings", Column.ofText("name"), Column.ofText("value"), Column.ofText("default"))) {
             for (String[] row : repl.settings().toTableRows()) {
                 if (args.length == 1 || row[0].equals(args[1])) {
                     rows.writeRow(row[0], row[1], row[2]);
@@ -213,7 +214,7 @@ public final class MetaCommands {
         String file = fileArgument == null ? null : TildeExpansion.expandPath(shell, fileArgument);
         Console console = shell.console();
         if (terminalTarget != null) {
-            OutputStream old = console.redirect(terminalTarget).stream();
+            OutputStream old = console.redirectOutput(terminalTarget).stream();
             terminalTarget = null;
             try {
                 old.close();
@@ -227,10 +228,10 @@ public final class MetaCommands {
         }
         try {
             OutputStream fileStream = new BufferedOutputStream(Files.newOutputStream(Path.of(file)));
-            terminalTarget = console.redirect(new Console.Destination(fileStream, false));
+            terminalTarget = console.redirectOutput(new Console.OutputDestination(fileStream, false));
             shell.printInfo("results go to " + file + "; \\o stops this");
         } catch (IOException e) {
-            throw UserException.usage("Cannot write " + file + ": " + FileError.reason(e) + ".", null);
+            throw UserException.usage("Cannot write " + file + ": " + FileErrorMessages.reason(e) + ".", null);
         }
     }
 
@@ -254,7 +255,7 @@ public final class MetaCommands {
         Tokenizer.Line watched = Tokenizer.tokenize(command);
         Console console = shell.console();
         while (!shell.isCancelled()) {
-            if (!repl.isDumb() && console.outIsTty()) {
+            if (!repl.isDumbTerminal() && console.outIsTty()) {
                 clearScreen();
             }
             LocalTime now = LocalTime.now().truncatedTo(ChronoUnit.SECONDS);

@@ -37,7 +37,7 @@ public final class RecordCommand implements Callable<Integer> {
             index = "0",
             arity = "0..1",
             paramLabel = "on|off",
-            completionCandidates = OnOffCandidates.class,
+            completionCandidates = OnOffCompletions.class,
             description = "Start or stop recording. If omitted, show whether recording is on.")
     private String action;
 
@@ -49,7 +49,7 @@ public final class RecordCommand implements Callable<Integer> {
     private String file;
 
     /** The tab completion candidates for the {@code on|off} argument. */
-    static final class OnOffCandidates implements Iterable<String> {
+    static final class OnOffCompletions implements Iterable<String> {
         @Override
         public java.util.Iterator<String> iterator() {
             return List.of("on", "off").iterator();

@@ -15,7 +15,7 @@ import java.util.Locale;
 import java.util.function.Consumer;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.TerminalModes;
+import kvctl.cli.core.output.TerminalSettings;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.LineExecutor;
 import kvctl.cli.core.shell.ReplListener;
@@ -23,13 +23,13 @@ import kvctl.cli.core.shell.ScriptPosition;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.CommandReader;
-import kvctl.cli.core.syntax.PastePrefix;
+import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.client.Result;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.protocol.Build;
 import kvctl.text.ExitCode;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
 import org.jline.keymap.KeyMap;
 import org.jline.reader.EndOfFileException;
@@ -105,9 +105,9 @@ public final class Repl {
      * @param onStart called before the first prompt with an action that stops the REPL; see {@link #requestStop}
      */
     public static int run(Shell shell, CommandRunner commands, Consumer<Runnable> onStart) {
-        TerminalModes modes = new TerminalModes();
+        TerminalSettings modes = new TerminalSettings();
         try (Terminal terminal =
-                TerminalModes.openTerminal(KvctlHome.resolve(shell.console().env()))) {
+                TerminalSettings.openTerminal(KvctlHome.resolve(shell.console().env()))) {
             Repl repl = new Repl(shell, commands, terminal);
             onStart.accept(repl::requestStop);
             return repl.runLoop();
@@ -216,7 +216,7 @@ public final class Repl {
             }
             return file;
         } catch (FileSystemException e) {
-            shell.printInfo("the history is not saved: " + e.getFile() + ": " + FileError.reason(e));
+            shell.printInfo("the history is not saved: " + e.getFile() + ": " + FileErrorMessages.reason(e));
             return null;
         } catch (IOException e) {
             return null;
@@ -271,7 +271,7 @@ public final class Repl {
         String name = poller.latest().name();
         if (shell.baseSettings().cluster() == null && name != null) {
             shell.setBaseSettings(shell.baseSettings().withCluster(name));
-            updatePolledCluster();
+            syncPollerWithSelectedCluster();
         }
     }
 
@@ -314,7 +314,7 @@ public final class Repl {
     }
 
     private void printBanner() {
-        if (shell.baseSettings().quiet()) {
+        if (shell.baseSettings().isQuiet()) {
             return;
         }
         ReplClusterPoller.PollResult result = poller.latest();
@@ -370,8 +370,8 @@ public final class Repl {
             boolean proceed = true;
             for (int i = 0; i < all.size() && proceed; i++) {
                 if (all.size() > 1) {
-                    shell.echo(all.get(i).text());
-                    shell.setPosition(ScriptPosition.of("pasted", all.get(i)));
+                    shell.echoCommand(all.get(i).text());
+                    shell.setScriptPosition(ScriptPosition.forCommand("pasted", all.get(i)));
                 }
                 boolean isExit = isExitCommand(all.get(i).parsed());
                 proceed = !isExit
@@ -388,7 +388,7 @@ public final class Repl {
         } catch (Console.BrokenPipeException e) {
             return false; // The terminal has been closed.
         } finally {
-            shell.setPosition(null);
+            shell.setScriptPosition(null);
             commandRunning = false;
             shell.console().flush();
         }
@@ -424,7 +424,7 @@ public final class Repl {
         Tokenizer.Line line = Tokenizer.tokenize(text);
         ReplListener listener = shell.replListener();
         boolean isComment = line.tokens().isEmpty() && line.state() != Tokenizer.State.INVALID;
-        int prefixTokens = PastePrefix.countPrefixTokens(line.args());
+        int prefixTokens = PastedPromptDetector.countPrefixTokens(line.args());
         boolean isMeta = !isComment
                 && !line.tokens().isEmpty()
                 && line.tokens().get(prefixTokens).text().startsWith("\\");
@@ -447,25 +447,25 @@ public final class Repl {
 
     /** Returns the line with aliases and upper-case command names replaced by the canonical names. */
     String expandAliases(String text) {
-        return InputAliases.canonicalize(root, text);
+        return CommandAliases.canonicalize(root, text);
     }
 
     /** Runs a regular (non-backslash) command, prints its timing if that is enabled, and returns its exit code. */
     int runCommand(String text, Tokenizer.Line line) {
         if (line.state() == Tokenizer.State.INVALID) {
             String caret = " ".repeat(Math.max(0, line.errorOffset())) + "^";
-            return shell.errors()
+            return shell.errorReporter()
                     .report(UserException.usage(
                             Character.toUpperCase(line.error().charAt(0))
                                     + line.error().substring(1) + ".",
-                            text.indexOf('\n') < 0 && !dumb && shell.position() == null
+                            text.indexOf('\n') < 0 && !dumb && shell.scriptPosition() == null
                                     ? "here\n" + text + "\n" + caret
                                     : null));
         }
         if (line.state() == Tokenizer.State.OPEN_QUOTE) {
             // An unclosed quote can only come from the external editor, because the line reader waits for the closing
             // quote.
-            return shell.errors().report(UserException.usage("A quote is opened and never closed.", null));
+            return shell.errorReporter().report(UserException.usage("A quote is opened and never closed.", null));
         }
         shell.takeLastResult();
         shell.console().markCommandBoundary();
@@ -474,7 +474,7 @@ public final class Repl {
         if (response != null && line.pipe() == null && settings.isOn("timing")) {
             shell.printInfo(formatTiming(response));
         }
-        updatePolledCluster();
+        syncPollerWithSelectedCluster();
         return code;
     }
 
@@ -511,7 +511,7 @@ public final class Repl {
         terminal.raise(Terminal.Signal.INT);
     }
 
-    private void updatePolledCluster() {
+    private void syncPollerWithSelectedCluster() {
         poller.switchCluster(shell.baseSettings());
     }
 
@@ -619,7 +619,7 @@ public final class Repl {
         return terminal;
     }
 
-    boolean isDumb() {
+    boolean isDumbTerminal() {
         return dumb;
     }
 }

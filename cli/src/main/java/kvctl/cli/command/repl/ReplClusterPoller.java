@@ -162,12 +162,12 @@ final class ReplClusterPoller implements AutoCloseable {
             }
         }
         ClusterView before = latest.view();
-        ClusterView view = target == null ? null : fetchView(before == null ? null : before.map());
+        ClusterView view = target == null ? null : fetchClusterView(before == null ? null : before.map());
         latest = new PollResult(target == null ? null : target.name(), view, System.nanoTime());
         changeListener.accept(describeChanges(before, view));
     }
 
-    private ClusterView fetchView(ShardMap knownMap) {
+    private ClusterView fetchClusterView(ShardMap knownMap) {
         try {
             CompletableFuture<ClusterView> future = ClusterView.fetch(connection.client(), knownMap);
             return future.get(3 * REQUEST_TIMEOUT_MS, TimeUnit.MILLISECONDS);

@@ -7,11 +7,11 @@ import java.util.Locale;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.options.TildeExpansion;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.core.syntax.CommandTable;
-import kvctl.cli.core.syntax.PastePrefix;
+import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cluster.local.Checkpoint;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.KvctlHome;
@@ -56,7 +56,8 @@ final class ReplCompleter implements Completer {
         if (tokens.get(0).startsWith("\\")) {
             completeMetaCommand(tokens, partial, candidates);
         } else {
-            completeCommand(tokens, PastePrefix.countPrefixTokens(tokens.toArray(String[]::new)), partial, candidates);
+            completeCommand(
+                    tokens, PastedPromptDetector.countPrefixTokens(tokens.toArray(String[]::new)), partial, candidates);
         }
     }
 
@@ -64,7 +65,7 @@ final class ReplCompleter implements Completer {
         String name = tokens.get(0);
         if (tokens.size() == 1) {
             MetaCommands.NAMES.forEach(
-                    each -> candidates.add(createCandidate(each, "repl", MetaCommands.describe(each))));
+                    each -> candidates.add(createCandidate(each, "repl", MetaCommands.describeCommand(each))));
         } else if (name.equals("\\watch")) {
             int first = tokens.size() > 2 && tokens.get(1).matches("[0-9.]+(ms|s|m)?") ? 2 : 1;
             completeCommand(tokens, first, partial, candidates);
@@ -96,8 +97,8 @@ final class ReplCompleter implements Completer {
             } else if (each.startsWith("-") && each.length() > 1) {
                 OptionSpec option = spec.optionsMap().get(each);
                 pendingOption = option != null && option.arity().max() > 0 ? option : null;
-            } else if (positional == 0 && InputAliases.findSubcommand(spec.commandLine(), each) != null) {
-                spec = InputAliases.findSubcommand(spec.commandLine(), each).getCommandSpec();
+            } else if (positional == 0 && CommandAliases.findSubcommand(spec.commandLine(), each) != null) {
+                spec = CommandAliases.findSubcommand(spec.commandLine(), each).getCommandSpec();
             } else if (spec.parser().stopAtPositional()
                     && (positional > 0 || root.getSubcommands().containsKey(each))) {
                 completeCommand(
@@ -195,8 +196,8 @@ final class ReplCompleter implements Completer {
             case "FILE" -> addFileCandidates(partial, candidates);
             case "FORMAT" -> addFormatCandidates(candidates);
             case "WHEN" -> addLiteralCandidates(candidates, "auto", "always", "never");
-            case "LEVEL" -> addLiteralCandidates(candidates, Consistency.READ_LEVELS.toArray(String[]::new));
-            case "MODE" -> addLiteralCandidates(candidates, Consistency.ACK_MODES.toArray(String[]::new));
+            case "LEVEL" -> addLiteralCandidates(candidates, ConsistencyLevels.READ_LEVELS.toArray(String[]::new));
+            case "MODE" -> addLiteralCandidates(candidates, ConsistencyLevels.ACK_MODES.toArray(String[]::new));
             case "SHELL" -> addLiteralCandidates(candidates, "bash", "zsh", "fish");
             case "STATE" -> {
                 addLiteralCandidates(candidates, "healthy", "migrated");
@@ -215,7 +216,7 @@ final class ReplCompleter implements Completer {
                 addSubcommandCandidates(root.getCommandSpec(), candidates);
                 if (label.equals("COMMAND")) {
                     addLiteralCandidates(candidates, "exit-codes");
-                    CommandTable.groups().forEach(group -> addLiteralCandidates(candidates, group.name()));
+                    CommandTable.helpGroups().forEach(group -> addLiteralCandidates(candidates, group.name()));
                 }
             }
             case "CODE" -> {

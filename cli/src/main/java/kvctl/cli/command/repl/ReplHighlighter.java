@@ -2,7 +2,7 @@ package kvctl.cli.command.repl;
 
 import java.util.List;
 import kvctl.cli.core.syntax.CommandReader;
-import kvctl.cli.core.syntax.PastePrefix;
+import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import org.jline.reader.Highlighter;
 import org.jline.reader.LineReader;
@@ -49,7 +49,7 @@ final class ReplHighlighter implements Highlighter {
         CommandLine command = root;
         boolean inArgs = false;
         List<Tokenizer.Token> tokens = line.tokens();
-        int prefixTokens = PastePrefix.countPrefixTokens(line.args());
+        int prefixTokens = PastedPromptDetector.countPrefixTokens(line.args());
         for (int i = 0; i < prefixTokens; i++) {
             boolean isKeyword = tokens.get(i).text().equals("kvctl");
             applyStyle(styles, tokens.get(i).start(), tokens.get(i).end(), isKeyword ? COMMAND_STYLE : COMMENT_STYLE);
@@ -57,8 +57,8 @@ final class ReplHighlighter implements Highlighter {
         for (int i = prefixTokens; i < tokens.size(); i++) {
             Tokenizer.Token token = tokens.get(i);
             AttributedStyle style = null;
-            String name = inArgs ? null : InputAliases.canonicalCommandName(command, token.text());
-            CommandLine next = inArgs ? null : InputAliases.findSubcommand(command, token.text());
+            String name = inArgs ? null : CommandAliases.canonicalCommandName(command, token.text());
+            CommandLine next = inArgs ? null : CommandAliases.findSubcommand(command, token.text());
             boolean typing = token.end() == length;
             if (i == prefixTokens && token.text().startsWith("\\")) {
                 style = MetaCommands.NAMES.contains(token.text()) ? COMMAND_STYLE : typing ? null : ERROR_STYLE;

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Reads;
@@ -47,8 +47,8 @@ final class ReplSettings {
      *     {@code "ack"} values
      */
     ReplSettings(Settings base) {
-        values.put("read", base.reads() == null ? TOPOLOGY_DEFAULT : Consistency.format(base.reads()));
-        values.put("ack", base.ack() == null ? TOPOLOGY_DEFAULT : Consistency.format(base.ack()));
+        values.put("read", base.reads() == null ? TOPOLOGY_DEFAULT : ConsistencyLevels.format(base.reads()));
+        values.put("ack", base.ack() == null ? TOPOLOGY_DEFAULT : ConsistencyLevels.format(base.ack()));
     }
 
     static List<String> names() {
@@ -101,11 +101,11 @@ final class ReplSettings {
     }
 
     static Reads parseReadLevel(String text) {
-        return text.equals(TOPOLOGY_DEFAULT) ? null : Consistency.parseReadLevel(text);
+        return text.equals(TOPOLOGY_DEFAULT) ? null : ConsistencyLevels.parseReadLevel(text);
     }
 
     static Ack parseAckLevel(String text) {
-        return text.equals(TOPOLOGY_DEFAULT) ? null : Consistency.parseAck(text);
+        return text.equals(TOPOLOGY_DEFAULT) ? null : ConsistencyLevels.parseAck(text);
     }
 
     static Format parseFormat(String text) {

@@ -29,7 +29,7 @@ import kvctl.protocol.ShardMap;
 import kvctl.protocol.SymbolicLinks;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 
@@ -85,13 +85,13 @@ final class SessionRecorder implements ReplListener {
             out = Files.newOutputStream(
                     SymbolicLinks.resolve(file), StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
             out.write(Bytes.of("# Recorded in the kvctl REPL on " + LocalDate.now()
-                    + ". To replay it on a fresh cluster:\n#   " + replayCommand() + "\n"));
+                    + ". To replay it on a fresh cluster:\n#   " + formatReplayCommand() + "\n"));
         } catch (FileAlreadyExistsException e) {
             throw new UserException(
                     ExitCode.CONFLICT, "The file " + file + " already exists.", "record on OTHER-FILE", e);
         } catch (IOException e) {
             throw new UserException(
-                    ExitCode.CONFIG, "Cannot write " + file + ": " + FileError.reason(e) + ".", null, e);
+                    ExitCode.CONFIG, "Cannot write " + file + ": " + FileErrorMessages.reason(e) + ".", null, e);
         }
     }
 
@@ -105,7 +105,7 @@ final class SessionRecorder implements ReplListener {
     }
 
     /** Returns the shell command that replays the recorded script. */
-    String replayCommand() {
+    String formatReplayCommand() {
         return "kvctl -f " + CliText.quote(file.toString());
     }
 
@@ -114,14 +114,14 @@ final class SessionRecorder implements ReplListener {
         viewFuture = null;
         // Clear the previous error and the option kept for recording (such as --yes), so that any found afterwards
         // belong to this command.
-        shell.errors().takeLastError();
-        shell.console().takeImpliedOption();
+        shell.errorReporter().takeLastError();
+        shell.console().takeOptionForRecording();
         if (pendingChange == null) {
             return;
         }
         pauseMs = (System.nanoTime() - lastChangeNs) / 1_000_000;
         try { // Fetches the cluster's state in the background, so that unresponsive nodes do not delay the command.
-            shell.connection().call(client -> {
+            shell.connection().sendAndAwait(client -> {
                 viewFuture = ClusterView.fetch(client, null);
                 return CompletableFuture.completedFuture(null);
             });
@@ -134,7 +134,7 @@ final class SessionRecorder implements ReplListener {
     public void onCommandFinish(String text, Tokenizer.Line line, int code) {
         String[] args = LineExecutor.stripPastePrefix(line.args());
         String name = args.length == 0 ? "" : args[0];
-        String impliedOption = shell.console().takeImpliedOption();
+        String impliedOption = shell.console().takeOptionForRecording();
         CommandTable.CommandInfo command = findCommand(args);
         boolean didNothing = code == ExitCode.USAGE.code() || code == ExitCode.UNSAFE.code();
         if (didNothing || EXIT_COMMANDS.contains(name) || command != null && command.isInteractive()) {
@@ -147,7 +147,7 @@ final class SessionRecorder implements ReplListener {
         } else if (purgesCurrentCluster(args)) {
             writeLine("# omitted because it deletes the current cluster: " + text.replace("\n", "\n# "));
         } else {
-            takeWaitCommands().forEach(this::writeLine);
+            drainPendingWaitCommands().forEach(this::writeLine);
             String scriptLine = code == 0
                     ? insertOption(impliedOption, text, line)
                     : "expect-error " + formatExpectedExitCodes(code) + " " + text;
@@ -215,7 +215,7 @@ final class SessionRecorder implements ReplListener {
     }
 
     private void recordMetaCommand(String text, String[] args) {
-        boolean failed = shell.errors().takeLastError() != null;
+        boolean failed = shell.errorReporter().takeLastError() != null;
         if (args[0].equals("\\i") && args.length > 1) {
             writeLine((failed ? "# failed: " : "# ") + text);
             if (!failed) {
@@ -241,7 +241,7 @@ final class SessionRecorder implements ReplListener {
      * Returns the {@code sleep} and {@code wait} commands to record before the current command, so that on replay the
      * cluster reaches the state it had when the user typed that command. Clears the pending change.
      */
-    private List<String> takeWaitCommands() {
+    private List<String> drainPendingWaitCommands() {
         List<String> waits = new ArrayList<>();
         if (pendingChange == null) {
             return waits;
@@ -285,7 +285,7 @@ final class SessionRecorder implements ReplListener {
             out.write(Bytes.of(line + "\n"));
         } catch (IOException e) {
             shell.setReplListener(null);
-            shell.printInfo("recording has stopped: cannot write " + file + ": " + FileError.reason(e));
+            shell.printInfo("recording has stopped: cannot write " + file + ": " + FileErrorMessages.reason(e));
         }
     }
 
@@ -296,9 +296,9 @@ final class SessionRecorder implements ReplListener {
         try {
             out.close();
         } catch (IOException e) {
-            shell.printInfo("cannot write " + file + ": " + FileError.reason(e));
+            shell.printInfo("cannot write " + file + ": " + FileErrorMessages.reason(e));
         }
         shell.printInfo("recorded " + CliText.formatCount(lineCount, "line") + "; to replay on a fresh cluster: "
-                + replayCommand());
+                + formatReplayCommand());
     }
 }

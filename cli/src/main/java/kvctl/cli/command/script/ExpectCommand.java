@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.CapturedOutput;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
@@ -58,27 +58,27 @@ public final class ExpectCommand implements Callable<Integer> {
         Console console = shell.console();
         CapturedOutput printed = new CapturedOutput(expected.length + EXTRA_CAPTURE_BYTES);
         Settings settings = shell.settings();
-        Console.Destination before = console.redirect(new Console.Destination(printed, false));
-        shell.errors().setMuted(true);
+        Console.OutputDestination before = console.redirectOutput(new Console.OutputDestination(printed, false));
+        shell.errorReporter().setMuted(true);
         int code;
         try {
             code = commands.runNested(command);
             console.flush();
         } finally {
-            shell.errors().setMuted(false);
-            console.restore(before);
+            shell.errorReporter().setMuted(false);
+            console.restoreOutput(before);
         }
-        UserException error = shell.errors().takeLastError();
+        UserException error = shell.errorReporter().takeLastError();
         byte[] actual = stripTrailingNewline(printed.toByteArray());
         if (code != 0) {
             throw createAssertionFailure(
                     expected, command, "it failed: " + (error == null ? "exit " + code : error.getMessage()), error);
         }
         if (!Arrays.equals(actual, stripTrailingNewline(expected))) {
-            throw createAssertionFailure(expected, command, "got " + Keys.formatForMessage(actual) + ".", null);
+            throw createAssertionFailure(expected, command, "got " + KeyText.formatForMessage(actual) + ".", null);
         }
-        if (settings.debug()) {
-            shell.printInfo("as expected: " + Keys.formatForMessage(actual));
+        if (settings.isDebug()) {
+            shell.printInfo("as expected: " + KeyText.formatForMessage(actual));
         }
         return 0;
     }
@@ -89,7 +89,7 @@ public final class ExpectCommand implements Callable<Integer> {
                 String.join(" ", Arrays.stream(command).map(CliText::quote).toList());
         return new UserException(
                 ExitCode.EXPECTATION,
-                "Expected " + Keys.formatForMessage(expected) + " from '" + commandText + "', "
+                "Expected " + KeyText.formatForMessage(expected) + " from '" + commandText + "', "
                         + (cause == null ? "" : "but ") + detail,
                 cause == null ? null : cause.hint(),
                 cause);

@@ -57,17 +57,18 @@ public final class ExpectErrorCommand implements Callable<Integer> {
                 .toList();
         Console console = shell.console();
         String[] command = args.toArray(String[]::new);
-        Console.Destination before = console.redirect(new Console.Destination(OutputStream.nullOutputStream(), false));
-        shell.errors().setMuted(true);
+        Console.OutputDestination before =
+                console.redirectOutput(new Console.OutputDestination(OutputStream.nullOutputStream(), false));
+        shell.errorReporter().setMuted(true);
         int actual;
         try {
             actual = commands.runNested(command);
             console.flush();
         } finally {
-            shell.errors().setMuted(false);
-            console.restore(before);
+            shell.errorReporter().setMuted(false);
+            console.restoreOutput(before);
         }
-        UserException error = shell.errors().takeLastError();
+        UserException error = shell.errorReporter().takeLastError();
         if (expected.contains(ExitCode.of(actual))) {
             return 0;
         }

@@ -23,7 +23,7 @@ import kvctl.cli.core.syntax.CommandReader;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.text.ExitCode;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
 import kvctl.text.UserException;
 import picocli.CommandLine.ITypeConverter;
@@ -143,21 +143,22 @@ public final class ScriptRunner {
 
     private void reportReadFailure(String source, IOException e) {
         if (e instanceof TextDecoder.UnreadableTextException unreadable) {
-            shell.setPosition(
+            shell.setScriptPosition(
                     new ScriptPosition(source, unreadable.line(), "", Tokenizer.tokenize(""), unreadable.column() - 1));
             reportFailure(UserException.usage(capitalize(unreadable.getMessage()) + ".", null));
-            shell.setPosition(null);
+            shell.setScriptPosition(null);
         } else if (e instanceof CommandReader.TooLongException tooLong) {
-            shell.setPosition(new ScriptPosition(source, tooLong.line(), "", Tokenizer.tokenize(""), 0));
+            shell.setScriptPosition(new ScriptPosition(source, tooLong.line(), "", Tokenizer.tokenize(""), 0));
             reportFailure(UserException.usage(tooLong.getMessage() + " Is this file a script?", null));
-            shell.setPosition(null);
+            shell.setScriptPosition(null);
         } else {
-            reportFailure(UserException.usage("Cannot read " + source + ": " + FileError.reason(e) + ".", null));
+            reportFailure(
+                    UserException.usage("Cannot read " + source + ": " + FileErrorMessages.reason(e) + ".", null));
         }
     }
 
     private void reportFailure(UserException error) {
-        recordExitCode(shell.errors().report(error));
+        recordExitCode(shell.errorReporter().report(error));
     }
 
     private void recordExitCode(int code) {
@@ -181,7 +182,7 @@ public final class ScriptRunner {
                 if (next == null) {
                     break;
                 }
-                runUnlessBlank(ScriptPosition.of(source, next));
+                runUnlessBlank(ScriptPosition.forCommand(source, next));
                 if (!lines.ready()) {
                     flushOutput();
                 }
@@ -191,7 +192,7 @@ public final class ScriptRunner {
                 reportReadFailure(source, e);
             }
         } finally {
-            shell.setPosition(null);
+            shell.setScriptPosition(null);
         }
     }
 
@@ -203,7 +204,7 @@ public final class ScriptRunner {
         try {
             shell.console().flush();
         } catch (Console.BrokenPipeException | UserException e) {
-            recordExitCode(shell.errors().report(e));
+            recordExitCode(shell.errorReporter().report(e));
         }
     }
 
@@ -221,7 +222,7 @@ public final class ScriptRunner {
         CommandTable.CommandInfo command = CommandTable.lookup(
                 LineExecutor.stripPastePrefix(position.parsed().args()));
         return command != null
-                && command.isLectureCommand()
+                && command.isLessonCommand()
                 && code != ExitCode.USAGE.code()
                 && code < MIN_SIGNAL_EXIT_CODE;
     }
@@ -229,11 +230,11 @@ public final class ScriptRunner {
     private int runCommand(ScriptPosition position) {
         String text = position.text();
         Tokenizer.Line line = position.parsed();
-        shell.setPosition(position);
+        shell.setScriptPosition(position);
         shell.resetSettings();
         shell.console().markCommandBoundary();
         if (shell.isOutputClosed() && !line.tokens().isEmpty()) {
-            return shell.errors()
+            return shell.errorReporter()
                     .report(new UserException(
                             ExitCode.OUTPUT,
                             "The program that reads the output has exited, so the remaining commands were"
@@ -242,12 +243,12 @@ public final class ScriptRunner {
         }
         switch (line.state()) {
             case INVALID -> {
-                return shell.errors()
+                return shell.errorReporter()
                         .report(UserException.usage(formatSyntaxError(line.error(), text, line.errorOffset()), null));
             }
             case OPEN_QUOTE -> {
                 String lookalikeQuote = Tokenizer.findTypographicQuote(text, line.errorOffset());
-                return shell.errors()
+                return shell.errorReporter()
                         .report(UserException.usage(
                                 "This quote is never closed"
                                         + (lookalikeQuote == null ? "" : " (" + lookalikeQuote + " does not close it)")
@@ -257,16 +258,18 @@ public final class ScriptRunner {
             default -> {}
         }
         if (line.tokens().isEmpty()) {
-            return line.pipe() == null ? 0 : shell.errors().report(UserException.usage("A command is missing.", null));
+            return line.pipe() == null
+                    ? 0
+                    : shell.errorReporter().report(UserException.usage("A command is missing.", null));
         }
         if (options.echo()) {
-            shell.echo(text);
+            shell.echoCommand(text);
         }
         String[] args = LineExecutor.stripPastePrefix(line.args());
         if (options.dryRun()) {
             return commands.validate(args);
         }
-        OptionalInt code = line.pipe() == null ? commands.runPlainWrite(args) : OptionalInt.empty();
+        OptionalInt code = line.pipe() == null ? commands.tryRunSimpleWrite(args) : OptionalInt.empty();
         return code.orElseGet(() -> LineExecutor.run(shell, commands, line));
     }
 

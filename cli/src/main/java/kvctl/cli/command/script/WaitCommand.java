@@ -10,8 +10,8 @@ import kvctl.cli.core.shell.Target;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.LostQuorums;
-import kvctl.cluster.view.WipedNode;
+import kvctl.cluster.view.QuorumLoss;
+import kvctl.cluster.view.WipedNodeDetector;
 import kvctl.protocol.ShardMap;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
@@ -63,7 +63,7 @@ public final class WaitCommand implements Callable<Integer> {
         Settings settings = shell.settings();
         long timeoutMs = settings.timeoutOrDefault(DEFAULT_TIMEOUT_MS);
         knownMap = null;
-        String reason = shell.poll(timeoutMs, POLL_INTERVAL_MS, this::findUnmetCondition, Objects::isNull);
+        String reason = shell.pollUntil(timeoutMs, POLL_INTERVAL_MS, this::findUnmetCondition, Objects::isNull);
         if (reason != null) {
             String period = reason.endsWith(".") ? "" : ".";
             throw new UserException(
@@ -87,7 +87,7 @@ public final class WaitCommand implements Callable<Integer> {
             } else if (state.startsWith(READY_PREFIX)) {
                 return describeNodeNotReady(state.substring(READY_PREFIX.length()));
             }
-            ClusterView view = shell.connection().fetchView(knownMap);
+            ClusterView view = shell.connection().fetchClusterView(knownMap);
             knownMap = view.map();
             String reason = state.equals(HEALTHY) ? view.unhealthyReason() : describeMissingLeader(view, state);
             if (reason != null) {
@@ -108,9 +108,9 @@ public final class WaitCommand implements Callable<Integer> {
      * others may be down.
      */
     private String describeNodeNotReady(String name) {
-        int nodeId =
-                NodeSelector.requireNode(shell.connection().fetchMap(), name).nodeId();
-        return ClusterView.notReadyReason(shell.connection().call(client -> client.statusAsync(nodeId)));
+        int nodeId = NodeSelector.requireNode(shell.connection().fetchShardMap(), name)
+                .nodeId();
+        return ClusterView.notReadyReason(shell.connection().sendAndAwait(client -> client.statusAsync(nodeId)));
     }
 
     /**
@@ -120,17 +120,17 @@ public final class WaitCommand implements Callable<Integer> {
      * @throws UserException if further waiting cannot help
      */
     private void failIfWaitingCannotSucceed(ClusterView view) {
-        LostQuorums lost = view.lostQuorums();
+        QuorumLoss lost = view.lostQuorums();
         boolean isAffected = state.equals(HEALTHY)
                 || lost.groups()
                         .contains(NodeSelector.resolveGroup(view.map(), state).name());
-        Target target = shell.connection().target();
+        Target target = shell.connection().targetCluster();
         if (lost.isPermanent() && isAffected) {
             throw new UserException(ExitCode.EXPECTATION, lost.describe(), lost.recoveryHint(target.name()));
         }
-        List<String> wiped = WipedNode.findWipedNodes(view, target.dir());
+        List<String> wiped = WipedNodeDetector.findWipedNodes(view, target.dir());
         if (state.equals(HEALTHY) && !wiped.isEmpty()) {
-            throw WipedNode.toException(ExitCode.EXPECTATION, wiped.get(0));
+            throw WipedNodeDetector.toException(ExitCode.EXPECTATION, wiped.get(0));
         }
     }
 
@@ -139,7 +139,7 @@ public final class WaitCommand implements Callable<Integer> {
             return "kvctl status";
         }
         try {
-            return shell.connection().fetchMap().steering().paused()
+            return shell.connection().fetchShardMap().steering().paused()
                     ? "moves are paused; kvctl migrate resume continues them"
                     : "kvctl migrations";
         } catch (KvException e) {

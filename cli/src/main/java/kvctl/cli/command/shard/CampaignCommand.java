@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
 import kvctl.cli.core.monitor.NodePollResult;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
@@ -47,8 +47,8 @@ public final class CampaignCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        NodeResolver resolver = new NodeResolver(shell);
-        ShardMap.Group group = ReplicaCommand.resolveGroup(shell.connection().map(), groupName);
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
+        ShardMap.Group group = ReplicaCommand.resolveGroup(shell.connection().shardMap(), groupName);
         List<String> nodes = new NodeSelector(resolver, RandomGenerator.getDefault()).select(nodeArgs);
         for (String node : nodes) {
             if (!group.nodeIds().contains(resolver.nodeId(node))) {
@@ -59,7 +59,8 @@ public final class CampaignCommand implements Callable<Integer> {
                 shell.connection(),
                 nodes.stream().map(resolver::nodeId).toList(),
                 (client, id) -> Replicas.campaign(client, id, group.groupId(), Long.MAX_VALUE));
-        try (RowWriter rows = shell.openConfirmationRow("campaign", Column.text("group"), Column.text("candidates"))) {
+        try (RowWriter rows =
+                shell.openConfirmationWriter("campaign", Column.ofText("group"), Column.ofText("candidates"))) {
             rows.writeRow(groupName, nodes);
         }
         return 0;

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
-import kvctl.cli.command.status.ShardsView;
+import kvctl.cli.command.status.ShardStatusView;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
@@ -59,7 +59,7 @@ final class ExplainJoinCommand implements Callable<Integer> {
         timings.clear();
         Change.Join join = new JoinCommand(shell).parseJoinRequest(args);
         QuorumPrecheck.requireQuorums(shell, join, 0);
-        startNs = shell.time().nowNs();
+        startNs = shell.clock().nowNs();
         Response.Reconfigured change = shell.connection().reconfigure("join " + String.join(" ", args), join, 0);
         long committedMs = elapsedMs();
         List<Configuration.Move> moves = change.before().movesTo(change.after());
@@ -69,26 +69,26 @@ final class ExplainJoinCommand implements Callable<Integer> {
     }
 
     private long elapsedMs() {
-        return (shell.time().nowNs() - startNs) / 1_000_000;
+        return (shell.clock().nowNs() - startNs) / 1_000_000;
     }
 
     private void trackMigrations(List<Configuration.Move> moves) {
         moves.forEach(move -> timings.put(move.shardId(), new MigrationTiming()));
         MigrationProgress.pollUntilDone(shell, POLL_INTERVAL_MS, () -> {
-            ShardsView view = shell.connection().call(ShardsView::fetch);
+            ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
             moves.forEach(move -> updateTiming(view, move, timings.get(move.shardId())));
             reportWaitReason(view);
             return timings.values().stream().noneMatch(timing -> timing.servedMs == null);
         });
     }
 
-    private void reportWaitReason(ShardsView view) {
+    private void reportWaitReason(ShardStatusView view) {
         if (elapsedMs() < STALL_REPORT_DELAY_MS) {
             return;
         }
         String reason = timings.entrySet().stream()
                 .filter(timing -> timing.getValue().servedMs == null)
-                .map(timing -> view.waitReason(timing.getKey()))
+                .map(timing -> view.migrationWaitReason(timing.getKey()))
                 .filter(Objects::nonNull)
                 .findFirst()
                 .orElse(lastWaitReason);
@@ -98,13 +98,13 @@ final class ExplainJoinCommand implements Callable<Integer> {
         }
     }
 
-    private void updateTiming(ShardsView view, Configuration.Move move, MigrationTiming timing) {
-        ShardStatus owner = view.status(move.shardId(), move.fromGroupId());
+    private void updateTiming(ShardStatusView view, Configuration.Move move, MigrationTiming timing) {
+        ShardStatus owner = view.statusInGroup(move.shardId(), move.fromGroupId());
         if (owner != null && timing.servedMs == null) {
             timing.keys = owner.keys();
             timing.bytes = owner.bytes();
         }
-        ShardStatus target = view.status(move.shardId(), move.toGroupId());
+        ShardStatus target = view.statusInGroup(move.shardId(), move.toGroupId());
         boolean started = owner != null && !owner.state().equals("serving") || target != null;
         timing.startedMs = timing.startedMs == null && started ? Long.valueOf(elapsedMs()) : timing.startedMs;
         if (timing.servedMs == null && target != null && target.state().equals("serving")) {
@@ -121,15 +121,15 @@ final class ExplainJoinCommand implements Callable<Integer> {
             shell.console()
                     .println("controller -> configuration " + number + ", committed after " + committedMs + " ms");
         }
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "explain",
-                Column.number("shard"),
-                Column.text("from"),
-                Column.text("to"),
-                Column.number("keys"),
-                Column.size("data_bytes", "BYTES"),
-                Column.number("left_ms").withHeading("LEFT AFTER"),
-                Column.number("served_ms").withHeading("SERVED AFTER"))) {
+                Column.ofInteger("shard"),
+                Column.ofText("from"),
+                Column.ofText("to"),
+                Column.ofInteger("keys"),
+                Column.ofByteSize("data_bytes", "BYTES"),
+                Column.ofInteger("left_ms").withHeading("LEFT AFTER"),
+                Column.ofInteger("served_ms").withHeading("SERVED AFTER"))) {
             for (Configuration.Move move : moves) {
                 MigrationTiming timing = timings.get(move.shardId());
                 rows.writeRow(

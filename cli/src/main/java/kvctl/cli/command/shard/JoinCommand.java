@@ -95,10 +95,10 @@ public final class JoinCommand implements Callable<Integer> {
      * new group would have a quorum.
      */
     Change.Join parseJoinRequest(List<String> tokens) {
-        ShardMap map = shell.connection().fetchMap();
+        ShardMap map = shell.connection().fetchShardMap();
         List<Change.NewGroup> groups = parseGroups(map, tokens);
         if (!skipQuorumCheck.yes && !runner.isPlanOnly()) {
-            requireQuorums(groups, shell.connection().fetchView(map));
+            requireQuorums(groups, shell.connection().fetchClusterView(map));
         }
         return new Change.Join(groups);
     }

@@ -48,7 +48,7 @@ public final class LeaveCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ShardMap map = shell.connection().fetchMap();
+        ShardMap map = shell.connection().fetchShardMap();
         List<String> names = List.copyOf(new LinkedHashSet<>(groups));
         if (!runner.hasExpectedConfiguration()
                 && names.stream().allMatch(name -> map.group(name) == null && hasLeftRecently(name))) {

@@ -7,7 +7,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.protocol.SizeText;
+import kvctl.protocol.ByteSizeFormat;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -32,13 +32,13 @@ public final class MigrateCommand {
     private static int printConfirmation(Shell shell, Boolean paused, Long bytesPerS, String text) {
         Format format = shell.settings().format();
         if (format == Format.AUTO || format == Format.RAW) {
-            if (shell.console().outIsTty() && !shell.settings().quiet()) {
+            if (shell.console().outIsTty() && !shell.settings().isQuiet()) {
                 shell.console().println(shell.console().colorize(Color.GREEN, "ok") + "  " + text);
             }
             return 0;
         }
-        try (RowWriter rows = shell.openSingleRow(
-                "migrate", Column.flag("paused"), new Column("limit_bytes_per_s", "LIMIT/S", Column.Kind.SIZE))) {
+        try (RowWriter rows = shell.openSingleRowWriter(
+                "migrate", Column.ofBoolean("paused"), new Column("limit_bytes_per_s", "LIMIT/S", Column.Kind.SIZE))) {
             rows.writeRow(paused, bytesPerS);
         }
         return 0;
@@ -59,7 +59,7 @@ public final class MigrateCommand {
 
         @Override
         public Integer call() {
-            shell.connection().controlMigrations("migrate pause", true, -1);
+            shell.connection().setMigrationPauseAndRate("migrate pause", true, -1);
             return printConfirmation(shell, true, null, "moves are paused");
         }
     }
@@ -77,7 +77,7 @@ public final class MigrateCommand {
 
         @Override
         public Integer call() {
-            shell.connection().controlMigrations("migrate resume", false, -1);
+            shell.connection().setMigrationPauseAndRate("migrate resume", false, -1);
             return printConfirmation(shell, false, null, "moves continue");
         }
     }
@@ -104,10 +104,10 @@ public final class MigrateCommand {
         @Override
         public Integer call() {
             long bytesPerS = RateParser.parse(rate);
-            shell.connection().controlMigrations("migrate throttle", null, bytesPerS);
+            shell.connection().setMigrationPauseAndRate("migrate throttle", null, bytesPerS);
             String text = bytesPerS == 0
                     ? "moves run at full speed"
-                    : "each group copies at most " + SizeText.format(bytesPerS) + "/s";
+                    : "each group copies at most " + ByteSizeFormat.format(bytesPerS) + "/s";
             return printConfirmation(shell, null, bytesPerS, text);
         }
     }

@@ -6,15 +6,15 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Supplier;
-import kvctl.cli.command.status.ShardsView;
+import kvctl.cli.command.status.ShardStatusView;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.Time;
+import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
-import kvctl.protocol.SizeText;
 import kvctl.text.Durations;
 
 /**
@@ -52,7 +52,7 @@ final class MigrationProgress {
 
     MigrationProgress(Shell shell, Response.Reconfigured change) {
         this.shell = shell;
-        this.startNs = shell.time().nowNs();
+        this.startNs = shell.clock().nowNs();
         this.lastSampleNs = startNs;
         this.console = shell.console();
         this.redrawInPlace = console.errIsTty() && !"dumb".equals(console.env().get("TERM"));
@@ -77,7 +77,7 @@ final class MigrationProgress {
             }
             return remaining == 0;
         });
-        String time = Durations.format((shell.time().nowNs() - startNs) / 1_000_000);
+        String time = Durations.format((shell.clock().nowNs() - startNs) / 1_000_000);
         printProgressLine(ReconfigurationRunner.formatShardCount(moves.size()) + " moved in " + time);
     }
 
@@ -89,7 +89,7 @@ final class MigrationProgress {
      */
     static void pollUntilDone(Shell shell, long intervalMs, Supplier<Boolean> isDone) {
         try {
-            shell.poll(
+            shell.pollUntil(
                     Time.FOREVER_MS,
                     intervalMs,
                     () -> shell.retry(
@@ -106,15 +106,15 @@ final class MigrationProgress {
             reportStallOnce(completed);
             return;
         }
-        ShardsView view = shell.connection().call(ShardsView::fetch);
+        ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
         double progress = completed;
         String waitsFor = "";
         for (Configuration.Move move : moves) {
-            if (view.map().movingTo()[move.shardId()] == ShardMap.NO_GROUP) {
+            if (view.shardMap().movingTo()[move.shardId()] == ShardMap.NO_GROUP) {
                 continue;
             }
             progress += view.migrationProgress(move.shardId());
-            String reason = view.waitReason(move.shardId());
+            String reason = view.migrationWaitReason(move.shardId());
             waitsFor = waitsFor.isEmpty() && reason != null ? "  shard " + move.shardId() + ": " + reason : waitsFor;
         }
         updateTransferRate(view);
@@ -128,7 +128,7 @@ final class MigrationProgress {
                 (int) (fraction * 100),
                 completed,
                 ReconfigurationRunner.formatShardCount(moves.size()),
-                bytesPerS < 1 ? "" : "  " + SizeText.format((long) bytesPerS) + "/s",
+                bytesPerS < 1 ? "" : "  " + ByteSizeFormat.format((long) bytesPerS) + "/s",
                 waitsFor));
     }
 
@@ -139,21 +139,21 @@ final class MigrationProgress {
     private void reportStallOnce(int completed) {
         if (completed != lastCompleted) {
             lastCompleted = completed;
-            lastProgressNs = shell.time().nowNs();
+            lastProgressNs = shell.clock().nowNs();
         }
-        if (stallReported || shell.time().nowNs() - lastProgressNs < STALL_REPORT_DELAY_MS * 1_000_000) {
+        if (stallReported || shell.clock().nowNs() - lastProgressNs < STALL_REPORT_DELAY_MS * 1_000_000) {
             return;
         }
-        ShardsView view = shell.connection().call(ShardsView::fetch);
+        ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
         moves.stream()
                 .map(Configuration.Move::shardId)
-                .filter(shardId -> view.map().movingTo()[shardId] != ShardMap.NO_GROUP)
-                .map(view::blockingReason)
+                .filter(shardId -> view.shardMap().movingTo()[shardId] != ShardMap.NO_GROUP)
+                .map(view::migrationBlockReason)
                 .filter(Objects::nonNull)
                 .findFirst()
                 .ifPresent(reason -> {
                     stallReported = true;
-                    boolean isPaused = view.map().steering().paused();
+                    boolean isPaused = view.shardMap().steering().paused();
                     shell.printInfo("The shards are waiting: " + reason
                             + (isPaused ? "; kvctl migrate resume continues them" : "; kvctl status " + "shows more"));
                 });
@@ -163,8 +163,8 @@ final class MigrationProgress {
      * Updates the smoothed transfer rate from the bytes copied since the previous poll. Shards that have finished
      * migrating are no longer counted.
      */
-    private void updateTransferRate(ShardsView view) {
-        long nowNs = shell.time().nowNs();
+    private void updateTransferRate(ShardStatusView view) {
+        long nowNs = shell.clock().nowNs();
         Map<Integer, Long> current = view.copiedBytesByShard();
         long bytes = 0;
         for (var shard : current.entrySet()) {
@@ -178,7 +178,7 @@ final class MigrationProgress {
     }
 
     private void printProgressLine(String text) {
-        if (shell.settings().quiet() || text.equals(lastLine)) {
+        if (shell.settings().isQuiet() || text.equals(lastLine)) {
             return;
         }
         lastLine = text;

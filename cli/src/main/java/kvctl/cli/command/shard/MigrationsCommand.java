@@ -3,13 +3,13 @@ package kvctl.cli.command.shard;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import kvctl.cli.command.status.ShardsView;
+import kvctl.cli.command.status.ShardStatusView;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
+import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
-import kvctl.protocol.SizeText;
 import picocli.CommandLine.Command;
 
 /** The {@code migrations} command, which lists the shard migrations in progress with their phase and transfer rate. */
@@ -39,22 +39,22 @@ public final class MigrationsCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ShardsView view = shell.connection().call(ShardsView::fetch);
+        ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
         Map<Integer, Long> before = view.copiedBytesByShard();
-        long startNs = shell.time().nowNs();
-        boolean measureRate = !before.isEmpty() && !view.map().steering().paused();
+        long startNs = shell.clock().nowNs();
+        boolean measureRate = !before.isEmpty() && !view.shardMap().steering().paused();
         if (measureRate) {
             shell.sleep(RATE_SAMPLE_INTERVAL_MS);
-            view = shell.connection().call(ShardsView::fetch);
+            view = shell.connection().sendAndAwait(ShardStatusView::fetch);
         }
-        double seconds = (shell.time().nowNs() - startNs) / 1e9;
-        ShardMap map = view.map();
+        double seconds = (shell.clock().nowNs() - startNs) / 1e9;
+        ShardMap map = view.shardMap();
         try (RowWriter rows = openTable()) {
             for (int shard = 0; shard < map.movingTo().length; shard++) {
                 if (map.movingTo()[shard] == ShardMap.NO_GROUP) {
                     continue;
                 }
-                ShardStatus target = view.statusAtTarget(shard);
+                ShardStatus target = view.statusInTargetGroup(shard);
                 Long copiedBefore = measureRate ? before.get(shard) : null;
                 rows.writeRow(
                         List.of(),
@@ -68,7 +68,7 @@ public final class MigrationsCommand implements Callable<Integer> {
                         copiedBefore == null || target == null
                                 ? null
                                 : (Object) (long) (Math.max(0, target.copiedBytes() - copiedBefore) / seconds),
-                        view.waitReason(shard));
+                        view.migrationWaitReason(shard));
             }
             rows.writeTrailingField("configuration", map.number());
             rows.writeTrailingField("paused", map.steering().paused());
@@ -79,22 +79,22 @@ public final class MigrationsCommand implements Callable<Integer> {
     }
 
     private RowWriter openTable() {
-        return shell.openRows(
+        return shell.openRowWriter(
                 "migrations",
-                Column.number("shard"),
-                Column.text("from"),
-                Column.text("to"),
-                Column.text("phase"),
-                Column.number("percent").withHeading("%"),
-                Column.size("copied_bytes", "COPIED"),
-                Column.size("total_bytes", "OF"),
+                Column.ofInteger("shard"),
+                Column.ofText("from"),
+                Column.ofText("to"),
+                Column.ofText("phase"),
+                Column.ofInteger("percent").withHeading("%"),
+                Column.ofByteSize("copied_bytes", "COPIED"),
+                Column.ofByteSize("total_bytes", "OF"),
                 new Column("bytes_per_s", "PER S", Column.Kind.SIZE),
-                Column.text("waits_for"));
+                Column.ofText("waits_for"));
     }
 
-    private static String migrationPhase(ShardsView view, int shard) {
-        ShardStatus owner = view.statusAtOwner(shard);
-        ShardStatus target = view.statusAtTarget(shard);
+    private static String migrationPhase(ShardStatusView view, int shard) {
+        ShardStatus owner = view.statusInOwningGroup(shard);
+        ShardStatus target = view.statusInTargetGroup(shard);
         if (target != null && target.state().equals("serving")) {
             return "installed";
         }
@@ -121,7 +121,8 @@ public final class MigrationsCommand implements Callable<Integer> {
             shell.printInfo("Moves are paused; kvctl migrate resume continues them.");
         } else if (map.steering().bytesPerS() > 0) {
             shell.printInfo("Each group copies at most "
-                    + SizeText.format(map.steering().bytesPerS()) + "/s; kvctl migrate throttle off lifts the limit.");
+                    + ByteSizeFormat.format(map.steering().bytesPerS())
+                    + "/s; kvctl migrate throttle off lifts the limit.");
         }
     }
 }

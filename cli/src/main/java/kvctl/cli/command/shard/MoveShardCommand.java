@@ -43,7 +43,7 @@ public final class MoveShardCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ShardMap map = shell.connection().fetchMap();
+        ShardMap map = shell.connection().fetchShardMap();
         int shards = map.shardGroups().length;
         if (shard < 0 || shard >= shards) {
             throw UserException.usage(

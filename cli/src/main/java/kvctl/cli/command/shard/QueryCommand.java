@@ -51,20 +51,20 @@ public final class QueryCommand implements Callable<Integer> {
         Connection connection = shell.connection();
         Response.ConfigurationReply reply = connection.fetchConfiguration(number == null ? 0 : number);
         Configuration configuration = reply.configuration();
-        ShardMap map = connection.fetchMapOrCached();
+        ShardMap map = connection.fetchShardMapOrCached();
         if (shell.console().errIsTty()) {
             String pendingSuffix = reply.movesLeft() == 0
                     ? ""
                     : ", " + ReconfigurationRunner.formatShardCount(reply.movesLeft()) + " still moving";
             shell.printInfo("configuration " + configuration.number() + pendingSuffix);
         }
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "query",
-                Column.text("group"),
-                Column.number("weight"),
-                Column.text("nodes"),
-                Column.number("shard_count").withHeading("COUNT"),
-                Column.text("shards"))) {
+                Column.ofText("group"),
+                Column.ofInteger("weight"),
+                Column.ofText("nodes"),
+                Column.ofInteger("shard_count").withHeading("COUNT"),
+                Column.ofText("shards"))) {
             for (Configuration.Group group : configuration.groups()) {
                 rows.writeRow(
                         group.name(),

@@ -3,7 +3,7 @@ package kvctl.cli.command.shard;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
-import kvctl.cli.command.status.FaultTolerance;
+import kvctl.cli.command.status.GroupFaultTolerance;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.KvException;
 import kvctl.cluster.view.ClusterView;
@@ -34,7 +34,7 @@ final class QuorumPrecheck {
      * @throws UserException if an affected group is still unavailable after the wait
      */
     static void requireQuorums(Shell shell, Change change, long expected) {
-        Response.Reconfigured plan = tryPlan(shell, change, expected);
+        Response.Reconfigured plan = tryPlanChange(shell, change, expected);
         if (plan == null) {
             return;
         }
@@ -48,12 +48,12 @@ final class QuorumPrecheck {
             return;
         }
         long timeoutMs = Math.max(ClusterView.ELECTION_WAIT_MS, shell.settings().requestTimeoutMs());
-        List<FaultTolerance> unavailable =
-                shell.poll(timeoutMs, POLL_INTERVAL_MS, () -> findUnavailableGroups(shell, groupIds), List::isEmpty);
+        List<GroupFaultTolerance> unavailable = shell.pollUntil(
+                timeoutMs, POLL_INTERVAL_MS, () -> findUnavailableGroups(shell, groupIds), List::isEmpty);
         if (!unavailable.isEmpty()) {
             throw new UserException(
                     ExitCode.UNSAFE,
-                    String.join(" ", FaultTolerance.describe(unavailable))
+                    String.join(" ", GroupFaultTolerance.describe(unavailable))
                             + " Until that is fixed, these shards could not move, and every other change would be refused.",
                     "kvctl status shows the details, kvctl start all starts the nodes; --yes makes the change anyway");
         }
@@ -63,7 +63,7 @@ final class QuorumPrecheck {
      * Returns the controller's plan for the change, or null if the controller rejects it. Submitting the change then
      * reports the reason, or an authorization error, which takes precedence.
      */
-    private static Response.Reconfigured tryPlan(Shell shell, Change change, long expected) {
+    private static Response.Reconfigured tryPlanChange(Shell shell, Change change, long expected) {
         try {
             return shell.connection().planReconfiguration(change, expected);
         } catch (UserException e) {
@@ -80,12 +80,13 @@ final class QuorumPrecheck {
      * Returns those of the given groups that cannot serve writes now. Groups that have not joined yet are not in the
      * shard map and are therefore skipped.
      */
-    private static List<FaultTolerance> findUnavailableGroups(Shell shell, Set<Integer> groupIds) {
-        ClusterView view = shell.connection().fetchView(shell.connection().map());
+    private static List<GroupFaultTolerance> findUnavailableGroups(Shell shell, Set<Integer> groupIds) {
+        ClusterView view =
+                shell.connection().fetchClusterView(shell.connection().shardMap());
         return view.map().dataGroups().stream()
                 .filter(group -> groupIds.contains(group.groupId()))
                 .filter(group -> view.leader(group.groupId()) == null || !hasReplicaCatchingUp(view, group))
-                .map(group -> FaultTolerance.of(view, group))
+                .map(group -> GroupFaultTolerance.forGroup(view, group))
                 .filter(group -> !group.quorum().isServing())
                 .toList();
     }

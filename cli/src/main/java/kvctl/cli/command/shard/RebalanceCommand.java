@@ -36,7 +36,7 @@ public final class RebalanceCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ShardMap map = shell.connection().fetchMap();
+        ShardMap map = shell.connection().fetchShardMap();
         List<Integer> nodeIds = excludedNodes.stream()
                 .map(name -> ReplicaCommand.resolveNodeId(map, name))
                 .toList();

@@ -3,7 +3,7 @@ package kvctl.cli.command.shard;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
-import kvctl.cli.command.status.ShardsView;
+import kvctl.cli.command.status.ShardStatusView;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.RowWriter;
@@ -11,12 +11,12 @@ import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.view.Time;
+import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.Change;
 import kvctl.protocol.Configuration;
 import kvctl.protocol.Response;
 import kvctl.protocol.ShardMap;
 import kvctl.protocol.ShardStatus;
-import kvctl.protocol.SizeText;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -65,7 +65,7 @@ final class ReconfigurationRunner {
         return reportResult(
                 shell,
                 commandName,
-                planOrCommit(shell, commandName + " " + args, change, number),
+                planOrCommitChange(shell, commandName + " " + args, change, number),
                 isReplicaChange(change));
     }
 
@@ -78,15 +78,15 @@ final class ReconfigurationRunner {
     int submitReplicaPlacement(Shell shell, String commandName, String args, Function<ShardMap, Change> change) {
         validateOptions();
         long timeoutMs = shell.settings().requestTimeoutMs();
-        ShardMap map = shell.connection().awaitCommittedMap(timeoutMs);
+        ShardMap map = shell.connection().awaitLatestShardMap(timeoutMs);
         Response.Reconfigured result = null;
         while (result == null) {
             long number = expectedNumber == null ? map.number() : expectedNumber;
             try {
-                result = planOrCommit(shell, commandName + " " + args, change.apply(map), number);
+                result = planOrCommitChange(shell, commandName + " " + args, change.apply(map), number);
             } catch (UserException e) {
                 ShardMap next = e.code() == ExitCode.CONFLICT && expectedNumber == null
-                        ? shell.connection().awaitCommittedMap(timeoutMs)
+                        ? shell.connection().awaitLatestShardMap(timeoutMs)
                         : map;
                 if (next.number() == map.number()) {
                     throw e;
@@ -127,7 +127,7 @@ final class ReconfigurationRunner {
         }
     }
 
-    private Response.Reconfigured planOrCommit(Shell shell, String description, Change change, long number) {
+    private Response.Reconfigured planOrCommitChange(Shell shell, String description, Change change, long number) {
         Connection connection = shell.connection();
         return plan
                 ? connection.planReconfiguration(change, number)
@@ -156,7 +156,7 @@ final class ReconfigurationRunner {
 
     /** Waits until every group has its assigned replicas and all of them are voters. */
     private static void awaitReplicas(Shell shell) {
-        long startNs = shell.time().nowNs();
+        long startNs = shell.clock().nowNs();
         int remaining = -1;
         while (remaining != 0) {
             int before = remaining;
@@ -167,7 +167,7 @@ final class ReconfigurationRunner {
             }
         }
         shell.printInfo("All replicas are in place after "
-                + Durations.format((shell.time().nowNs() - startNs) / 1_000_000));
+                + Durations.format((shell.clock().nowNs() - startNs) / 1_000_000));
     }
 
     /**
@@ -175,8 +175,9 @@ final class ReconfigurationRunner {
      * controller group appear only in the explanation below the rows.
      */
     private static int printReplicaPlan(Shell shell, Response.Reconfigured plan) {
-        List<ShardMap.Node> nodes = shell.connection().fetchMap().nodes();
-        try (RowWriter rows = shell.openRows("plan", Column.text("group"), Column.text("from"), Column.text("to"))) {
+        List<ShardMap.Node> nodes = shell.connection().fetchShardMap().nodes();
+        try (RowWriter rows =
+                shell.openRowWriter("plan", Column.ofText("group"), Column.ofText("from"), Column.ofText("to"))) {
             for (Configuration.Group after : plan.after().groups()) {
                 Configuration.Group before = plan.before().group(after.groupId());
                 if (!before.nodeIds().equals(after.nodeIds())) {
@@ -212,7 +213,7 @@ final class ReconfigurationRunner {
             return;
         }
         try (RowWriter rows =
-                shell.openSingleRow(commandName, Column.number("configuration"), Column.number("moves"))) {
+                shell.openSingleRowWriter(commandName, Column.ofInteger("configuration"), Column.ofInteger("moves"))) {
             rows.writeRow(number, moves);
         }
     }
@@ -220,17 +221,17 @@ final class ReconfigurationRunner {
     /** Prints the plan for a shard change, with one row per migration followed by the totals. */
     private static int printMigrationPlan(Shell shell, Response.Reconfigured plan) {
         List<Configuration.Move> moves = plan.before().movesTo(plan.after());
-        ShardsView view = moves.isEmpty() ? null : shell.connection().call(ShardsView::fetch);
+        ShardStatusView view = moves.isEmpty() ? null : shell.connection().sendAndAwait(ShardStatusView::fetch);
         List<ShardStatus> statuses = new ArrayList<>();
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "plan",
-                Column.number("shard"),
-                Column.text("from"),
-                Column.text("to"),
-                Column.number("keys"),
-                Column.size("data_bytes", "BYTES"))) {
+                Column.ofInteger("shard"),
+                Column.ofText("from"),
+                Column.ofText("to"),
+                Column.ofInteger("keys"),
+                Column.ofByteSize("data_bytes", "BYTES"))) {
             for (Configuration.Move move : moves) {
-                ShardStatus status = view.status(move.shardId(), move.fromGroupId());
+                ShardStatus status = view.statusInGroup(move.shardId(), move.fromGroupId());
                 if (status != null) {
                     statuses.add(status);
                 }
@@ -268,7 +269,7 @@ final class ReconfigurationRunner {
                 ? "nothing would move"
                 : formatShardCount(moves) + " would move, "
                         + statuses.stream().mapToLong(ShardStatus::keys).sum() + " keys, "
-                        + SizeText.format(
+                        + ByteSizeFormat.format(
                                 statuses.stream().mapToLong(ShardStatus::bytes).sum());
         List<String> lines = new ArrayList<>();
         lines.add("configuration " + plan.after().number() + ": " + total);

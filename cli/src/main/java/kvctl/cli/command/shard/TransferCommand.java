@@ -31,14 +31,14 @@ public final class TransferCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ShardMap map = shell.connection().fetchMap();
+        ShardMap map = shell.connection().fetchShardMap();
         ShardMap.Group group = ReplicaCommand.resolveGroup(map, groupName);
         int nodeId = ReplicaCommand.resolveNodeId(map, node);
         if (!group.nodeIds().contains(nodeId)) {
             throw UserException.usage(
                     node + " has no replica of " + groupName + ".", "kvctl replica add " + groupName + " " + node);
         }
-        int previousLeaderId = shell.connection().fetchView(map).leaderId(group.groupId());
+        int previousLeaderId = shell.connection().fetchClusterView(map).leaderId(group.groupId());
         if (!shell.connection()
                 .transferLeadership(group, nodeId, shell.settings().requestTimeoutMs())) {
             throw new UserException(
@@ -46,8 +46,8 @@ public final class TransferCommand implements Callable<Integer> {
                     node + " does not lead " + groupName + " yet.",
                     "kvctl status shows the leader");
         }
-        try (RowWriter rows =
-                shell.openConfirmationRow("transfer", Column.text("group"), Column.text("from"), Column.text("to"))) {
+        try (RowWriter rows = shell.openConfirmationWriter(
+                "transfer", Column.ofText("group"), Column.ofText("from"), Column.ofText("to"))) {
             rows.writeRow(groupName, previousLeaderId == 0 ? null : map.nodeName(previousLeaderId), node);
         }
         return 0;

@@ -12,11 +12,11 @@ import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.LostQuorums;
-import kvctl.cluster.view.WipedNode;
+import kvctl.cluster.view.QuorumLoss;
+import kvctl.cluster.view.WipedNodeDetector;
+import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.NodeStatus;
-import kvctl.protocol.SizeText;
 import kvctl.protocol.Tls;
 import kvctl.protocol.Vitals;
 import kvctl.text.Durations;
@@ -97,11 +97,11 @@ final class DoctorChecks {
         DoctorChecks checks = new DoctorChecks(local, samples);
         checks.checkNodes(view);
         checks.checkGroups(view);
-        checks.checkLinks(view);
+        checks.checkPeerConnections(view);
         checks.checkPermissions();
         checks.checkDiskSpace(view);
         checks.checkOpenFiles();
-        checks.checkClocks();
+        checks.checkClockSkew();
         checks.checkCertificates();
         checks.checkVersions(view, builds);
         checks.checkInjectedFaults(view);
@@ -128,19 +128,19 @@ final class DoctorChecks {
     /**
      * Completes the current check by adding an OK finding with the given text, unless the check already has a finding.
      */
-    private void passIfNoFindings(String text) {
+    private void addOkIfNoFindings(String text) {
         if (findings.stream().noneMatch(finding -> finding.check().equals(currentCheck))) {
             addFinding(OK, null, text, null);
         }
     }
 
     /**
-     * Acts like {@link #passIfNoFindings}, but only if at least one node sent a health report, because the check had
+     * Acts like {@link #addOkIfNoFindings}, but only if at least one node sent a health report, because the check had
      * nothing to examine otherwise.
      */
-    private void passIfSampledAndNoFindings(String text) {
+    private void addOkIfHealthReportsPass(String text) {
         if (!samples.isEmpty()) {
-            passIfNoFindings(text);
+            addOkIfNoFindings(text);
         }
     }
 
@@ -148,7 +148,7 @@ final class DoctorChecks {
         samples.forEach((node, sample) -> action.accept(node, sample.vitals()));
     }
 
-    private String quotedCommand(String args) {
+    private String formatSuggestedCommand(String args) {
         return "'" + local.commandPrefix() + " " + args + "'";
     }
 
@@ -157,20 +157,25 @@ final class DoctorChecks {
         for (ClusterView.Node node : view.nodes()) {
             String name = node.info().name();
             if (local.wiped().contains(name)) {
-                addFinding(PROBLEM, name, WipedNode.message(name), hintToSentence(WipedNode.recoveryHint(name)));
+                addFinding(
+                        PROBLEM,
+                        name,
+                        WipedNodeDetector.dataLossMessage(name),
+                        hintToSentence(WipedNodeDetector.recoveryHint(name)));
             } else if (!node.isUp()) {
                 String remedy = switch (node.problem().code()) {
-                    case UNREACHABLE -> quotedCommand("start " + name) + " starts it.";
+                    case UNREACHABLE -> formatSuggestedCommand("start " + name) + " starts it.";
                     case FORBIDDEN ->
                         "If its certificate or its tokens were changed, "
-                                + quotedCommand("restart " + name + " --at-once") + " reloads them.";
-                    default -> "If it is paused, " + quotedCommand("resume " + name) + " resumes it.";
+                                + formatSuggestedCommand("restart " + name + " --at-once") + " reloads them.";
+                    default -> "If it is paused, " + formatSuggestedCommand("resume " + name) + " resumes it.";
                 };
                 String advice = local.isLocal()
-                        ? remedy + " " + quotedCommand("cluster logs " + name) + " shows what happened."
+                        ? remedy + " " + formatSuggestedCommand("cluster logs " + name) + " shows what happened."
                         : "Check its process and its log on " + node.info().host() + ".";
                 addFinding(PROBLEM, name, node.problem().getMessage(), advice);
-            } else if (WipedNode.isWiped(node.status()) || WipedNode.isNew(node.status())) {
+            } else if (WipedNodeDetector.isWiped(node.status())
+                    || WipedNodeDetector.isAwaitingBootstrap(node.status())) {
                 addFinding(
                         PROBLEM,
                         name,
@@ -187,31 +192,31 @@ final class DoctorChecks {
                         "Upgrade it if it runs an older release. Otherwise check its disk and its DNS" + " server.");
             }
         }
-        passIfNoFindings(view.upCount() == 1 ? "The node responds." : "All " + view.upCount() + " nodes respond.");
+        addOkIfNoFindings(view.upCount() == 1 ? "The node responds." : "All " + view.upCount() + " nodes respond.");
     }
 
     private void checkGroups(ClusterView view) {
         currentCheck = "groups";
-        LostQuorums lost = view.lostQuorums();
+        QuorumLoss lost = view.lostQuorums();
         if (!lost.isEmpty()) {
             addFinding(PROBLEM, null, lost.describe(), hintToSentence(lost.recoveryHint(local.cluster())));
         }
-        List<FaultTolerance> all = view.groups().stream()
+        List<GroupFaultTolerance> all = view.groups().stream()
                 .filter(group -> !lost.groups().contains(group.name()))
-                .map(group -> FaultTolerance.of(view, group))
+                .map(group -> GroupFaultTolerance.forGroup(view, group))
                 .toList();
-        List<FaultTolerance> unavailable =
+        List<GroupFaultTolerance> unavailable =
                 all.stream().filter(group -> !group.quorum().isServing()).toList();
         if (!unavailable.isEmpty()) {
             addFinding(
                     PROBLEM,
                     null,
-                    String.join(" ", FaultTolerance.describe(unavailable, all.size())),
-                    "Bring back the nodes that are missing or cut off. " + quotedCommand("timeline")
+                    String.join(" ", GroupFaultTolerance.describe(unavailable, all.size())),
+                    "Bring back the nodes that are missing or cut off. " + formatSuggestedCommand("timeline")
                             + " shows the elections.");
         }
         // Groups of one or two nodes can never tolerate a failure, so they cause no warning.
-        List<FaultTolerance> atRisk = all.stream()
+        List<GroupFaultTolerance> atRisk = all.stream()
                 .filter(group -> group.quorum().isServing()
                         && group.quorum().tolerableFailures() == 0
                         && group.quorum().memberCount() > 2)
@@ -221,8 +226,9 @@ final class DoctorChecks {
                     WARNING,
                     null,
                     String.join(
-                            " ", FaultTolerance.describe(atRisk, view.groups().size())),
-                    "Stop no other node until " + quotedCommand("wait healthy") + " succeeds.");
+                            " ",
+                            GroupFaultTolerance.describe(atRisk, view.groups().size())),
+                    "Stop no other node until " + formatSuggestedCommand("wait healthy") + " succeeds.");
         }
         if (lost.isEmpty()
                 && unavailable.isEmpty()
@@ -232,19 +238,19 @@ final class DoctorChecks {
                     WARNING,
                     null,
                     view.unhealthyReason() + ".",
-                    "If this persists, " + quotedCommand("status") + " shows more.");
+                    "If this persists, " + formatSuggestedCommand("status") + " shows more.");
         }
-        passIfNoFindings(String.join(" ", FaultTolerance.describe(all)));
+        addOkIfNoFindings(String.join(" ", GroupFaultTolerance.describe(all)));
     }
 
-    private void checkLinks(ClusterView view) {
+    private void checkPeerConnections(ClusterView view) {
         currentCheck = "links";
         List<String> up = view.nodes().stream()
                 .filter(ClusterView.Node::isUp)
                 .map(node -> node.info().name())
                 .toList();
         List<String> wiped = view.nodes().stream()
-                .filter(node -> node.isUp() && WipedNode.isWiped(node.status()))
+                .filter(node -> node.isUp() && WipedNodeDetector.isWiped(node.status()))
                 .map(node -> node.info().name())
                 .toList();
         forEachHealthReport((node, vitals) -> {
@@ -271,11 +277,11 @@ final class DoctorChecks {
                         node + " has no connection to " + String.join(", ", disconnected) + ".",
                         view.faultIds().isEmpty()
                                 ? "Check the network between them, and the addresses in the topology."
-                                : "A fault may be the cause: " + quotedCommand("faults") + " lists them.");
+                                : "A fault may be the cause: " + formatSuggestedCommand("faults") + " lists them.");
             }
         });
         if (wiped.isEmpty()) {
-            passIfSampledAndNoFindings("The nodes that respond reach each other.");
+            addOkIfHealthReportsPass("The nodes that respond reach each other.");
         }
     }
 
@@ -288,7 +294,7 @@ final class DoctorChecks {
                 (node, problems) -> problems.forEach(problem -> reportPermissionProblem(node, problem)));
         local.exposedSecrets().forEach(problem -> reportPermissionProblem(null, problem));
         if (!dataDirProblems.isEmpty()) {
-            passIfNoFindings("The data directories have the correct owner and permissions.");
+            addOkIfNoFindings("The data directories have the correct owner and permissions.");
         }
     }
 
@@ -325,7 +331,7 @@ final class DoctorChecks {
             String name = node.info().name();
             NodeStatus.Store store = node.status().store();
             minFreeBytes = Math.min(minFreeBytes, store.freeBytes());
-            String free = SizeText.format(store.freeBytes());
+            String free = ByteSizeFormat.format(store.freeBytes());
             String advice =
                     (store.lasts() ? "Free up space on its disk or enlarge it" : "Give it more memory in the topology")
                             + ", or delete keys.";
@@ -334,20 +340,21 @@ final class DoctorChecks {
                         PROBLEM,
                         name,
                         name + " is full: it has " + free + " free, and accepts no writes below "
-                                + SizeText.format(store.littleBytes()) + ".",
+                                + ByteSizeFormat.format(store.littleBytes()) + ".",
                         node.status().faults().isEmpty()
                                 ? advice
-                                : advice + " A fault may be the cause: " + quotedCommand("faults") + " lists them.");
+                                : advice + " A fault may be the cause: " + formatSuggestedCommand("faults")
+                                        + " lists them.");
             } else if (store.freeBytes() < Math.max(store.bytes() / 4, 2 * store.littleBytes())) {
                 addFinding(
                         WARNING,
                         name,
-                        name + " has only " + free + " free, and holds " + SizeText.format(store.bytes()) + ".",
+                        name + " has only " + free + " free, and holds " + ByteSizeFormat.format(store.bytes()) + ".",
                         advice);
             }
         }
         if (view.upCount() > 0) {
-            passIfNoFindings("Each node has at least " + SizeText.format(minFreeBytes) + " free.");
+            addOkIfNoFindings("Each node has at least " + ByteSizeFormat.format(minFreeBytes) + " free.");
         }
     }
 
@@ -373,11 +380,11 @@ final class DoctorChecks {
             }
         });
         if (samples.values().stream().anyMatch(sample -> sample.vitals().mostFiles() > 0)) {
-            passIfNoFindings("No node is near its limit of open files.");
+            addOkIfNoFindings("No node is near its limit of open files.");
         }
     }
 
-    private void checkClocks() {
+    private void checkClockSkew() {
         currentCheck = "clocks";
         samples.forEach((node, sample) -> {
             long clockSkewMs = sample.clockSkewMs();
@@ -391,8 +398,7 @@ final class DoctorChecks {
                                 + " certificates may be rejected.");
             }
         });
-        passIfSampledAndNoFindings(
-                "No clock is more than " + MAX_CLOCK_SKEW_MS / 1000 + " s away from this machine's.");
+        addOkIfHealthReportsPass("No clock is more than " + MAX_CLOCK_SKEW_MS / 1000 + " s away from this machine's.");
     }
 
     private void checkCertificates() {
@@ -409,10 +415,10 @@ final class DoctorChecks {
             checkCertificateExpiry(null, local.certificateExpiry());
         }
         if (all.isEmpty()) {
-            passIfSampledAndNoFindings("There are none: connections are not encrypted.");
+            addOkIfHealthReportsPass("There are none: connections are not encrypted.");
         } else {
             long earliestMs = all.stream().mapToLong(Tls.Ends::firstMs).min().orElseThrow();
-            passIfNoFindings("The first one expires " + formatExpiry(earliestMs) + ".");
+            addOkIfNoFindings("The first one expires " + formatExpiry(earliestMs) + ".");
         }
     }
 
@@ -453,7 +459,7 @@ final class DoctorChecks {
                         TreeMap::new,
                         Collectors.mapping(node -> node.info().name(), Collectors.joining(", "))));
         String restart = local.isLocal()
-                ? quotedCommand("cluster restart") + " moves the nodes to this command's build."
+                ? formatSuggestedCommand("cluster restart") + " moves the nodes to this command's build."
                 : "Install the same build everywhere, and restart one node at a time.";
         if (nodes.size() > 1) {
             String buildList = nodes.entrySet().stream()
@@ -461,7 +467,7 @@ final class DoctorChecks {
                     .collect(Collectors.joining("; "));
             addFinding(WARNING, null, "The nodes run different builds: " + buildList + ".", restart);
         } else if (nodes.containsKey(local.build())) {
-            passIfNoFindings("The nodes and this command run " + local.build() + ".");
+            addOkIfNoFindings("The nodes and this command run " + local.build() + ".");
         } else {
             nodes.keySet()
                     .forEach(build -> addFinding(
@@ -479,9 +485,10 @@ final class DoctorChecks {
                     WARNING,
                     null,
                     "Injected faults are active: " + String.join(", ", view.faultIds()) + ".",
-                    quotedCommand("faults") + " lists them, and " + quotedCommand("heal") + " removes them.");
+                    formatSuggestedCommand("faults") + " lists them, and " + formatSuggestedCommand("heal")
+                            + " removes them.");
         }
-        passIfNoFindings("None is active.");
+        addOkIfNoFindings("None is active.");
     }
 
     private void checkBackupAge() {
@@ -497,9 +504,13 @@ final class DoctorChecks {
                 ? "The nodes have no record of a backup."
                 : "The last backup is " + Durations.format(ageMs) + " old.";
         if (!samples.isEmpty() && (ageMs < 0 || ageMs > MAX_BACKUP_AGE_MS)) {
-            addFinding(WARNING, null, text, "If the data matters, run " + quotedCommand("backup FILE") + " every day.");
+            addFinding(
+                    WARNING,
+                    null,
+                    text,
+                    "If the data matters, run " + formatSuggestedCommand("backup FILE") + " every day.");
         }
-        passIfSampledAndNoFindings(text);
+        addOkIfHealthReportsPass(text);
     }
 
     /**

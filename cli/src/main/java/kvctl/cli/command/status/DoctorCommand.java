@@ -24,7 +24,7 @@ import kvctl.client.Machines;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.WipedNode;
+import kvctl.cluster.view.WipedNodeDetector;
 import kvctl.protocol.Build;
 import kvctl.protocol.FileFlaw;
 import kvctl.protocol.Tls;
@@ -84,18 +84,18 @@ public final class DoctorCommand implements Callable<Integer> {
         ClusterView view;
         try {
             connection = shell.connection();
-            view = connection.fetchViewWithFullTimeout();
+            view = connection.fetchClusterViewWithFullTimeout();
         } catch (KvException | UserException e) {
-            UserException error = shell.errors().toUserException(e);
+            UserException error = shell.errorReporter().toUserException(e);
             String advice = error.hint() == null
                     ? "Check the nodes' processes and their logs."
                     : DoctorChecks.hintToSentence(error.hint());
             return DoctorChecks.runOfflineChecks(collectLocalInfo(target, List.of()), error.getMessage(), advice);
         }
         long timeoutMs = shell.settings().requestTimeoutMs();
-        Map<Integer, String> builds = connection.call(client -> view.fetchVersions(client, timeoutMs));
+        Map<Integer, String> builds = connection.sendAndAwait(client -> view.fetchVersions(client, timeoutMs));
         return DoctorChecks.runAll(
-                collectLocalInfo(target, WipedNode.findWipedNodes(view, target.dir())),
+                collectLocalInfo(target, WipedNodeDetector.findWipedNodes(view, target.dir())),
                 view,
                 builds,
                 fetchHealthSamples(connection, view));
@@ -103,7 +103,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
     /** Fetches the host health of each node that responds, keyed by node name in shard map order. */
     private Map<String, DoctorChecks.HealthSample> fetchHealthSamples(Connection connection, ClusterView view) {
-        return view.keyByNodeName(connection.call(client -> view.queryEachNode(id -> {
+        return view.keyByNodeName(connection.sendAndAwait(client -> view.queryEachNode(id -> {
             long sentMs = System.currentTimeMillis();
             return Machines.vitals(client, id, shell.settings().requestTimeoutMs())
                     .thenApply(vitals -> new DoctorChecks.HealthSample(vitals, sentMs, System.currentTimeMillis()));
@@ -181,13 +181,13 @@ public final class DoctorCommand implements Callable<Integer> {
             findings.forEach(this::printWrappedFinding);
             return;
         }
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "doctor",
-                Column.text("level"),
-                Column.text("check"),
-                Column.text("node"),
-                Column.text("finding"),
-                Column.text("advice"))) {
+                Column.ofText("level"),
+                Column.ofText("check"),
+                Column.ofText("node"),
+                Column.ofText("finding"),
+                Column.ofText("advice"))) {
             findings.forEach(each ->
                     rows.writeRow(each.level().displayName(), each.check(), each.node(), each.text(), each.advice()));
         }

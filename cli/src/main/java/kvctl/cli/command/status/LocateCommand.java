@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cluster.view.ClusterView;
@@ -38,22 +38,22 @@ public final class LocateCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        List<byte[]> keyBytes = keys.stream().map(Keys::parse).toList();
-        ShardMap map = shell.connection().fetchMap();
+        List<byte[]> keyBytes = keys.stream().map(KeyText::parse).toList();
+        ShardMap map = shell.connection().fetchShardMap();
         ClusterView view = null;
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "locate",
-                Column.bytes("key"),
-                Column.number("shard"),
-                Column.text("group"),
-                Column.text("leader"),
-                Column.text("replicas"),
-                Column.text("moving_to"))) {
+                Column.ofBytes("key"),
+                Column.ofInteger("shard"),
+                Column.ofText("group"),
+                Column.ofText("leader"),
+                Column.ofText("replicas"),
+                Column.ofText("moving_to"))) {
             for (byte[] key : keyBytes) {
                 int shard = Shards.forKey(key, map.shardGroups().length);
                 ShardMap.Group owner = map.owner(shard);
                 if (view == null && owner != null && owner.leaderId() == 0) {
-                    view = shell.connection().fetchView(map);
+                    view = shell.connection().fetchClusterView(map);
                 }
                 ShardMap.Group target = map.taker(shard);
                 rows.writeRow(

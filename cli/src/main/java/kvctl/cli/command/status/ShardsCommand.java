@@ -35,49 +35,49 @@ public final class ShardsCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        ShardsView view = shell.connection().call(ShardsView::fetch);
+        ShardStatusView view = shell.connection().sendAndAwait(ShardStatusView::fetch);
         Format format = shell.settings().format();
         Console console = shell.console();
         if (console.outIsTty() && (format == Format.TABLE || format == Format.AUTO)) {
-            new ShardGrid(console, view.map()).draw();
+            new ShardGrid(console, view.shardMap()).draw();
         }
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "shards",
-                Column.number("shard"),
-                Column.text("group"),
-                Column.text("state"),
-                Column.text("moving_to"),
-                Column.number("keys"),
-                Column.size("data_bytes", "BYTES"),
-                Column.number("reads"),
-                Column.number("writes"))) {
-            for (int shard = 0; shard < view.map().shardGroups().length; shard++) {
-                ShardStatus status = view.statusAtOwner(shard);
+                Column.ofInteger("shard"),
+                Column.ofText("group"),
+                Column.ofText("state"),
+                Column.ofText("moving_to"),
+                Column.ofInteger("keys"),
+                Column.ofByteSize("data_bytes", "BYTES"),
+                Column.ofInteger("reads"),
+                Column.ofInteger("writes"))) {
+            for (int shard = 0; shard < view.shardMap().shardGroups().length; shard++) {
+                ShardStatus status = view.statusInOwningGroup(shard);
                 rows.writeRow(
                         List.of(Color.PLAIN, Color.PLAIN, stateColor(view, shard, status)),
                         shard,
-                        view.groupName(view.map().shardGroups()[shard]),
+                        view.groupName(view.shardMap().shardGroups()[shard]),
                         stateLabel(view, shard, status),
-                        view.groupName(view.map().movingTo()[shard]),
+                        view.groupName(view.shardMap().movingTo()[shard]),
                         status == null ? null : (Object) status.keys(),
                         status == null ? null : (Object) status.bytes(),
                         status == null ? null : (Object) status.reads(),
                         status == null ? null : (Object) status.writes());
             }
-            rows.writeTrailingField("configuration", view.map().number());
+            rows.writeTrailingField("configuration", view.shardMap().number());
         }
         return 0;
     }
 
-    private static String stateLabel(ShardsView view, int shard, ShardStatus status) {
+    private static String stateLabel(ShardStatusView view, int shard, ShardStatus status) {
         if (status != null) {
             return status.state();
         }
-        return view.map().shardGroups()[shard] == ShardMap.NO_GROUP ? "unowned" : "silent";
+        return view.shardMap().shardGroups()[shard] == ShardMap.NO_GROUP ? "unowned" : "silent";
     }
 
-    private static Color stateColor(ShardsView view, int shard, ShardStatus status) {
-        if (view.map().movingTo()[shard] != ShardMap.NO_GROUP) {
+    private static Color stateColor(ShardStatusView view, int shard, ShardStatus status) {
+        if (view.shardMap().movingTo()[shard] != ShardMap.NO_GROUP) {
             return Color.YELLOW;
         }
         return status == null ? Color.RED : Color.GREEN;

@@ -13,15 +13,15 @@ import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.LostQuorums;
-import kvctl.cluster.view.WipedNode;
+import kvctl.cluster.view.QuorumLoss;
+import kvctl.cluster.view.WipedNodeDetector;
 import kvctl.protocol.Build;
 import kvctl.protocol.NodeStatus;
 import kvctl.protocol.Role;
@@ -66,15 +66,15 @@ public final class StatusOverviewCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         Connection connection = shell.connection();
-        ClusterView view = connection.fetchView(null);
+        ClusterView view = connection.fetchClusterView(null);
         Map<Integer, String> versions =
-                connection.call(client -> view.fetchVersions(client, ClusterView.NODE_TIMEOUT_MS));
-        boolean hasTls = connection.target().credentials().folder() != null;
+                connection.sendAndAwait(client -> view.fetchVersions(client, ClusterView.NODE_TIMEOUT_MS));
+        boolean hasTls = connection.targetCluster().credentials().folder() != null;
         printStatus(
                 view,
                 versions,
-                hasTls ? connection.call(client -> CertificateExpiry.fetch(client, view)) : Map.of(),
-                connection.target());
+                hasTls ? connection.sendAndAwait(client -> CertificateExpiry.fetch(client, view)) : Map.of(),
+                connection.targetCluster());
         return 0;
     }
 
@@ -99,17 +99,18 @@ public final class StatusOverviewCommand implements Callable<Integer> {
             return;
         }
         if (shell.isTableOutput() && view.map().isOfPrograms()) {
-            ProgramStatusTable.print(shell, view);
+            ExternalProgramStatusTable.print(shell, view);
         } else {
             printNodeTable(view, versions);
         }
-        WipedNode.findWipedNodes(view, target.dir()).forEach(node -> shell.printInfo(WipedNode.messageWithHint(node)));
+        WipedNodeDetector.findWipedNodes(view, target.dir())
+                .forEach(node -> shell.printInfo(WipedNodeDetector.messageWithHint(node)));
         printNotes(view, target.name());
         if (!certificateExpiries.isEmpty()) {
             shell.printInfo(CertificateExpiry.formatSummary(certificateExpiries, System.currentTimeMillis()));
         }
         if (ProgramHostDir.existsIn(target.dir())) {
-            ProgramHostDir.of(target.dir())
+            ProgramHostDir.forCluster(target.dir())
                     .readDiagnostics(0)
                     .forEach(remark -> shell.printInfo(remark.formatWithTime()));
         }
@@ -117,9 +118,9 @@ public final class StatusOverviewCommand implements Callable<Integer> {
 
     private void printNodeTable(ClusterView view, Map<Integer, String> versions) {
         boolean table = shell.isTableOutput();
-        try (RowWriter rows = shell.openRows("status", nodeColumns(table))) {
+        try (RowWriter rows = shell.openRowWriter("status", nodeColumns(table))) {
             for (ClusterView.Node node : view.nodes()) {
-                NodeRow row = NodeRow.of(view, node);
+                NodeRow row = NodeRow.forNode(view, node);
                 List<Object> cells = new ArrayList<>(Arrays.asList(
                         table
                                 ? row.mark() + " " + node.info().name()
@@ -135,7 +136,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                         row.dataBytes(),
                         row.livePercent()));
                 if (!table) {
-                    cells.addAll(groupsByRole(view, node));
+                    cells.addAll(groupNamesByReplicaRole(view, node));
                 }
                 String version = versions.get(node.info().nodeId());
                 if (table) {
@@ -162,7 +163,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
      * Returns three lists: the groups that the node leads, those in which it follows the leader, and those in which it
      * does not follow the current leader.
      */
-    private static List<List<String>> groupsByRole(ClusterView view, ClusterView.Node node) {
+    private static List<List<String>> groupNamesByReplicaRole(ClusterView view, ClusterView.Node node) {
         List<String> leads = new ArrayList<>();
         List<String> follows = new ArrayList<>();
         List<String> notFollowing = new ArrayList<>();
@@ -170,7 +171,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
             NodeStatus.Replica replica = node.replica(group.groupId());
             if (replica != null) {
                 int leaderId = view.leaderId(group.groupId());
-                String staleState = node.describeIfNotFollowing(group.groupId(), leaderId);
+                String staleState = node.describeReplicaNotFollowingLeader(group.groupId(), leaderId);
                 if (staleState != null) {
                     notFollowing.add(staleState);
                 } else if (leaderId != 0) {
@@ -189,8 +190,8 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         stores.stream()
                 .filter(NodeStatus.Store::isFull)
                 .findFirst()
-                .ifPresent(full -> shell.printInfo(describeFullStore(full)));
-        LostQuorums lost = view.lostQuorums();
+                .ifPresent(full -> shell.printInfo(describeFullStorage(full)));
+        QuorumLoss lost = view.lostQuorums();
         if (!lost.isEmpty()) {
             shell.printInfo(lost.describe() + "\n" + lost.recoveryHint(cluster));
         } else if (stores.stream().anyMatch(store -> !store.lasts())) {
@@ -198,7 +199,8 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                     "All data is in memory. It lasts while a majority of each group's nodes keeps running; a restarted"
                             + " node copies it from the others.");
         }
-        List<String> waiting = nodeNamesMatching(view, node -> node.isUp() && WipedNode.isNew(node.status()));
+        List<String> waiting =
+                nodeNamesMatching(view, node -> node.isUp() && WipedNodeDetector.isAwaitingBootstrap(node.status()));
         if (!waiting.isEmpty()) {
             List<String> absent = nodeNamesMatching(view, node -> !node.isUp());
             shell.printInfo(String.join(", ", waiting)
@@ -222,7 +224,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                 .toList();
     }
 
-    private static String describeFullStore(NodeStatus.Store full) {
+    private static String describeFullStorage(NodeStatus.Store full) {
         long unusedBytes = full.bytes() / 100 * (100 - full.livePercent());
         return "A node is full: it accepts no writes until its " + (full.lasts() ? "disk" : "memory") + " has "
                 + full.littleBytes() / (1 << 20) + " MiB free (now " + full.freeBytes() / (1 << 20)
@@ -236,23 +238,23 @@ public final class StatusOverviewCommand implements Callable<Integer> {
      */
     private static Column[] nodeColumns(boolean table) {
         List<Column> columns = new ArrayList<>(List.of(
-                Column.text("node").withHeading("  NODE"),
-                Column.text("state"),
-                Column.number("pid").asOptional(),
-                Column.text("addr"),
-                Column.text("groups"),
-                Column.number("term"),
-                Column.number("commit"),
-                Column.number("applied"),
-                Column.number("lag"),
-                Column.size("data_bytes", "DATA"),
-                Column.number("live_percent").withHeading("LIVE%").asOptional()));
+                Column.ofText("node").withHeading("  NODE"),
+                Column.ofText("state"),
+                Column.ofInteger("pid").asOptional(),
+                Column.ofText("addr"),
+                Column.ofText("groups"),
+                Column.ofInteger("term"),
+                Column.ofInteger("commit"),
+                Column.ofInteger("applied"),
+                Column.ofInteger("lag"),
+                Column.ofByteSize("data_bytes", "DATA"),
+                Column.ofInteger("live_percent").withHeading("LIVE%").asOptional()));
         if (!table) {
-            columns.addAll(List.of(Column.text("leads"), Column.text("follows"), Column.text("apart")));
+            columns.addAll(List.of(Column.ofText("leads"), Column.ofText("follows"), Column.ofText("apart")));
         }
-        columns.add(Column.text("version").asOptional());
+        columns.add(Column.ofText("version").asOptional());
         if (!table) {
-            columns.add(Column.text("build"));
+            columns.add(Column.ofText("build"));
         }
         return columns.toArray(Column[]::new);
     }
@@ -276,7 +278,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
             Long lag,
             Long dataBytes,
             Integer livePercent) {
-        static NodeRow of(ClusterView view, ClusterView.Node node) {
+        static NodeRow forNode(ClusterView view, ClusterView.Node node) {
             ShardMap.Node place = node.info();
             String address = place.host() + ":" + place.port();
             if (!node.isUp()) {
@@ -303,8 +305,8 @@ public final class StatusOverviewCommand implements Callable<Integer> {
                 }
             }
             NodeStatus.Store store = node.status().store();
-            boolean wiped = WipedNode.isWiped(node.status());
-            boolean isNew = WipedNode.isNew(node.status());
+            boolean wiped = WipedNodeDetector.isWiped(node.status());
+            boolean isNew = WipedNodeDetector.isAwaitingBootstrap(node.status());
             return new NodeRow(
                     groupsLed > 0 ? "*" : " ",
                     wiped ? NodeState.WIPED : isNew ? NodeState.NEW : store.isFull() ? NodeState.FULL : NodeState.UP,
@@ -323,15 +325,15 @@ public final class StatusOverviewCommand implements Callable<Integer> {
 
     private void printGroupTable(ClusterView view) {
         shell.console().println("");
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "groups",
-                Column.text("group").withHeading("  GROUP"),
-                Column.text("leader"),
-                Column.number("term"),
-                Column.number("commit"),
-                Column.number("shards"),
-                Column.number("keys"),
-                Column.text("replicas"))) {
+                Column.ofText("group").withHeading("  GROUP"),
+                Column.ofText("leader"),
+                Column.ofInteger("term"),
+                Column.ofInteger("commit"),
+                Column.ofInteger("shards"),
+                Column.ofInteger("keys"),
+                Column.ofText("replicas"))) {
             for (ShardMap.Group group : view.groups()) {
                 ClusterView.Node leader = view.leader(group.groupId());
                 NodeStatus.Replica leaderReplica = leader == null ? null : leader.replica(group.groupId());
@@ -351,9 +353,9 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         List<ShardMap.Group> waiting = view.groups().stream()
                 .filter(group -> !findNodesBlockingReplicaMove(view, group).isEmpty())
                 .toList();
-        FaultTolerance.describe(view.groups().stream()
+        GroupFaultTolerance.describe(view.groups().stream()
                         .filter(group -> !waiting.contains(group))
-                        .map(group -> FaultTolerance.of(view, group))
+                        .map(group -> GroupFaultTolerance.forGroup(view, group))
                         .toList())
                 .forEach(shell.console()::println);
         for (ShardMap.Group group : waiting) {
@@ -422,11 +424,11 @@ public final class StatusOverviewCommand implements Callable<Integer> {
         ClusterView.Node leader = view.leader(group.groupId());
         if (leader == null
                 || node == null
-                || node.describeIfNotFollowing(group.groupId(), view.leaderId(group.groupId())) == null) {
+                || node.describeReplicaNotFollowingLeader(group.groupId(), view.leaderId(group.groupId())) == null) {
             return null;
         }
         NodeStatus.Replica replica = node.replica(group.groupId());
-        if (WipedNode.isWiped(node.status()) || WipedNode.isNew(node.status())) {
+        if (WipedNodeDetector.isWiped(node.status()) || WipedNodeDetector.isAwaitingBootstrap(node.status())) {
             return null;
         }
         String name = node.info().name();
@@ -468,7 +470,7 @@ public final class StatusOverviewCommand implements Callable<Integer> {
             ClusterView.Node node = view.node(nodeId);
             if (node != null) {
                 boolean notFollowing =
-                        node.describeIfNotFollowing(group.groupId(), view.leaderId(group.groupId())) != null;
+                        node.describeReplicaNotFollowingLeader(group.groupId(), view.leaderId(group.groupId())) != null;
                 names.add((node.equals(leader) ? "*" : !node.isUp() ? "x" : notFollowing ? "~" : "")
                         + node.info().name());
             }
@@ -481,114 +483,142 @@ public final class StatusOverviewCommand implements Callable<Integer> {
             ClusterView view,
             Map<Integer, String> versions,
             Map<String, Tls.Ends> certificateExpiries) {
-        Json json = new Json()
-                .open('{')
-                .name("schema")
-                .text("kvctl/status/1")
-                .name("cluster")
-                .text(cluster);
-        json.name("cluster_id").text(view.map().clusterId());
-        json.name("healthy").bool(view.isHealthy());
-        json.name("nodes").open('[');
+        JsonWriter json = new JsonWriter()
+                .beginContainer('{')
+                .fieldName("schema")
+                .stringValue("kvctl/status/1")
+                .fieldName("cluster")
+                .stringValue(cluster);
+        json.fieldName("cluster_id").stringValue(view.map().clusterId());
+        json.fieldName("healthy").booleanValue(view.isHealthy());
+        json.fieldName("nodes").beginContainer('[');
         for (ClusterView.Node node : view.nodes()) {
-            NodeRow row = NodeRow.of(view, node);
-            json.open('{')
-                    .name("node")
-                    .text(node.info().name())
-                    .name("node_id")
-                    .number(node.info().nodeId());
-            json.name("state").text(row.state().text()).name("addr").text(row.address());
+            NodeRow row = NodeRow.forNode(view, node);
+            json.beginContainer('{')
+                    .fieldName("node")
+                    .stringValue(node.info().name())
+                    .fieldName("node_id")
+                    .numberValue(node.info().nodeId());
+            json.fieldName("state")
+                    .stringValue(row.state().text())
+                    .fieldName("addr")
+                    .stringValue(row.address());
             String version = versions.get(node.info().nodeId());
-            json.name("version").text(versionNumber(version)).name("build").text(version);
-            json.name("groups_led").number(row.groupsLed()).name("groups_held").number(row.groupsHeld());
+            json.fieldName("version")
+                    .stringValue(versionNumber(version))
+                    .fieldName("build")
+                    .stringValue(version);
+            json.fieldName("groups_led")
+                    .numberValue(row.groupsLed())
+                    .fieldName("groups_held")
+                    .numberValue(row.groupsHeld());
             if (node.isUp()) {
-                json.name("pid").number(row.pid()).name("term").number(row.term());
-                json.name("commit").number(row.commit()).name("applied").number(row.applied());
-                json.name("lag");
-                Json lag = row.lag() == null ? json.text(null) : json.number(row.lag());
-                lag.name("data_bytes").number(row.dataBytes());
-                json.name("rss_bytes").number(node.status().rssBytes());
+                json.fieldName("pid").numberValue(row.pid()).fieldName("term").numberValue(row.term());
+                json.fieldName("commit")
+                        .numberValue(row.commit())
+                        .fieldName("applied")
+                        .numberValue(row.applied());
+                json.fieldName("lag");
+                JsonWriter lag = row.lag() == null ? json.stringValue(null) : json.numberValue(row.lag());
+                lag.fieldName("data_bytes").numberValue(row.dataBytes());
+                json.fieldName("rss_bytes").numberValue(node.status().rssBytes());
                 writeStoreStats(json, node.status().store());
-                json.name("uptime_ms").number(node.status().uptimeMs());
-                json.name("incarnation").id(node.status().incarnation());
+                json.fieldName("uptime_ms").numberValue(node.status().uptimeMs());
+                json.fieldName("incarnation").idValue(node.status().incarnation());
                 Tls.Ends expiry = certificateExpiries.get(node.info().name());
                 if (expiry != null) {
-                    json.name("certificate_end_ms").number(expiry.certificateMs());
-                    json.name("authority_end_ms").number(expiry.authorityMs());
+                    json.fieldName("certificate_end_ms").numberValue(expiry.certificateMs());
+                    json.fieldName("authority_end_ms").numberValue(expiry.authorityMs());
                 }
-                json.name("faults").open('[');
-                node.status().faults().forEach(json::text);
-                json.close(']');
-                json.name("replicas").open('[');
+                json.fieldName("faults").beginContainer('[');
+                node.status().faults().forEach(json::stringValue);
+                json.endContainer(']');
+                json.fieldName("replicas").beginContainer('[');
                 node.status().replicas().forEach(replica -> writeReplica(json, view, replica));
-                json.close(']');
+                json.endContainer(']');
             } else {
-                json.name("problem").text(node.problem().getMessage());
+                json.fieldName("problem").stringValue(node.problem().getMessage());
             }
-            json.close('}');
+            json.endContainer('}');
         }
-        json.close(']').name("groups").open('[');
+        json.endContainer(']').fieldName("groups").beginContainer('[');
         view.groups().forEach(group -> writeGroup(json, view, group));
-        return json.close(']').close('}').toString();
+        return json.endContainer(']').endContainer('}').toString();
     }
 
-    private static void writeGroup(Json json, ClusterView view, ShardMap.Group group) {
+    private static void writeGroup(JsonWriter json, ClusterView view, ShardMap.Group group) {
         ClusterView.Node leader = view.leader(group.groupId());
-        json.open('{').name("group").text(group.name()).name("group_id").number(group.groupId());
-        json.name("leader").text(leader == null ? null : leader.info().name());
+        json.beginContainer('{')
+                .fieldName("group")
+                .stringValue(group.name())
+                .fieldName("group_id")
+                .numberValue(group.groupId());
+        json.fieldName("leader")
+                .stringValue(leader == null ? null : leader.info().name());
         Long shards = countShards(view, group);
         if (shards != null) {
-            json.name("shards").number(shards);
+            json.fieldName("shards").numberValue(shards);
         }
-        json.name("replicas").open('[');
+        json.fieldName("replicas").beginContainer('[');
         group.nodeIds()
-                .forEach(id -> json.text(
+                .forEach(id -> json.stringValue(
                         view.node(id) == null ? "" + id : view.node(id).info().name()));
-        json.close(']');
+        json.endContainer(']');
         writeLeaders(json, view, group.groupId());
-        json.name("can_lose")
-                .number(view.quorumHealth(group).tolerableFailures())
-                .close('}');
+        json.fieldName("can_lose")
+                .numberValue(view.quorumHealth(group).tolerableFailures())
+                .endContainer('}');
     }
 
     /**
      * Writes all nodes that claim to lead the group, highest term first. During a partition there may be two, and the
      * one with the lower term is stale.
      */
-    private static void writeLeaders(Json json, ClusterView view, int groupId) {
-        json.name("leaders").open('[');
+    private static void writeLeaders(JsonWriter json, ClusterView view, int groupId) {
+        json.fieldName("leaders").beginContainer('[');
         view.nodes().stream()
                 .filter(node ->
                         node.replica(groupId) != null && node.replica(groupId).is(Role.LEADER))
                 .sorted(Comparator.comparingLong(node -> -node.replica(groupId).term()))
-                .forEach(node -> json.open('{')
-                        .name("node")
-                        .text(node.info().name())
-                        .name("term")
-                        .number(node.replica(groupId).term())
-                        .close('}'));
-        json.close(']');
+                .forEach(node -> json.beginContainer('{')
+                        .fieldName("node")
+                        .stringValue(node.info().name())
+                        .fieldName("term")
+                        .numberValue(node.replica(groupId).term())
+                        .endContainer('}'));
+        json.endContainer(']');
     }
 
-    private static void writeStoreStats(Json json, NodeStatus.Store store) {
-        json.name("storage").text(store.lasts() ? "xodus" : "memory");
-        json.name("store_bytes").number(store.bytes()).name("live_percent").number(store.livePercent());
-        json.name("cleaned_bytes").number(store.cleanedBytes());
-        json.name("free_bytes").number(store.freeBytes());
+    private static void writeStoreStats(JsonWriter json, NodeStatus.Store store) {
+        json.fieldName("storage").stringValue(store.lasts() ? "xodus" : "memory");
+        json.fieldName("store_bytes")
+                .numberValue(store.bytes())
+                .fieldName("live_percent")
+                .numberValue(store.livePercent());
+        json.fieldName("cleaned_bytes").numberValue(store.cleanedBytes());
+        json.fieldName("free_bytes").numberValue(store.freeBytes());
     }
 
-    private static void writeReplica(Json json, ClusterView view, NodeStatus.Replica replica) {
+    private static void writeReplica(JsonWriter json, ClusterView view, NodeStatus.Replica replica) {
         ClusterView.Node leader = view.node(replica.leaderId());
-        json.open('{').name("group").text(replica.group()).name("role").text(replica.role());
-        json.name("term").number(replica.term());
-        json.name("leader").text(leader == null ? null : leader.info().name());
-        json.name("commit").number(replica.commitIndex()).name("applied").number(replica.lastApplied());
-        json.name("first_log_index").number(replica.firstLogIndex());
-        json.name("last_log_index").number(replica.lastLogIndex());
-        json.name("log_bytes")
-                .number(replica.logBytes())
-                .name("keys")
-                .number(replica.keys())
-                .close('}');
+        json.beginContainer('{')
+                .fieldName("group")
+                .stringValue(replica.group())
+                .fieldName("role")
+                .stringValue(replica.role());
+        json.fieldName("term").numberValue(replica.term());
+        json.fieldName("leader")
+                .stringValue(leader == null ? null : leader.info().name());
+        json.fieldName("commit")
+                .numberValue(replica.commitIndex())
+                .fieldName("applied")
+                .numberValue(replica.lastApplied());
+        json.fieldName("first_log_index").numberValue(replica.firstLogIndex());
+        json.fieldName("last_log_index").numberValue(replica.lastLogIndex());
+        json.fieldName("log_bytes")
+                .numberValue(replica.logBytes())
+                .fieldName("keys")
+                .numberValue(replica.keys())
+                .endContainer('}');
     }
 }

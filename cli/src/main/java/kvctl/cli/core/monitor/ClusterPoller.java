@@ -37,14 +37,14 @@ public final class ClusterPoller implements AutoCloseable {
     private static final long UNRESPONSIVE_AFTER_MS = 400;
 
     private final Supplier<Target> targetResolver;
-    private final PollingLoop loop = PollingLoop.atFixedRate("kvctl-live", POLL_INTERVAL_MS, this::tick);
+    private final PollingLoop loop = PollingLoop.atFixedRate("kvctl-live", POLL_INTERVAL_MS, this::pollIfSubscribed);
     private final PollingConnection connection = new PollingConnection(POLL_INTERVAL_MS * FAULT_REFRESH_TICKS);
     private final WebUiBroadcaster viewers = new WebUiBroadcaster();
     private final Map<Integer, NodePoller> nodes = new ConcurrentHashMap<>();
     private final Map<Integer, NodeState> states = new ConcurrentHashMap<>();
     private final ConcurrentLinkedQueue<NodeEvent> pendingEvents = new ConcurrentLinkedQueue<>();
     private final ArrayDeque<NodeEvent> recentEvents = new ArrayDeque<>();
-    private TrafficMonitor trafficMonitor;
+    private MessageLogSummarizer trafficMonitor;
     private volatile ShardMap map;
     private volatile Consumer<ClusterSnapshot> listener;
     private long ticks;
@@ -64,12 +64,12 @@ public final class ClusterPoller implements AutoCloseable {
         loop.start();
     }
 
-    public WebUiBroadcaster viewers() {
+    public WebUiBroadcaster webUiBroadcaster() {
         return viewers;
     }
 
     /** Returns the cluster's local directory, or null if the cluster does not run on this machine. */
-    public ClusterDir dir() {
+    public ClusterDir clusterDir() {
         return connection.target().dir();
     }
 
@@ -78,7 +78,7 @@ public final class ClusterPoller implements AutoCloseable {
         listener = newListener;
     }
 
-    private void tick() {
+    private void pollIfSubscribed() {
         if (viewers.isEmpty() && listener == null) {
             nodes.clear(); // The cached responses would be stale by the time the next subscriber arrives.
             states.clear();
@@ -95,7 +95,7 @@ public final class ClusterPoller implements AutoCloseable {
 
     private void pollNodes() {
         if (ticks % MAP_REFRESH_TICKS == 0 || map == null) {
-            connection.client().mapAsync().thenAccept(this::updateMap);
+            connection.client().mapAsync().thenAccept(this::updateShardMap);
         }
         ShardMap currentMap = map;
         if (currentMap == null
@@ -121,7 +121,7 @@ public final class ClusterPoller implements AutoCloseable {
         ticks++;
     }
 
-    private void updateMap(ShardMap received) {
+    private void updateShardMap(ShardMap received) {
         ShardMap currentMap = map;
         map = currentMap == null || received.revision() >= currentMap.revision() ? received : currentMap;
     }
@@ -142,7 +142,7 @@ public final class ClusterPoller implements AutoCloseable {
             nodes.clear();
             map = null;
             trafficMonitor = null;
-            viewers.resetPublishedMap();
+            viewers.forceShardMapResend();
         }
     }
 
@@ -168,11 +168,13 @@ public final class ClusterPoller implements AutoCloseable {
         }
     }
 
-    private TrafficSummary pollTraffic(ShardMap currentMap) {
-        if (viewers.isEmpty() || !currentMap.isOfPrograms() || dir() == null) {
+    private MessageTrafficSummary pollTraffic(ShardMap currentMap) {
+        if (viewers.isEmpty() || !currentMap.isOfPrograms() || clusterDir() == null) {
             return null;
         }
-        trafficMonitor = trafficMonitor == null ? new TrafficMonitor(ProgramHostDir.of(dir())) : trafficMonitor;
+        trafficMonitor = trafficMonitor == null
+                ? new MessageLogSummarizer(ProgramHostDir.forCluster(clusterDir()))
+                : trafficMonitor;
         return trafficMonitor.poll(
                 currentMap.nodes().stream().map(ShardMap.Node::name).toList(), System.currentTimeMillis());
     }
@@ -196,7 +198,7 @@ public final class ClusterPoller implements AutoCloseable {
 
     /** Returns the time at which a local command put the node into the given state, or empty if no command did. */
     private Optional<Long> stateChangeTimeMs(ShardMap.Node member, NodeState state) {
-        return Optional.ofNullable(dir())
+        return Optional.ofNullable(clusterDir())
                 .flatMap(dir -> dir.run(member.name()))
                 .filter(run -> NodeState.ofProcess(run.state()) == state)
                 .map(NodeRun::sinceMs);
@@ -212,7 +214,7 @@ public final class ClusterPoller implements AutoCloseable {
         if (result != null && result.diagnostics() != null && node.msSinceLastResponse() < UNRESPONSIVE_AFTER_MS) {
             return result.isOlderRelease() ? NodeState.OLDER : NodeState.UP;
         }
-        ClusterDir dir = dir();
+        ClusterDir dir = clusterDir();
         try {
             NodeRun.State local = dir == null ? NodeRun.State.RUNNING : dir.state(member.name());
             if (local != NodeRun.State.RUNNING) {

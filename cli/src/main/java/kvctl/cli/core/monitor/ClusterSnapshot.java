@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
-import kvctl.cluster.view.Partitions;
+import kvctl.cluster.view.NetworkPartitions;
 import kvctl.protocol.EntryText;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
@@ -30,7 +30,7 @@ public record ClusterSnapshot(
         ShardMap map,
         Map<Integer, ObservedNode> nodes,
         List<NodeEvent> recentEvents,
-        TrafficSummary traffic) {
+        MessageTrafficSummary traffic) {
     private static final ObservedNode NOT_YET_POLLED = new ObservedNode(NodeState.UP, null, List.of());
 
     /**
@@ -84,7 +84,8 @@ public record ClusterSnapshot(
 
     /** Returns the health of the group's quorum, given the responding replicas and the active faults. */
     public QuorumHealth quorumHealth(ShardMap.Group group) {
-        return QuorumHealth.of(group, replicas(group.groupId()), Partitions.blockingRules(activeFaults(), false));
+        return QuorumHealth.of(
+                group, replicas(group.groupId()), NetworkPartitions.blockingRules(activeFaults(), false));
     }
 
     /** Returns the group's replicas on all responding nodes, by node id. */
@@ -105,7 +106,7 @@ public record ClusterSnapshot(
 
     /** Returns the distinct rules of all active faults. */
     public Set<Fault> faultRules() {
-        return new LinkedHashSet<>(Partitions.blockingRules(activeFaults(), true));
+        return new LinkedHashSet<>(NetworkPartitions.blockingRules(activeFaults(), true));
     }
 
     /** Returns the ids of the peers whose link to the given node is cut in one or both directions. */

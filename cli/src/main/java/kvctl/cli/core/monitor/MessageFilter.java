@@ -9,7 +9,7 @@ import kvctl.node.external.LoggedMessage;
  * Selects logged messages by participant and type.
  *
  * @param nodes the names of all nodes in the cluster
- * @param lanes the sequence diagram columns ({@linkplain #laneOf lanes}) to select; a message matches if its sender or
+ * @param lanes the sequence diagram columns ({@linkplain #diagramLaneOf lanes}) to select; a message matches if its sender or
  *     receiver is in one of them, and an empty set matches all messages
  * @param types the message types to select; empty matches all messages
  */
@@ -22,7 +22,7 @@ public record MessageFilter(List<String> nodes, Set<String> lanes, Set<String> t
      * Returns the lane (the column in a sequence diagram) of a sender or receiver. Each node has its own lane, clients
      * share {@link #CLIENTS}, and all other names share {@link #SERVICES}.
      */
-    public static String laneOf(List<String> nodes, String name) {
+    public static String diagramLaneOf(List<String> nodes, String name) {
         return nodes.contains(name) ? name : LoggedMessage.isClient(name) ? CLIENTS : SERVICES;
     }
 
@@ -30,7 +30,7 @@ public record MessageFilter(List<String> nodes, Set<String> lanes, Set<String> t
     public boolean test(LoggedMessage message) {
         return (types.isEmpty() || types.contains(message.type()))
                 && (lanes.isEmpty()
-                        || lanes.contains(laneOf(nodes, message.from()))
-                        || lanes.contains(laneOf(nodes, message.to())));
+                        || lanes.contains(diagramLaneOf(nodes, message.from()))
+                        || lanes.contains(diagramLaneOf(nodes, message.to())));
     }
 }

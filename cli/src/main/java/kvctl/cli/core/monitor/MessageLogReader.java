@@ -13,10 +13,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import kvctl.node.external.LoggedMessage;
-import kvctl.node.external.MessageLog;
+import kvctl.node.external.MaelstromMessageLog;
 
 /**
- * Reads a {@link MessageLog} forwards or backwards from any position, even while the log is being written. The lines
+ * Reads a {@link MaelstromMessageLog} forwards or backwards from any position, even while the log is being written. The lines
  * are sorted by time, so a timestamp is found by binary search and no index is needed. A position identifies the start
  * of a line; it combines the file number with the offset in that file.
  */
@@ -89,12 +89,12 @@ public record MessageLogReader(Path directory) {
         FilteringParser parser = new FilteringParser(filter);
         long position = from;
         for (Path file : listFiles()) {
-            long base = basePosition(file);
+            long base = fileStartPosition(file);
             if (base >> OFFSET_BITS < from >> OFFSET_BITS) {
                 continue;
             }
             position = Math.max(position, base);
-            for (byte[] bytes; (bytes = read(file, position - base, CHUNK_BYTES)).length > 0; ) {
+            for (byte[] bytes; (bytes = readFileChunk(file, position - base, CHUNK_BYTES)).length > 0; ) {
                 int start = 0;
                 for (int end; (end = findLineEnd(bytes, start)) >= 0; start = end + 1) {
                     LoggedMessage message = parser.parseIfSelected(bytes, start, end);
@@ -128,10 +128,10 @@ public record MessageLogReader(Path directory) {
         List<Path> files = listFiles();
         for (int i = files.size() - 1; i >= 0; i--) {
             Path file = files.get(i);
-            long base = basePosition(file);
+            long base = fileStartPosition(file);
             for (long top = Math.min(before - base, file.toFile().length()); top > 0; ) {
                 long offset = Math.max(0, top - CHUNK_BYTES);
-                byte[] bytes = read(file, offset, (int) (top - offset));
+                byte[] bytes = readFileChunk(file, offset, (int) (top - offset));
                 // Ignore the text after the last line break, which is still being written.
                 int end = findLineStart(bytes, bytes.length) - 1;
                 while (end >= 0) {
@@ -167,13 +167,13 @@ public record MessageLogReader(Path directory) {
             long high = file.toFile().length();
             while (high - low > PROBE_BYTES) {
                 long middle = (low + high) / 2;
-                byte[] bytes = read(file, middle, PROBE_BYTES);
+                byte[] bytes = readFileChunk(file, middle, PROBE_BYTES);
                 int start = findLineEnd(bytes, 0) + 1;
                 int end = findLineEnd(bytes, start);
                 LoggedMessage message = end < 0 ? null : parse(bytes, start, end);
                 if (message != null && message.loggedUs() < atUs) {
                     low = middle + start;
-                    near = basePosition(file) + low;
+                    near = fileStartPosition(file) + low;
                 } else {
                     high = middle;
                 }
@@ -198,17 +198,17 @@ public record MessageLogReader(Path directory) {
 
     private List<Path> listFiles() {
         try {
-            return MessageLog.listFiles(directory);
+            return MaelstromMessageLog.listFiles(directory);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private static long basePosition(Path file) {
-        return MessageLog.parseBlockNumber(file) << OFFSET_BITS;
+    private static long fileStartPosition(Path file) {
+        return MaelstromMessageLog.parseBlockNumber(file) << OFFSET_BITS;
     }
 
-    private static byte[] read(Path file, long offset, int maxBytes) {
+    private static byte[] readFileChunk(Path file, long offset, int maxBytes) {
         try (SeekableByteChannel in = Files.newByteChannel(file)) {
             ByteBuffer bytes = ByteBuffer.allocate((int) Math.max(0, Math.min(maxBytes, in.size() - offset)));
             in.position(offset);

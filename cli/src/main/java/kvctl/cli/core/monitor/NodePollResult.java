@@ -32,7 +32,7 @@ public record NodePollResult(NodeSight diagnostics, boolean isOlderRelease, KvEx
      */
     public static <T> List<T> queryNodes(
             Connection connection, List<Integer> nodeIds, BiFunction<KvClient, Integer, CompletableFuture<T>> query) {
-        return connection.call(client -> {
+        return connection.sendAndAwait(client -> {
             List<CompletableFuture<T>> futures =
                     nodeIds.stream().map(id -> query.apply(client, id)).toList();
             return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
@@ -68,15 +68,16 @@ public record NodePollResult(NodeSight diagnostics, boolean isOlderRelease, KvEx
     public static CompletableFuture<NodePollResult> poll(
             KvClient client, int nodeId, long lastEventNumber, long timeoutMs) {
         return client.sightAsync(nodeId, lastEventNumber, timeoutMs)
-                .handle((diagnostics, error) -> new NodePollResult(diagnostics, false, toFailure(error)))
+                .handle((diagnostics, error) -> new NodePollResult(diagnostics, false, toKvException(error)))
                 .thenCompose(result -> result.diagnostics != null || result.isTimedOut()
                         ? CompletableFuture.completedFuture(result)
-                        : pollOlderNode(client, nodeId, timeoutMs));
+                        : pollOlderReleaseNode(client, nodeId, timeoutMs));
     }
 
     /** Polls a node whose release does not support the diagnostics request, by requesting its status instead. */
-    public static CompletableFuture<NodePollResult> pollOlderNode(KvClient client, int nodeId, long timeoutMs) {
-        return client.statusAsync(nodeId, timeoutMs).handle((status, error) -> fromStatus(status, toFailure(error)));
+    public static CompletableFuture<NodePollResult> pollOlderReleaseNode(KvClient client, int nodeId, long timeoutMs) {
+        return client.statusAsync(nodeId, timeoutMs)
+                .handle((status, error) -> fromStatus(status, toKvException(error)));
     }
 
     /**
@@ -97,17 +98,18 @@ public record NodePollResult(NodeSight diagnostics, boolean isOlderRelease, KvEx
         return diagnostics == null ? null : diagnostics.replica(groupId);
     }
 
-    private static KvException toFailure(Throwable error) {
+    private static KvException toKvException(Throwable error) {
         return error == null ? null : KvClient.failure(error);
     }
 
     private static NodeSight toDiagnostics(NodeStatus status) {
-        List<NodeSight.Replica> replicas =
-                status.replicas().stream().map(NodePollResult::replica).toList();
+        List<NodeSight.Replica> replicas = status.replicas().stream()
+                .map(NodePollResult::toReplicaDiagnostics)
+                .toList();
         return new NodeSight(status.nodeId(), System.currentTimeMillis(), replicas, List.of());
     }
 
-    private static NodeSight.Replica replica(NodeStatus.Replica status) {
+    private static NodeSight.Replica toReplicaDiagnostics(NodeStatus.Replica status) {
         return new NodeSight.Replica(
                 status.groupId(),
                 status.role(),

@@ -69,11 +69,11 @@ final class NodePoller {
                 lastResult != null && lastResult.isOlderRelease() && nowMs() - olderSinceMs < OLDER_NODE_RECHECK_MS;
         if (fetchEntries && !isOlderRelease) {
             // Request the log entries first, so that they are available when the node's diagnostics arrive.
-            LogEntryTexts.fetch(client, nodeId, ENTRY_COUNT)
+            LogEntryTextIndex.fetch(client, nodeId, ENTRY_COUNT)
                     .thenAccept(fetched -> entries = fetched.isEmpty() ? entries : fetched);
         }
         (isOlderRelease
-                        ? NodePollResult.pollOlderNode(client, nodeId, REQUEST_TIMEOUT_MS)
+                        ? NodePollResult.pollOlderReleaseNode(client, nodeId, REQUEST_TIMEOUT_MS)
                         : NodePollResult.poll(client, nodeId, lastEventNumber, REQUEST_TIMEOUT_MS))
                 .whenComplete((result, error) -> {
                     handleResult(result, eventConsumer);

@@ -14,7 +14,7 @@ import kvctl.protocol.ShardMap;
 
 /** Broadcasts server-sent events to the open web UIs, with a bounded queue for each. */
 public final class WebUiBroadcaster {
-    private final List<Viewer> viewers = new CopyOnWriteArrayList<>();
+    private final List<Subscriber> viewers = new CopyOnWriteArrayList<>();
 
     /** The latest event of each kind that must be replayed to every newly opened web UI. */
     private final Map<String, String> retainedEvents = new HashMap<>();
@@ -22,7 +22,7 @@ public final class WebUiBroadcaster {
     private ShardMap publishedMap;
 
     /** The subscription of one open web UI. */
-    public static final class Viewer {
+    public static final class Subscriber {
         private static final int MAX_QUEUED_EVENTS = 100;
 
         private final BlockingQueue<String> queue = new ArrayBlockingQueue<>(MAX_QUEUED_EVENTS);
@@ -30,7 +30,7 @@ public final class WebUiBroadcaster {
         private volatile boolean hasOverflowed;
         private boolean isNew = true;
 
-        private Viewer(Predicate<String> mayRead) {
+        private Subscriber(Predicate<String> mayRead) {
             this.mayRead = mayRead;
         }
 
@@ -70,14 +70,14 @@ public final class WebUiBroadcaster {
      *
      * @param mayRead decides which log entry texts the web UI may see
      */
-    public synchronized Viewer subscribe(Predicate<String> mayRead) {
-        Viewer viewer = new Viewer(mayRead);
+    public synchronized Subscriber subscribe(Predicate<String> mayRead) {
+        Subscriber viewer = new Subscriber(mayRead);
         retainedEvents.values().forEach(viewer::send);
         viewers.add(viewer);
         return viewer;
     }
 
-    public void unsubscribe(Viewer viewer) {
+    public void unsubscribe(Subscriber viewer) {
         viewers.remove(viewer);
     }
 
@@ -90,14 +90,14 @@ public final class WebUiBroadcaster {
      *
      * @param data single-line JSON
      */
-    public synchronized void publishRetained(String kind, String data) {
+    public synchronized void publishAndRetain(String kind, String data) {
         retainedEvents.put(kind, formatEvent(kind, data));
         viewers.forEach(viewer -> viewer.send(retainedEvents.get(kind)));
     }
 
     /** Reports to all web UIs the error that keeps the visualization from updating. */
     void publishError(String reason) {
-        viewers.forEach(viewer -> viewer.send(formatEvent("broken", SnapshotJson.encodeString(reason))));
+        viewers.forEach(viewer -> viewer.send(formatEvent("broken", SnapshotJsonEncoder.encodeString(reason))));
     }
 
     /**
@@ -109,27 +109,30 @@ public final class WebUiBroadcaster {
     public synchronized void publishSnapshot(ClusterSnapshot snapshot, Collection<NodeEvent> newEvents) {
         if (publishedMap == null || snapshot.map().revision() != publishedMap.revision()) {
             publishedMap = snapshot.map();
-            publishRetained("map", SnapshotJson.encodeShardMap(snapshot.cluster(), publishedMap));
+            publishAndRetain("map", SnapshotJsonEncoder.encodeShardMap(snapshot.cluster(), publishedMap));
         }
         Map<Predicate<String>, String> encodedEvents = new HashMap<>();
         Map<Predicate<String>, String> encodedSnapshots = new HashMap<>();
-        for (Viewer viewer : viewers) {
+        for (Subscriber viewer : viewers) {
             if (viewer.isNew) {
-                viewer.send(formatEvent("news", SnapshotJson.encodeEvents(snapshot.recentEvents(), viewer.mayRead)));
+                viewer.send(
+                        formatEvent("news", SnapshotJsonEncoder.encodeEvents(snapshot.recentEvents(), viewer.mayRead)));
             } else if (!newEvents.isEmpty()) {
                 viewer.send(encodedEvents.computeIfAbsent(
-                        viewer.mayRead, filter -> formatEvent("news", SnapshotJson.encodeEvents(newEvents, filter))));
+                        viewer.mayRead,
+                        filter -> formatEvent("news", SnapshotJsonEncoder.encodeEvents(newEvents, filter))));
             }
             viewer.isNew = false;
             viewer.send(encodedSnapshots.computeIfAbsent(
                     viewer.mayRead,
                     filter -> formatEvent(
-                            "moment", SnapshotJson.encodeSnapshot(snapshot, System.currentTimeMillis(), filter))));
+                            "moment",
+                            SnapshotJsonEncoder.encodeSnapshot(snapshot, System.currentTimeMillis(), filter))));
         }
     }
 
     /** Forces the next shard map to be sent regardless of its revision, because it belongs to a different cluster. */
-    synchronized void resetPublishedMap() {
+    synchronized void forceShardMapResend() {
         publishedMap = null;
     }
 }

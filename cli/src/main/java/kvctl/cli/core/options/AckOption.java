@@ -1,6 +1,6 @@
 package kvctl.cli.core.options;
 
-import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.protocol.Ack;
@@ -16,8 +16,8 @@ public final class AckOption {
                     + " the leader has it, so it may still be lost (KVCTL_ACK).")
     private String mode;
 
-    public Ack requireQuorum(String operation) {
-        return requireQuorum(mode, operation);
+    public Ack requireQuorumAck(String operation) {
+        return requireQuorumAck(mode, operation);
     }
 
     /**
@@ -25,7 +25,7 @@ public final class AckOption {
      * cluster's topology.
      */
     public Ack resolve(Shell shell) {
-        return mode == null ? shell.settings().ack() : Consistency.parseAck(mode);
+        return mode == null ? shell.settings().ack() : ConsistencyLevels.parseAck(mode);
     }
 
     /** Returns the option as command-line text with a leading space, or an empty string if it was not given. */
@@ -38,8 +38,8 @@ public final class AckOption {
      *
      * @throws UserException with the usage exit code, if the user requested acknowledgement by the leader alone
      */
-    public static Ack requireQuorum(String mode, String operation) {
-        if (mode != null && Consistency.parseAck(mode) == Ack.LEADER) {
+    public static Ack requireQuorumAck(String mode, String operation) {
+        if (mode != null && ConsistencyLevels.parseAck(mode) == Ack.LEADER) {
             throw UserException.usage(
                     operation + " needs --ack quorum: the leader alone can't know yet whether it applies.",
                     "leave out --ack leader");

@@ -7,7 +7,7 @@ import java.util.Set;
 import java.util.random.RandomGenerator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cluster.view.Survey;
 import kvctl.node.topology.Topology;
@@ -46,7 +46,7 @@ public final class NodeSelector {
         /** Returns the names of all nodes in the order in which the cluster lists them. */
         List<String> nodeNames();
 
-        ShardMap map();
+        ShardMap shardMap();
 
         /** Returns the name of the node that leads the group, or null if the group has no leader. */
         String leader(ShardMap.Group group);
@@ -63,7 +63,7 @@ public final class NodeSelector {
     }
 
     /** Returns the cluster information for a topology, based on the nodes that responded to a status poll. */
-    public static ClusterInfo clusterInfoOf(Survey survey, Topology topology) {
+    public static ClusterInfo clusterInfoFromStatuses(Survey survey, Topology topology) {
         return new ClusterInfo() {
             @Override
             public List<String> nodeNames() {
@@ -71,7 +71,7 @@ public final class NodeSelector {
             }
 
             @Override
-            public ShardMap map() {
+            public ShardMap shardMap() {
                 return survey.mapOr(topology);
             }
 
@@ -133,7 +133,7 @@ public final class NodeSelector {
             return List.of(selector);
         }
         if (isRoleSelector(selector)) {
-            ShardMap.Group group = resolveGroup(cluster.map(), selector);
+            ShardMap.Group group = resolveGroup(cluster.shardMap(), selector);
             return List.of(selector.startsWith("leader") ? requireLeader(group) : pickFollower(group));
         }
         return switch (selector) {
@@ -210,13 +210,13 @@ public final class NodeSelector {
     /** Returns the group that owns the key's shard. The key does not have to exist. */
     private static ShardMap.Group findOwningGroup(ShardMap map, String keyText) {
         boolean quoted = keyText.matches("(?s)'[^']*'|\"[^\"]*\"");
-        byte[] key = Keys.parse(quoted ? keyText.substring(1, keyText.length() - 1) : keyText);
+        byte[] key = KeyText.parse(quoted ? keyText.substring(1, keyText.length() - 1) : keyText);
         int shard = Shards.forKey(key, map.shardGroups().length);
         int groupId = map.shardGroups()[shard];
         if (groupId == ShardMap.NO_GROUP) {
             throw new UserException(
                     ExitCode.NO_QUORUM,
-                    "No group owns shard " + shard + ", where " + Keys.formatForMessage(key) + " is stored.",
+                    "No group owns shard " + shard + ", where " + KeyText.formatForMessage(key) + " is stored.",
                     "kvctl shards");
         }
         return map.group(groupId);
@@ -237,7 +237,7 @@ public final class NodeSelector {
     private String pickFollower(ShardMap.Group group) {
         String leader = requireLeader(group);
         List<String> followers = new ArrayList<>();
-        for (ShardMap.Node node : cluster.map().nodes()) {
+        for (ShardMap.Node node : cluster.shardMap().nodes()) {
             boolean isOther =
                     group.nodeIds().contains(node.nodeId()) && !node.name().equals(leader);
             if (isOther && cluster.isResponsive(node.name())) {

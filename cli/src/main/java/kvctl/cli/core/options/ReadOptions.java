@@ -2,7 +2,7 @@ package kvctl.cli.core.options;
 
 import java.util.List;
 import java.util.SplittableRandom;
-import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.client.Reads;
@@ -47,7 +47,7 @@ public final class ReadOptions {
     }
 
     public static Reads resolve(Shell shell, String level, String from) {
-        Reads reads = level == null ? shell.settings().reads() : Consistency.parseReadLevel(level);
+        Reads reads = level == null ? shell.settings().reads() : ConsistencyLevels.parseReadLevel(level);
         if (from == null) {
             return reads;
         }
@@ -68,7 +68,7 @@ public final class ReadOptions {
 
     /** Returns the ids of the nodes that a selector list such as {@code n1,n5} names. */
     public static List<Integer> resolveNodeIds(Shell shell, String selector) {
-        NodeResolver resolver = new NodeResolver(shell);
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
         return new NodeSelector(resolver, new SplittableRandom())
                 .select(List.of(selector)).stream().map(resolver::nodeId).toList();
     }

@@ -1,7 +1,7 @@
 package kvctl.cli.core.options;
 
 import kvctl.cli.core.shell.Shell;
-import kvctl.protocol.DurationText;
+import kvctl.protocol.DurationFormat;
 import kvctl.protocol.Limits;
 import kvctl.text.UserException;
 import picocli.CommandLine.Option;
@@ -30,7 +30,7 @@ public final class TtlOption {
      * @throws UserException with the usage exit code, if the text is not a valid TTL
      */
     public static long parseMs(String text) {
-        long ms = DurationText.parseMsDefaultSeconds(text.trim());
+        long ms = DurationFormat.parseMsDefaultingToSeconds(text.trim());
         if (ms < 1 || Limits.validateTtl(ms) != null) {
             throw UserException.usage(
                     "'" + text + "' is not a time to live.",

@@ -1,7 +1,7 @@
 package kvctl.cli.core.output;
 
 import java.util.Locale;
-import kvctl.protocol.SizeText;
+import kvctl.protocol.ByteSizeFormat;
 import kvctl.text.Bytes;
 import kvctl.text.Durations;
 
@@ -18,7 +18,7 @@ public record Column(String name, String heading, Kind kind, boolean isOptional)
      * The column for the time until a key expires. JSON includes the field only for keys that have a TTL, so the
      * released format of all other keys is unchanged.
      */
-    public static final Column TTL = durationMs("ttl_ms", "TTL");
+    public static final Column TTL = ofDurationMs("ttl_ms", "TTL");
 
     /** The type of a column's values, which determines how they are displayed. */
     public enum Kind {
@@ -40,29 +40,29 @@ public record Column(String name, String heading, Kind kind, boolean isOptional)
         this(name, heading, kind, false);
     }
 
-    public static Column text(String name) {
+    public static Column ofText(String name) {
         return new Column(name, defaultHeading(name), Kind.TEXT);
     }
 
-    public static Column number(String name) {
+    public static Column ofInteger(String name) {
         return new Column(name, defaultHeading(name), Kind.NUMBER);
     }
 
-    public static Column bytes(String name) {
+    public static Column ofBytes(String name) {
         return new Column(name, defaultHeading(name), Kind.BYTES);
     }
 
-    public static Column flag(String name) {
+    public static Column ofBoolean(String name) {
         return new Column(name, defaultHeading(name), Kind.FLAG);
     }
 
     /** Creates a column of sizes in bytes. Its name must end with {@code _bytes}. */
-    public static Column size(String name, String heading) {
+    public static Column ofByteSize(String name, String heading) {
         return new Column(name, heading, Kind.SIZE);
     }
 
     /** Creates a column of durations in milliseconds. Its name must end with {@code _ms}. */
-    public static Column durationMs(String name, String heading) {
+    public static Column ofDurationMs(String name, String heading) {
         return new Column(name, heading, Kind.MS);
     }
 
@@ -80,7 +80,7 @@ public record Column(String name, String heading, Kind kind, boolean isOptional)
      * Returns the cell value for the {@link #TTL} column: null if {@code ms} is 0, which means that the key does not
      * expire.
      */
-    public static Long ttlCell(long ms) {
+    public static Long ttlCellValue(long ms) {
         return ms == 0 ? null : ms;
     }
 
@@ -99,7 +99,7 @@ public record Column(String name, String heading, Kind kind, boolean isOptional)
         }
         return switch (kind) {
             case BYTES -> Bytes.toPrintable((byte[]) cell, false);
-            case SIZE -> SizeText.format(((Number) cell).longValue());
+            case SIZE -> ByteSizeFormat.format(((Number) cell).longValue());
             case MS -> Durations.format(((Number) cell).longValue());
             case TEXT -> Bytes.toPrintable(Bytes.of(cell.toString()), false);
             case NUMBER, FLAG -> cell.toString();

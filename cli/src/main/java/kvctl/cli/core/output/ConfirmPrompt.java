@@ -23,7 +23,7 @@ public final class ConfirmPrompt {
             boolean isYes =
                     typed != null && typed.strip().toLowerCase(Locale.ROOT).equals("yes");
             if (isYes) {
-                console.setImpliedOption("--yes");
+                console.setOptionForRecording("--yes");
             }
             return isYes;
         } catch (IOException e) {

@@ -104,12 +104,12 @@ public final class Console {
      * Creates a console for running commands programmatically, with empty input and with output captured in the given
      * streams.
      */
-    public static Console capturing(OutputStream out, OutputStream err, Map<String, String> env) {
+    public static Console withCapturedOutput(OutputStream out, OutputStream err, Map<String, String> env) {
         return new Console(InputStream.nullInputStream(), out, err, TtyFlags.NONE, env);
     }
 
     /** Creates a console on the standard streams of this process. */
-    public static Console system() {
+    public static Console forStandardStreams() {
         TtyFlags ttyFlags = Tty.detect();
         OutputStream raw = new FileOutputStream(FileDescriptor.out);
         OutputStream out = new BufferedOutputStream(Tty.outIsPipe() ? new PipeOutputStream(raw) : raw, 1 << 16);
@@ -150,15 +150,15 @@ public final class Console {
      * Records that the running command behaves as if the option had been given, because the user confirmed a prompt or
      * the command runs in the REPL. A recorded script must pass the option explicitly.
      */
-    public void setImpliedOption(String option) {
+    public void setOptionForRecording(String option) {
         impliedOption = option;
     }
 
     /**
-     * Returns and clears the option, such as {@code --yes}, that {@link #setImpliedOption} stored for the session
+     * Returns and clears the option, such as {@code --yes}, that {@link #setOptionForRecording} stored for the session
      * recording, or returns an empty string if there is none.
      */
-    public String takeImpliedOption() {
+    public String takeOptionForRecording() {
         String taken = impliedOption;
         impliedOption = "";
         return taken;
@@ -257,33 +257,33 @@ public final class Console {
     }
 
     /** The destination of results: the stream, whether it is a terminal, and whether its last line is unterminated. */
-    public record Destination(OutputStream stream, boolean isTty, boolean midLine, boolean needsLineBreak) {
-        public Destination(OutputStream stream, boolean isTty) {
+    public record OutputDestination(OutputStream stream, boolean isTty, boolean midLine, boolean needsLineBreak) {
+        public OutputDestination(OutputStream stream, boolean isTty) {
             this(stream, isTty, false, false);
         }
     }
 
-    public Destination destination() {
-        return new Destination(out, outIsTty, midLine, needsLineBreak);
+    public OutputDestination outputDestination() {
+        return new OutputDestination(out, outIsTty, midLine, needsLineBreak);
     }
 
     /**
-     * Redirects results, as for {@code \o FILE} or {@code CMD \| less}, until {@link #restore} is called.
+     * Redirects results, as for {@code \o FILE} or {@code CMD \| less}, until {@link #restoreOutput} is called.
      *
      * @return the previous destination
      */
-    public Destination redirect(Destination to) {
+    public OutputDestination redirectOutput(OutputDestination to) {
         flush();
-        Destination before = destination();
-        restore(to);
+        OutputDestination before = outputDestination();
+        restoreOutput(to);
         return before;
     }
 
     /**
-     * Switches the output stream for command results like {@link #redirect}, but without flushing. Output still
+     * Switches the output stream for command results like {@link #redirectOutput}, but without flushing. Output still
      * buffered in the current stream is discarded.
      */
-    public void restore(Destination to) {
+    public void restoreOutput(OutputDestination to) {
         out = to.stream();
         outIsTty = to.isTty();
         midLine = to.midLine();
@@ -343,7 +343,7 @@ public final class Console {
      * Returns whether this console uses the process's standard streams. If so, child processes can inherit the streams
      * and commands may handle the process's signals.
      */
-    public boolean ownsProcess() {
+    public boolean mayHandleSignals() {
         return ownsProcess;
     }
 

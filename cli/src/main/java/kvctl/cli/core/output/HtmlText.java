@@ -93,7 +93,7 @@ public final class HtmlText {
     }
 
     /** Returns the JSON as pure ASCII, escaped so that it cannot close the HTML element in which it is embedded. */
-    public static String toEmbeddedJson(Json json) {
+    public static String toEmbeddedJson(JsonWriter json) {
         String text = json.toString();
         StringBuilder out = null;
         for (int i = 0; i < text.length(); i++) {

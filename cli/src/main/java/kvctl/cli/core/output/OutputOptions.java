@@ -17,7 +17,7 @@ public record OutputOptions(
     }
 
     /** Returns a copy of these options with vertical tables (one line per cell) enabled or disabled. */
-    public OutputOptions withVertical(boolean on) {
+    public OutputOptions withVerticalLayout(boolean on) {
         return new OutputOptions(format, header, on, color, pager, quiet, debug);
     }
 }

@@ -22,7 +22,7 @@ final class Pager {
                 || lines < height
                 || !console.outIsTty()
                 || !console.isInteractive()
-                || !console.ownsProcess()) {
+                || !console.mayHandleSignals()) {
             return false;
         }
         try {

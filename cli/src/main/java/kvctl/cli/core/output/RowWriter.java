@@ -25,13 +25,13 @@ public final class RowWriter implements AutoCloseable {
     private final boolean isSingleRow;
     private final List<Column> columns;
     private final Table table;
-    private final Json json;
+    private final JsonWriter json;
     private boolean started;
     private boolean ended;
 
     private RowWriter(Console console, OutputOptions output, String kind, boolean isSingleRow, List<Column> columns) {
         this.console = console;
-        this.json = new Json(console);
+        this.json = new JsonWriter(console);
         this.output = output;
         this.format = resolveFormat(console, output.format(), kind);
         this.kind = kind;
@@ -50,10 +50,10 @@ public final class RowWriter implements AutoCloseable {
     }
 
     /** Returns a writer that discards all rows. */
-    public static RowWriter discarding() {
+    public static RowWriter nullWriter() {
         OutputStream sink = OutputStream.nullOutputStream();
         OutputOptions output = new OutputOptions(Format.TSV, false, false, "never", false, true, false);
-        return forSingleRow(Console.capturing(sink, sink, Map.of()), output, "nothing");
+        return forSingleRow(Console.withCapturedOutput(sink, sink, Map.of()), output, "nothing");
     }
 
     /**
@@ -109,9 +109,9 @@ public final class RowWriter implements AutoCloseable {
         }
         started = true;
         if (format == Format.JSON) {
-            json.open('{').name("schema").text("kvctl/" + kind + "/1");
+            json.beginContainer('{').fieldName("schema").stringValue("kvctl/" + kind + "/1");
             if (!isSingleRow) {
-                json.name("rows").open('[');
+                json.fieldName("rows").beginContainer('[');
             }
         } else if ((format == Format.CSV || format == Format.TSV) && output.header()) {
             StringBuilder line = new StringBuilder();
@@ -125,19 +125,19 @@ public final class RowWriter implements AutoCloseable {
 
     private void writeJsonRow(Object[] cells) {
         if (!isSingleRow) {
-            json.open('{');
+            json.beginContainer('{');
         }
         writeJsonFields(cells);
         if (!isSingleRow) {
-            json.close('}');
+            json.endContainer('}');
         }
         console.print(json.drain());
     }
 
     private void writeNdjsonRow(Object[] cells) {
-        json.open('{').name("schema").text("kvctl/" + kind + "/1");
+        json.beginContainer('{').fieldName("schema").stringValue("kvctl/" + kind + "/1");
         writeJsonFields(cells);
-        console.println(json.close('}').drain());
+        console.println(json.endContainer('}').drain());
         json.startNewDocument();
     }
 
@@ -148,23 +148,23 @@ public final class RowWriter implements AutoCloseable {
                 continue;
             }
             if (cells[i] instanceof byte[] bytes) {
-                json.bytes(name, bytes);
+                json.bytesField(name, bytes);
             } else if (cells[i] instanceof Double ratio) {
-                json.name(name).number(ratio);
+                json.fieldName(name).numberValue(ratio);
             } else if (cells[i] instanceof Number number) {
-                json.name(name).number(number.longValue());
+                json.fieldName(name).numberValue(number.longValue());
             } else if (cells[i] instanceof Boolean flag) {
-                json.name(name).bool(flag);
+                json.fieldName(name).booleanValue(flag);
             } else if (cells[i] instanceof List<?> list) {
-                json.name(name).open('[');
-                list.forEach(item -> json.text(item.toString()));
-                json.close(']');
+                json.fieldName(name).beginContainer('[');
+                list.forEach(item -> json.stringValue(item.toString()));
+                json.endContainer(']');
             } else if (cells[i] instanceof Map<?, ?> map) {
-                json.name(name).open('{');
-                map.forEach((key, value) -> json.name(key.toString()).number(((Number) value).longValue()));
-                json.close('}');
+                json.fieldName(name).beginContainer('{');
+                map.forEach((key, value) -> json.fieldName(key.toString()).numberValue(((Number) value).longValue()));
+                json.endContainer('}');
             } else {
-                json.name(name).text(cells[i] == null ? null : cells[i].toString());
+                json.fieldName(name).stringValue(cells[i] == null ? null : cells[i].toString());
             }
         }
     }
@@ -216,13 +216,13 @@ public final class RowWriter implements AutoCloseable {
         } else {
             text = toPlainText(cell);
         }
-        if (CsvFormulas.needsEscape(text)) {
+        if (CsvFormulaEscaping.needsEscape(text)) {
             // Always quote an escaped formula: the quotes let import distinguish the escape from an apostrophe in the
             // data.
             return "\"'" + text.replace("\"", "\"\"") + '"';
         }
         boolean quote = text.chars().anyMatch(c -> c == ',' || c == '"' || c == '\n' || c == '\r')
-                || CsvFormulas.hasEmbeddedFormula(text);
+                || CsvFormulaEscaping.hasEmbeddedFormula(text);
         return quote ? '"' + text.replace("\"", "\"\"") + '"' : text;
     }
 
@@ -287,20 +287,20 @@ public final class RowWriter implements AutoCloseable {
         }
         finishRows();
         if (value instanceof byte[] bytes) {
-            json.bytes(name, bytes);
+            json.bytesField(name, bytes);
         } else if (value instanceof Number number) {
-            json.name(name).number(number.longValue());
+            json.fieldName(name).numberValue(number.longValue());
         } else if (value instanceof Boolean flag) {
-            json.name(name).bool(flag);
+            json.fieldName(name).booleanValue(flag);
         } else {
-            json.name(name).text(value == null ? null : value.toString());
+            json.fieldName(name).stringValue(value == null ? null : value.toString());
         }
     }
 
     private void finishRows() {
         writeHeaderOnce();
         if (!ended && format == Format.JSON && !isSingleRow) {
-            json.close(']');
+            json.endContainer(']');
         }
         ended = true;
     }
@@ -322,7 +322,7 @@ public final class RowWriter implements AutoCloseable {
         if (format == Format.TABLE) {
             table.finish(output.pager());
         } else if (format == Format.JSON) {
-            console.println(json.close('}').drain());
+            console.println(json.endContainer('}').drain());
         }
         console.flush();
     }

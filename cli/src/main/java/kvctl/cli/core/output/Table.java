@@ -99,7 +99,7 @@ final class Table {
         }
     }
 
-    private void appendLarge(byte[] value) {
+    private void appendLargeValue(byte[] value) {
         for (byte[] slice : LargeText.slices(value)) {
             append(Bytes.toPrintable(slice, false));
         }
@@ -130,7 +130,7 @@ final class Table {
 
     private void renderVerticalPage() {
         int width = columns.stream()
-                .mapToInt(c -> TextWidth.of(c.heading().strip()))
+                .mapToInt(c -> TextWidth.displayWidth(c.heading().strip()))
                 .max()
                 .orElse(0);
         for (int i = 0; i < rows.size(); i++) {
@@ -139,10 +139,10 @@ final class Table {
             for (int c = 0; c < columns.size(); c++) {
                 String heading = columns.get(c).heading().strip();
                 out.append(console.colorize(Color.BOLD, heading))
-                        .append(" ".repeat(width - TextWidth.of(heading) + COLUMN_GAP));
+                        .append(" ".repeat(width - TextWidth.displayWidth(heading) + COLUMN_GAP));
                 Row row = rows.get(i);
                 if (row.largeValues[c] != null) {
-                    appendLarge(row.largeValues[c]);
+                    appendLargeValue(row.largeValues[c]);
                 }
                 append((columns.get(c).heading().startsWith(" ") ? row.cells[c].strip() : row.cells[c]) + "\n");
             }
@@ -151,11 +151,13 @@ final class Table {
 
     private void updateColumnWidths() {
         if (widths == null) {
-            widths = columns.stream().mapToInt(c -> TextWidth.of(c.heading())).toArray();
+            widths = columns.stream()
+                    .mapToInt(c -> TextWidth.displayWidth(c.heading()))
+                    .toArray();
         }
         for (Row row : rows) {
             for (int i = 0; i < widths.length; i++) {
-                widths[i] = Math.max(widths[i], TextWidth.of(row.cells[i]));
+                widths[i] = Math.max(widths[i], TextWidth.displayWidth(row.cells[i]));
             }
         }
     }
@@ -200,12 +202,12 @@ final class Table {
             boolean last = IntStream.range(i + 1, cells.length).noneMatch(this::isColumnVisible);
             if (row.largeValues[i] != null) {
                 append(line.toString());
-                appendLarge(row.largeValues[i]);
+                appendLargeValue(row.largeValues[i]);
                 line = new StringBuilder(" ".repeat(COLUMN_GAP));
                 continue;
             }
             String cell = last ? truncate(cells[i], console.width() - used) : cells[i];
-            String pad = " ".repeat(Math.max(0, widths[i] - TextWidth.of(cell)));
+            String pad = " ".repeat(Math.max(0, widths[i] - TextWidth.displayWidth(cell)));
             Color color = rowColors == null ? Color.BOLD : i < rowColors.size() ? rowColors.get(i) : null;
             String colored = color == null || cell.isEmpty() ? cell : console.colorize(color, cell);
             boolean right = columns.get(i).isRightAligned();

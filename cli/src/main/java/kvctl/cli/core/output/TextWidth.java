@@ -11,11 +11,11 @@ import org.jline.utils.WCWidth;
 public final class TextWidth {
     private TextWidth() {}
 
-    public static int of(String text) {
+    public static int displayWidth(String text) {
         int width = 0;
         for (int i = 0; i < text.length(); ) {
             int c = text.codePointAt(i);
-            width += of(c);
+            width += displayWidth(c);
             i += Character.charCount(c);
         }
         return width;
@@ -23,14 +23,14 @@ public final class TextWidth {
 
     /** Truncates the text to at most {@code columns} columns. Truncated text ends with {@code …}. */
     public static String truncate(String text, int columns) {
-        if (of(text) <= columns) {
+        if (displayWidth(text) <= columns) {
             return text;
         }
         StringBuilder out = new StringBuilder();
         int used = 0;
         for (int i = 0; i < text.length(); ) {
             int c = text.codePointAt(i);
-            used += of(c);
+            used += displayWidth(c);
             if (used > columns - 1) {
                 break;
             }
@@ -43,7 +43,7 @@ public final class TextWidth {
     /** Truncates the text, or pads it with trailing spaces, to exactly {@code columns} columns. */
     public static String padOrTruncate(String text, int columns) {
         String truncated = truncate(text, columns);
-        return truncated + " ".repeat(Math.max(0, columns - of(truncated)));
+        return truncated + " ".repeat(Math.max(0, columns - displayWidth(truncated)));
     }
 
     /** Wraps the text at whitespace into lines of the given width. A word that is longer than a line is not split. */
@@ -65,7 +65,7 @@ public final class TextWidth {
      * Returns the display width of a code point. Enclosed letters and the regional indicators that form flags take one
      * column each, although JLine treats them as wide.
      */
-    private static int of(int c) {
+    private static int displayWidth(int c) {
         boolean isNarrow = c < 0x300 || c >= 0x1f100 && c <= 0x1f18d || c >= 0x1f1e6 && c <= 0x1f1ff;
         return isNarrow ? 1 : Math.max(0, WCWidth.wcwidth(c));
     }

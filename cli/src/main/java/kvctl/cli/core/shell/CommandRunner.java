@@ -18,7 +18,7 @@ public interface CommandRunner {
      *
      * @return the exit code, or empty if the arguments are any other command and need {@link #run}
      */
-    OptionalInt runPlainWrite(String... args);
+    OptionalInt tryRunSimpleWrite(String... args);
 
     /** Runs a command like {@link #run}, but nested in the running command, whose settings serve as the defaults. */
     int runNested(String... args);

@@ -9,7 +9,7 @@ import java.util.function.IntPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.syntax.InvisibleCharacters;
 import kvctl.client.KvClient;
 import kvctl.client.KvException;
@@ -22,9 +22,9 @@ import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.cluster.local.ProgramHostDir;
 import kvctl.cluster.view.ClusterView;
-import kvctl.cluster.view.Partitions;
+import kvctl.cluster.view.NetworkPartitions;
 import kvctl.cluster.view.Poll;
-import kvctl.node.external.ProgramDiagnostic;
+import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.protocol.Change;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.KeyEvent;
@@ -78,7 +78,7 @@ public final class Connection implements AutoCloseable {
         this.requestedCluster = requestedCluster;
         this.target = target;
         this.client = shell.connect(target, shell.settings().requestTimeoutMs(), colocatedNodeId);
-        this.restoredMs = restoredMs();
+        this.restoredMs = lastRestoreTimeMs();
     }
 
     /**
@@ -99,15 +99,15 @@ public final class Connection implements AutoCloseable {
      * was restored, because the client would wait for the newer state that it had already seen.
      */
     boolean isReusableFor(String cluster) {
-        return !stale && Objects.equals(requestedCluster, cluster) && restoredMs() == restoredMs;
+        return !stale && Objects.equals(requestedCluster, cluster) && lastRestoreTimeMs() == restoredMs;
     }
 
-    private long restoredMs() {
+    private long lastRestoreTimeMs() {
         return target.dir() == null ? 0 : target.dir().restoredMs();
     }
 
     /** Returns the cluster that this connection is for, whether or not it is reachable. */
-    public Target target() {
+    public Target targetCluster() {
         return target;
     }
 
@@ -128,8 +128,8 @@ public final class Connection implements AutoCloseable {
     public Result write(WriteRequest write) {
         String verb = write.op().word();
         // Register the write before sending it, because a signal can arrive before the wait starts.
-        shell.setInFlightWrite(verb + " " + Keys.formatForMessage(write.key()));
-        return awaitWrite(verb, write.key(), send(write));
+        shell.setInFlightWrite(verb + " " + KeyText.formatForMessage(write.key()));
+        return awaitWrite(verb, write.key(), sendWrite(write));
     }
 
     /**
@@ -146,7 +146,7 @@ public final class Connection implements AutoCloseable {
      * @param id the request id of an earlier transaction to retry, or null for a new request
      */
     public Result transact(String verb, Txn txn, RequestId id) {
-        shell.setInFlightWrite(verb + " " + Keys.formatForMessage(txn.firstKey()));
+        shell.setInFlightWrite(verb + " " + KeyText.formatForMessage(txn.firstKey()));
         return awaitWrite(verb, txn.firstKey(), client().txnAsync(txn, id));
     }
 
@@ -156,7 +156,7 @@ public final class Connection implements AutoCloseable {
     }
 
     /** Sends a write without waiting. Use {@link #awaitWrite} to wait for the response. */
-    public CompletableFuture<Result> send(WriteRequest write) {
+    public CompletableFuture<Result> sendWrite(WriteRequest write) {
         if (write.id() != null && ProgramHostDir.existsIn(target.dir())) {
             throw UserException.usage(
                     "An external program does not deduplicate writes, so --request-id doesn't apply.", null);
@@ -192,7 +192,7 @@ public final class Connection implements AutoCloseable {
     }
 
     /** Queries the status of all nodes and returns the combined view. */
-    public ClusterView fetchView(ShardMap known) {
+    public ClusterView fetchClusterView(ShardMap known) {
         return await(ClusterView.fetch(client(), known));
     }
 
@@ -200,7 +200,7 @@ public final class Connection implements AutoCloseable {
      * Queries the status of all nodes for a caller that will act on the result. It waits for the full request timeout,
      * so that a busy node is not mistaken for one that is down.
      */
-    public ClusterView fetchViewWithFullTimeout() {
+    public ClusterView fetchClusterViewWithFullTimeout() {
         return await(ClusterView.fetch(client(), null, shell.settings().requestTimeoutMs()));
     }
 
@@ -212,30 +212,30 @@ public final class Connection implements AutoCloseable {
      */
     public boolean transferLeadership(ShardMap.Group group, int nodeId, long timeoutMs) {
         Poll.CheckedSupplier<Boolean, RuntimeException> attempt = () -> {
-            ClusterView view = fetchView(map());
+            ClusterView view = fetchClusterView(shardMap());
             if (view.leaderId(group.groupId()) == nodeId || !view.node(nodeId).isUp()) {
                 return view.leaderId(group.groupId()) == nodeId;
             }
             try {
-                call(client -> client.transferAsync(group.groupId(), nodeId));
+                sendAndAwait(client -> client.transferAsync(group.groupId(), nodeId));
             } catch (KvException e) {
                 if (!isRetryable(e)) {
                     throw e;
                 }
             }
             long retryAfterMs = Math.min(timeoutMs, TRANSFER_RETRY_MS);
-            return awaitLeader(map(), group.groupId(), id -> id == nodeId, retryAfterMs) != null;
+            return awaitLeader(shardMap(), group.groupId(), id -> id == nodeId, retryAfterMs) != null;
         };
-        return shell.poll(timeoutMs, POLL_INTERVAL_MS, attempt);
+        return shell.pollUntil(timeoutMs, POLL_INTERVAL_MS, attempt);
     }
 
     /** Waits until a node accepted by {@code isWanted} leads the group, and returns that node, or null on timeout. */
     public ClusterView.Node awaitLeader(ShardMap known, int groupId, IntPredicate isWanted, long timeoutMs) {
-        return shell.poll(
+        return shell.pollUntil(
                 timeoutMs,
                 POLL_INTERVAL_MS,
                 () -> {
-                    ClusterView.Node leader = fetchView(known).leader(groupId);
+                    ClusterView.Node leader = fetchClusterView(known).leader(groupId);
                     return leader != null && isWanted.test(leader.info().nodeId()) ? leader : null;
                 },
                 Objects::nonNull);
@@ -247,7 +247,7 @@ public final class Connection implements AutoCloseable {
     }
 
     /** Sends a request through the underlying client and waits for the response. */
-    public <T> T call(Function<KvClient, CompletableFuture<T>> request) {
+    public <T> T sendAndAwait(Function<KvClient, CompletableFuture<T>> request) {
         return await(request.apply(client()));
     }
 
@@ -274,7 +274,7 @@ public final class Connection implements AutoCloseable {
      */
     public int awaitReplicas(long timeoutMs, Predicate<Integer> isEnough) {
         try {
-            return shell.poll(
+            return shell.pollUntil(
                     timeoutMs,
                     MIGRATION_POLL_INTERVAL_MS,
                     () -> shell.connection().countPendingMigrations(),
@@ -302,19 +302,20 @@ public final class Connection implements AutoCloseable {
 
     /** Performs a dry run of a configuration change and returns what it would do. */
     public Response.Reconfigured planReconfiguration(Change change, long expectedNumber) {
-        return translateConflict(() -> await(client().reconfigureAsync(change, expectedNumber, true), CONTROLLER));
+        return callTranslatingConflict(
+                () -> await(client().reconfigureAsync(change, expectedNumber, true), CONTROLLER));
     }
 
     /** Applies a configuration change. */
     public Response.Reconfigured reconfigure(String description, Change change, long expectedNumber) {
         map = null; // Invalidate the cached map, because the change may add or remove nodes and groups.
-        return translateConflict(() -> trackInFlight(
+        return callTranslatingConflict(() -> runTrackingInFlightWrite(
                 description,
                 "kvctl query",
                 () -> await(client().reconfigureAsync(change, expectedNumber, false), CONTROLLER)));
     }
 
-    private static Response.Reconfigured translateConflict(Supplier<Response.Reconfigured> change) {
+    private static Response.Reconfigured callTranslatingConflict(Supplier<Response.Reconfigured> change) {
         try {
             return change.get();
         } catch (KvException e) {
@@ -330,13 +331,13 @@ public final class Connection implements AutoCloseable {
      *
      * @param bytesPerS the rate limit; 0 removes the limit, and a negative value leaves it unchanged
      */
-    public void controlMigrations(String description, Boolean paused, long bytesPerS) {
-        trackInFlight(
+    public void setMigrationPauseAndRate(String description, Boolean paused, long bytesPerS) {
+        runTrackingInFlightWrite(
                 description, "kvctl migrations", () -> await(client().steerMovesAsync(paused, bytesPerS), CONTROLLER));
     }
 
     /** Fetches the latest shard map and caches it. */
-    public ShardMap fetchMap() {
+    public ShardMap fetchShardMap() {
         map = await(client().mapAsync());
         return map;
     }
@@ -347,19 +348,19 @@ public final class Connection implements AutoCloseable {
      *
      * @param timeoutMs the time after which the latest map that the nodes have is returned instead
      */
-    public ShardMap awaitCommittedMap(long timeoutMs) {
+    public ShardMap awaitLatestShardMap(long timeoutMs) {
         long number = fetchConfiguration(0).configuration().number();
-        return shell.poll(timeoutMs, POLL_INTERVAL_MS, this::fetchMap, fetched -> fetched.number() >= number);
+        return shell.pollUntil(timeoutMs, POLL_INTERVAL_MS, this::fetchShardMap, fetched -> fetched.number() >= number);
     }
 
     /**
      * Fetches the latest shard map, because another client may have changed the cluster while the REPL was open. Falls
      * back to the cached map if no node responds.
      */
-    public ShardMap fetchMapOrCached() {
+    public ShardMap fetchShardMapOrCached() {
         ShardMap known = map;
         try {
-            return fetchMap();
+            return fetchShardMap();
         } catch (KvException e) {
             if (known == null) {
                 throw e;
@@ -369,20 +370,20 @@ public final class Connection implements AutoCloseable {
     }
 
     /** Returns the cached shard map, fetching it on first use. */
-    public ShardMap map() {
-        return map == null ? fetchMap() : map;
+    public ShardMap shardMap() {
+        return map == null ? fetchShardMap() : map;
     }
 
     public String groupName(int groupId) {
-        ShardMap.Group group = map().group(groupId);
+        ShardMap.Group group = shardMap().group(groupId);
         if (group == null) {
-            group = fetchMap().group(groupId); // The group may have joined after the map was cached.
+            group = fetchShardMap().group(groupId); // The group may have joined after the map was cached.
         }
         return group == null ? "group " + groupId : group.name();
     }
 
     private KvClient client() {
-        requestStartNs = shell.time().nowNs();
+        requestStartNs = shell.clock().nowNs();
         client.setRequestTimeoutMs(shell.settings().requestTimeoutMs());
         return client;
     }
@@ -393,7 +394,7 @@ public final class Connection implements AutoCloseable {
 
     private Result awaitResult(byte[] key, CompletableFuture<Result> future) {
         Result result = await(future, known -> known.owner(Shards.forKey(key, known.shardGroups().length)));
-        shell.recordResult(result, (shell.time().nowNs() - requestStartNs) / 1e6);
+        shell.recordResult(result, (shell.clock().nowNs() - requestStartNs) / 1e6);
         return result;
     }
 
@@ -402,18 +403,18 @@ public final class Connection implements AutoCloseable {
      * applied.
      */
     public Result awaitWrite(String verb, byte[] key, CompletableFuture<Result> future) {
-        String description = verb + " " + Keys.formatForMessage(key);
+        String description = verb + " " + KeyText.formatForMessage(key);
         shell.setInFlightWrite(description);
         try {
             return awaitResult(key, future);
         } catch (Shell.CancelledException e) {
-            throw cancelledWriteError(description, "kvctl get " + Keys.quoteForCommand(key), e);
+            throw cancelledWriteError(description, "kvctl get " + KeyText.quoteForCommand(key), e);
         } finally {
             shell.setInFlightWrite(null);
         }
     }
 
-    private <T> T trackInFlight(String description, String hint, Supplier<T> operation) {
+    private <T> T runTrackingInFlightWrite(String description, String hint, Supplier<T> operation) {
         shell.setInFlightWrite(description);
         try {
             return operation.get();
@@ -467,10 +468,10 @@ public final class Connection implements AutoCloseable {
     private String recentProgramWarnings() {
         return !ProgramHostDir.existsIn(target.dir())
                 ? ""
-                : ProgramHostDir.of(target.dir())
+                : ProgramHostDir.forCluster(target.dir())
                         .readDiagnostics(System.currentTimeMillis() - MAX_WARNING_AGE_MS)
                         .stream()
-                        .map(ProgramDiagnostic::formatWithTime)
+                        .map(ExternalProgramDiagnostic::formatWithTime)
                         .collect(Collectors.joining("\n"));
     }
 
@@ -483,13 +484,13 @@ public final class Connection implements AutoCloseable {
     private String describeBlockingFaults(Function<ShardMap, ShardMap.Group> groupOf, boolean includeDelays) {
         isExplaining = true;
         try {
-            ClusterView view = fetchView(map);
+            ClusterView view = fetchClusterView(map);
             ShardMap.Group requestGroup = groupOf == null ? null : groupOf.apply(view.map());
             List<FaultStatus> blockingFaults = view.groups().stream()
                     .filter(group -> requestGroup == null || group.equals(requestGroup))
                     .flatMap(group -> view.partitioningFaults(group, includeDelays).stream())
                     .toList();
-            return blockingFaults.isEmpty() ? "" : Partitions.describeActiveFaults(blockingFaults);
+            return blockingFaults.isEmpty() ? "" : NetworkPartitions.describeActiveFaults(blockingFaults);
         } catch (KvException | UserException | Shell.CancelledException e) {
             return ""; // A failure to build the hint must not hide the original error.
         } finally {
@@ -499,11 +500,11 @@ public final class Connection implements AutoCloseable {
 
     /** Creates the error for a key that does not exist. On a terminal, its hint lists similar keys. */
     public UserException keyNotFoundError(byte[] key, Result result) {
-        String keyHint = Keys.notFoundHint(key);
+        String keyHint = KeyText.notFoundHint(key);
         String hint = keyHint != null ? keyHint : shell.console().errIsTty() ? suggestSimilarKeys(key) : null;
         return new UserException(
                 ExitCode.NOT_FOUND,
-                "Key " + Keys.formatForMessage(key) + " not found (shard " + result.shardId() + ").",
+                "Key " + KeyText.formatForMessage(key) + " not found (shard " + result.shardId() + ").",
                 hint);
     }
 
@@ -516,13 +517,13 @@ public final class Connection implements AutoCloseable {
         if (keyCount > 0) {
             return;
         }
-        String none = "No key begins with " + Keys.formatForMessage(Bytes.of(prefix));
+        String none = "No key begins with " + KeyText.formatForMessage(Bytes.of(prefix));
         String invisibleHint = InvisibleCharacters.describe(prefix);
-        String literalPrefix = Keys.prefixBeforeWildcard(prefix);
+        String literalPrefix = KeyText.prefixBeforeWildcard(prefix);
         if (invisibleHint != null) {
             shell.printInfo(none + ": " + invisibleHint);
         } else if (literalPrefix != null) {
-            String prefixArg = literalPrefix.isEmpty() ? "" : " " + Keys.quoteForCommand(Bytes.of(literalPrefix));
+            String prefixArg = literalPrefix.isEmpty() ? "" : " " + KeyText.quoteForCommand(Bytes.of(literalPrefix));
             shell.printInfo(none + ". This takes a prefix, not a pattern: kvctl keys" + prefixArg);
         }
     }
@@ -537,7 +538,7 @@ public final class Connection implements AutoCloseable {
                             + String.join(
                                     ", ",
                                     rows.stream()
-                                            .map(row -> Keys.quoteForCommand(row.key()))
+                                            .map(row -> KeyText.quoteForCommand(row.key()))
                                             .toList());
         } catch (KvException | UserException e) {
             return null; // A failure to build the hint must not hide the original error.

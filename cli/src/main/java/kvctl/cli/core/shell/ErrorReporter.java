@@ -10,14 +10,14 @@ import java.nio.file.Path;
 import java.time.Instant;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.output.LargeText;
 import kvctl.client.KvException;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.protocol.Build;
 import kvctl.text.Bytes;
 import kvctl.text.ExitCode;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import kvctl.text.UserException;
 
 /**
@@ -62,7 +62,7 @@ public final class ErrorReporter {
         } else {
             print(userError);
         }
-        if (shell.settings().debug()) {
+        if (shell.settings().isDebug()) {
             shell.console().printErr(formatStackTrace(error).stripTrailing());
         }
         return userError.code().code();
@@ -136,12 +136,12 @@ public final class ErrorReporter {
      */
     private UserException fileError(IOException error) {
         String hint = KvctlHome.hintForError(KvctlHome.resolve(shell.console().env()), error);
-        return new UserException(ExitCode.CONFIG, FileError.describe(error), hint, error);
+        return new UserException(ExitCode.CONFIG, FileErrorMessages.describe(error), hint, error);
     }
 
     private void print(UserException error) {
         Console console = shell.console();
-        String where = shell.position() == null ? "" : shell.position() + ": ";
+        String where = shell.scriptPosition() == null ? "" : shell.scriptPosition() + ": ";
         console.printErr(where + console.colorizeErr(Color.RED, escapeForTerminal(error.getMessage())));
         String hint = hintFor(error);
         if (hint != null) {
@@ -170,22 +170,23 @@ public final class ErrorReporter {
     }
 
     private String formatAsJson(UserException error) {
-        Json json = new Json();
-        json.open('{').name("schema").text("kvctl/error/1");
-        json.name("code")
-                .text(error.code().name())
-                .name("exit_code")
-                .number(error.code().code());
-        json.name("message").text(LargeText.abbreviate(error.getMessage()));
+        JsonWriter json = new JsonWriter();
+        json.beginContainer('{').fieldName("schema").stringValue("kvctl/error/1");
+        json.fieldName("code")
+                .stringValue(error.code().name())
+                .fieldName("exit_code")
+                .numberValue(error.code().code());
+        json.fieldName("message").stringValue(LargeText.abbreviate(error.getMessage()));
         if (error.hint() != null) {
-            json.name("hint").text(LargeText.abbreviate(error.hint()));
+            json.fieldName("hint").stringValue(LargeText.abbreviate(error.hint()));
         }
-        if (shell.position() != null) {
-            json.name("at").text(shell.position().toString());
+        if (shell.scriptPosition() != null) {
+            json.fieldName("at").stringValue(shell.scriptPosition().toString());
         }
-        json.name("retryable").bool(error.code().retryable());
-        json.name("outcome").text(mayBeApplied(error.code()) || error.isPartlyDone() ? "unknown" : "not_applied");
-        return json.close('}').toString();
+        json.fieldName("retryable").booleanValue(error.code().retryable());
+        json.fieldName("outcome")
+                .stringValue(mayBeApplied(error.code()) || error.isPartlyDone() ? "unknown" : "not_applied");
+        return json.endContainer('}').toString();
     }
 
     /**
@@ -194,7 +195,7 @@ public final class ErrorReporter {
      */
     private UserException internalError(Throwable error) {
         String summary = error.toString().lines().findFirst().orElse("");
-        String hint = shell.settings().debug() ? null : "run it again with --debug to see the stack trace";
+        String hint = shell.settings().isDebug() ? null : "run it again with --debug to see the stack trace";
         try {
             Path dir = KvctlHome.resolve(shell.console().env()).resolve("reports");
             KvctlHome.createPrivateDirectory(dir);

@@ -24,12 +24,12 @@ public final class HelpOverview {
         if (!isRepl) {
             console.println(TAGLINE + "\n");
         }
-        List<CommandTable.StarterCommand> starters = CommandTable.starterCommands();
+        List<CommandTable.BeginnerCommand> starters = CommandTable.beginnerCommands();
         starters.forEach(each -> printEntry(console, each.commandLine(), 20, each.description()));
         console.println("All other commands, by purpose:");
         printGroups(
                 console,
-                starters.stream().map(CommandTable.StarterCommand::commandLine).toList());
+                starters.stream().map(CommandTable.BeginnerCommand::commandLine).toList());
         if (isRepl) {
             printEntry(console, "prompt", 9, "TAB completes, Ctrl-R searches, \\? lists the backslash commands");
         }
@@ -47,7 +47,7 @@ public final class HelpOverview {
                 .filter(each -> !each.startsWith("cluster "))
                 .map(each -> each.split(" ")[0])
                 .toList();
-        for (CommandTable.HelpGroup group : CommandTable.groups()) {
+        for (CommandTable.HelpGroup group : CommandTable.helpGroups()) {
             List<String> lines = new ArrayList<>(List.of(""));
             for (String name : group.commands()) {
                 String line = lines.get(lines.size() - 1);

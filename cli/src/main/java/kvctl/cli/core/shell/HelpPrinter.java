@@ -21,23 +21,23 @@ public final class HelpPrinter {
     private HelpPrinter() {}
 
     /** Prints the help of one command, or the overview for the root command. */
-    public static int show(Shell shell, CommandSpec spec) {
+    public static int showCommandHelp(Shell shell, CommandSpec spec) {
         try {
             if (spec == spec.root()) {
                 HelpOverview.print(shell);
             } else {
-                print(shell, spec);
+                printUsage(shell, spec);
             }
             return 0;
         } catch (Console.BrokenPipeException e) {
             // Handle the broken pipe here. It was not thrown by a command, so picocli would print it.
-            return shell.errors().report(e);
+            return shell.errorReporter().report(e);
         }
     }
 
     /** Prints all commands with their summaries, followed by the global options. */
-    public static int showAll(Shell shell, CommandSpec root) {
-        print(shell, root);
+    public static int showAllCommands(Shell shell, CommandSpec root) {
+        printUsage(shell, root);
         return 0;
     }
 
@@ -58,7 +58,7 @@ public final class HelpPrinter {
         spec.usageMessage().width(width == 0 ? MAX_WIDTH : Math.max(MIN_WIDTH, Math.min(width, MAX_WIDTH)));
     }
 
-    private static void print(Shell shell, CommandSpec spec) {
+    private static void printUsage(Shell shell, CommandSpec spec) {
         arrangeSections(spec);
         fitToTerminal(shell, spec);
         Ansi ansi = shell.console().usesColorOnOut() ? Ansi.ON : Ansi.OFF;
@@ -113,7 +113,7 @@ public final class HelpPrinter {
     /** Renders all commands by group, with each group's purpose as its heading. */
     private static String renderGroups(CommandLine.Help help) {
         StringBuilder out = new StringBuilder();
-        CommandTable.groups()
+        CommandTable.helpGroups()
                 .forEach(group -> out.append(renderGroup(help, group)).append('\n'));
         return out.toString();
     }

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.syntax.PastePrefix;
+import kvctl.cli.core.syntax.PastedPromptDetector;
 import kvctl.cli.core.syntax.Tokenizer;
 import kvctl.text.UserException;
 
@@ -24,8 +24,8 @@ public final class LineExecutor {
         String[] args = stripPastePrefix(rawArgs);
         for (int i = 2; args != rawArgs && i < rawArgs.length; i++) {
             if (rawArgs[i].equals("kvctl") && rawArgs[i - 1].endsWith(";") && isUnquoted(line, i - 1)) {
-                int first = run(shell, commands, subLine(line, 0, i, null));
-                int rest = run(shell, commands, subLine(line, i, rawArgs.length, line.pipe()));
+                int first = run(shell, commands, sliceTokens(line, 0, i, null));
+                int rest = run(shell, commands, sliceTokens(line, i, rawArgs.length, line.pipe()));
                 return first == 0 ? rest : first;
             }
         }
@@ -40,7 +40,7 @@ public final class LineExecutor {
      * Returns a range of the command line's tokens as a separate command line, without the semicolon that ends the
      * range.
      */
-    private static Tokenizer.Line subLine(Tokenizer.Line line, int from, int to, String pipe) {
+    private static Tokenizer.Line sliceTokens(Tokenizer.Line line, int from, int to, String pipe) {
         List<Tokenizer.Token> tokens = new ArrayList<>(line.tokens().subList(from, to));
         Tokenizer.Token last = tokens.get(tokens.size() - 1);
         if (to < line.tokens().size()) {
@@ -55,7 +55,7 @@ public final class LineExecutor {
 
     /** Removes the prompt and the leading {@code kvctl} from the arguments of a pasted command. */
     public static String[] stripPastePrefix(String[] args) {
-        int prefixLength = PastePrefix.countPrefixTokens(args);
+        int prefixLength = PastedPromptDetector.countPrefixTokens(args);
         return prefixLength > 0 ? Arrays.copyOfRange(args, prefixLength, args.length) : args;
     }
 
@@ -65,18 +65,18 @@ public final class LineExecutor {
         Process process;
         try {
             ProcessBuilder builder = new ProcessBuilder("sh", "-c", pipe);
-            if (console.ownsProcess()) {
+            if (console.mayHandleSignals()) {
                 builder.redirectOutput(ProcessBuilder.Redirect.INHERIT).redirectError(ProcessBuilder.Redirect.INHERIT);
             } else {
                 builder.redirectErrorStream(true);
             }
             process = builder.start();
         } catch (IOException e) {
-            return shell.errors().report(UserException.usage("Cannot run sh: " + e.getMessage() + ".", null));
+            return shell.errorReporter().report(UserException.usage("Cannot run sh: " + e.getMessage() + ".", null));
         }
-        Thread pump = console.ownsProcess() ? null : startOutputPump(process.getInputStream(), console);
-        Console.Destination previous = console.redirect(
-                new Console.Destination(new Console.PipeOutputStream(process.getOutputStream()), false));
+        Thread pump = console.mayHandleSignals() ? null : startOutputPump(process.getInputStream(), console);
+        Console.OutputDestination previous = console.redirectOutput(
+                new Console.OutputDestination(new Console.PipeOutputStream(process.getOutputStream()), false));
         int code;
         try {
             code = commands.run(args);
@@ -87,7 +87,7 @@ public final class LineExecutor {
         } finally {
             shell.setOutputClosed(false);
             closeQuietly(process.getOutputStream());
-            console.restore(previous);
+            console.restoreOutput(previous);
         }
         try {
             process.waitFor();
@@ -98,16 +98,16 @@ public final class LineExecutor {
             Thread.currentThread().interrupt();
         }
         // Only scripts use the pipe's exit code. In the REPL, a grep without matches is not a failure.
-        boolean inScript = shell.position() != null;
+        boolean inScript = shell.scriptPosition() != null;
         int pipeExitCode = code == 0 && inScript && !process.isAlive() ? process.exitValue() : 0;
         if (pipeExitCode != 0) {
-            shell.printInfo(shell.position() + ": '" + pipe.strip() + "' exited with code " + pipeExitCode + ".");
+            shell.printInfo(shell.scriptPosition() + ": '" + pipe.strip() + "' exited with code " + pipeExitCode + ".");
         }
         return code == 0 ? pipeExitCode : code;
     }
 
     private static Thread startOutputPump(InputStream from, Console to) {
-        OutputStream target = to.destination().stream();
+        OutputStream target = to.outputDestination().stream();
         Thread pump = new Thread(
                 () -> {
                     try {

@@ -93,7 +93,7 @@ public final class RequestPipeline<T> {
     }
 
     /** Returns the label of the first failed request. */
-    public T failedLabel() {
+    public T failedRequestLabel() {
         return failedLabel;
     }
 }

@@ -16,7 +16,7 @@ public record ScriptPosition(String source, int line, String text, Tokenizer.Lin
     /**
      * Returns the position of the command's syntax error if it has one, and otherwise the position of its first token.
      */
-    public static ScriptPosition of(String source, CommandReader.Command command) {
+    public static ScriptPosition forCommand(String source, CommandReader.Command command) {
         Tokenizer.Line line = command.parsed();
         int start = line.tokens().isEmpty() ? 0 : line.tokens().get(0).start();
         int offset = line.errorOffset() >= 0 ? line.errorOffset() : start;

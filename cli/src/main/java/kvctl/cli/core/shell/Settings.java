@@ -54,19 +54,19 @@ public record Settings(String cluster, AuthOptions auth, OutputOptions output, L
                 new AuthOptions(null, null, false),
                 outputOptions,
                 timeout.isEmpty() ? null : Long.valueOf(Durations.parseMs(timeout)),
-                read.isEmpty() ? null : Consistency.parseReadLevel(read),
-                ack.isEmpty() ? null : Consistency.parseAck(ack));
+                read.isEmpty() ? null : ConsistencyLevels.parseReadLevel(read),
+                ack.isEmpty() ? null : ConsistencyLevels.parseAck(ack));
     }
 
     public Format format() {
         return output.format();
     }
 
-    public boolean quiet() {
+    public boolean isQuiet() {
         return output.quiet();
     }
 
-    public boolean debug() {
+    public boolean isDebug() {
         return output.debug();
     }
 
@@ -109,20 +109,20 @@ public record Settings(String cluster, AuthOptions auth, OutputOptions output, L
     }
 
     /** Returns a copy of these settings for a command that only reads or writes keys, and so needs no admin token. */
-    public Settings withDataOnlyAccess() {
+    public Settings withoutAdminToken() {
         return new Settings(
                 cluster, new AuthOptions(auth.tokenFile(), auth.tls(), true), output, timeoutMs, reads, ack);
     }
 
     /**
-     * Returns a copy of these settings with a different read mode. Here and in {@link #withAck}, null selects the
+     * Returns a copy of these settings with a different read mode. Here and in {@link #withAckMode}, null selects the
      * default of the cluster's topology.
      */
-    public Settings withReads(Reads newReads) {
+    public Settings withReadMode(Reads newReads) {
         return new Settings(cluster, auth, output, timeoutMs, newReads, ack);
     }
 
-    public Settings withAck(Ack newAck) {
+    public Settings withAckMode(Ack newAck) {
         return new Settings(cluster, auth, output, timeoutMs, reads, newAck);
     }
 

@@ -77,7 +77,7 @@ public final class Shell implements AutoCloseable {
     }
 
     /** Returns the clock that commands must use to wait and to measure time. */
-    public Time time() {
+    public Time clock() {
         return injectedCluster == null ? Time.REAL : injectedCluster;
     }
 
@@ -152,11 +152,11 @@ public final class Shell implements AutoCloseable {
     }
 
     /** Returns the position of the running command in its script, or null outside a script. */
-    public ScriptPosition position() {
+    public ScriptPosition scriptPosition() {
         return position;
     }
 
-    public void setPosition(ScriptPosition newPosition) {
+    public void setScriptPosition(ScriptPosition newPosition) {
         position = newPosition;
     }
 
@@ -169,19 +169,19 @@ public final class Shell implements AutoCloseable {
         outputClosed = closed;
     }
 
-    public ErrorReporter errors() {
+    public ErrorReporter errorReporter() {
         return errors;
     }
 
     /** Prints an informational line to standard error, unless {@code --quiet} is set. */
     public void printInfo(String text) {
-        if (!settings.quiet()) {
+        if (!settings.isQuiet()) {
             console.printErr(console.colorizeErr(Color.DIM, text));
         }
     }
 
     /** Echoes a command to standard error before it runs. */
-    public void echo(String command) {
+    public void echoCommand(String command) {
         console.printErr(console.colorizeErr(
                 Color.DIM,
                 "> " + Bytes.toPrintable(Bytes.of(LargeText.abbreviate(command).strip()), true)));
@@ -192,12 +192,12 @@ public final class Shell implements AutoCloseable {
      *
      * @param kind the name of the result; see {@link RowWriter#forRows}
      */
-    public RowWriter openRows(String kind, Column... columns) {
+    public RowWriter openRowWriter(String kind, Column... columns) {
         return RowWriter.forRows(console, settings.output(), kind, columns);
     }
 
     /** Opens a writer for a result with exactly one row; see {@link RowWriter#forSingleRow}. */
-    public RowWriter openSingleRow(String kind, Column... columns) {
+    public RowWriter openSingleRowWriter(String kind, Column... columns) {
         return RowWriter.forSingleRow(console, settings.output(), kind, columns);
     }
 
@@ -205,9 +205,9 @@ public final class Shell implements AutoCloseable {
      * Opens a writer for a row that only confirms what a command did. {@code --quiet} discards the row unless an output
      * format was requested.
      */
-    public RowWriter openConfirmationRow(String kind, Column... columns) {
-        boolean isPrinted = !settings.quiet() || settings.format() != Format.AUTO;
-        return isPrinted ? openSingleRow(kind, columns) : RowWriter.discarding();
+    public RowWriter openConfirmationWriter(String kind, Column... columns) {
+        boolean isPrinted = !settings.isQuiet() || settings.format() != Format.AUTO;
+        return isPrinted ? openSingleRowWriter(kind, columns) : RowWriter.nullWriter();
     }
 
     /**
@@ -217,7 +217,7 @@ public final class Shell implements AutoCloseable {
      * @param kind the name of the command's result
      */
     public void rejectRawFormat(String kind) {
-        openRows(kind); // Creating the writer validates the format and writes nothing.
+        openRowWriter(kind); // Creating the writer validates the format and writes nothing.
     }
 
     /** Applies a command's settings. Called after its arguments are parsed and before it runs. */
@@ -263,9 +263,9 @@ public final class Shell implements AutoCloseable {
 
     /**
      * Returns the connection for reading and writing keys. It is subject to a node's network faults if
-     * {@link #colocateClient} selected a node.
+     * {@link #colocateClientWithNode} selected a node.
      */
-    public Connection dataConnection() {
+    public Connection keyValueConnection() {
         if (colocatedNodeId == 0) {
             return connection();
         }
@@ -289,7 +289,7 @@ public final class Shell implements AutoCloseable {
      * cluster again.
      */
     public void disconnect() {
-        colocateClient(0);
+        colocateClientWithNode(0);
         if (connection != null) {
             connection.close();
             connection = null;
@@ -307,7 +307,7 @@ public final class Shell implements AutoCloseable {
      * Co-locates the client that reads and writes keys with a node, so that the node's network faults also apply to it.
      * A node id of 0 ends the co-location.
      */
-    public void colocateClient(int nodeId) {
+    public void colocateClientWithNode(int nodeId) {
         colocatedNodeId = nodeId;
         if (colocatedConnection != null) {
             colocatedConnection.close();
@@ -324,7 +324,7 @@ public final class Shell implements AutoCloseable {
             if (cancelled) {
                 throw new CancelledException();
             }
-            time().await(copy, Time.FOREVER_MS);
+            clock().await(copy, Time.FOREVER_MS);
             return copy.get();
         } catch (CancellationException e) {
             throw new CancelledException();
@@ -350,7 +350,7 @@ public final class Shell implements AutoCloseable {
             if (cancelled) {
                 throw new CancelledException();
             }
-            if (time().await(never, ms)) {
+            if (clock().await(never, ms)) {
                 throw new CancelledException();
             }
         } catch (CancellationException e) {
@@ -364,9 +364,9 @@ public final class Shell implements AutoCloseable {
     }
 
     /** Polls like {@link Poll#until}, but aborts if {@link #cancel} is called. */
-    public <T, E extends Exception> T poll(
+    public <T, E extends Exception> T pollUntil(
             long timeoutMs, long intervalMs, Poll.CheckedSupplier<T, E> probe, Predicate<? super T> isDone) throws E {
-        return Poll.until(time(), timeoutMs, intervalMs, probe, isDone, ms -> {
+        return Poll.until(clock(), timeoutMs, intervalMs, probe, isDone, ms -> {
             sleep(ms);
             return true;
         });
@@ -377,9 +377,9 @@ public final class Shell implements AutoCloseable {
      *
      * @return false if the timeout expired first
      */
-    public <E extends Exception> boolean poll(
+    public <E extends Exception> boolean pollUntil(
             long timeoutMs, long intervalMs, Poll.CheckedSupplier<Boolean, E> condition) throws E {
-        return poll(timeoutMs, intervalMs, condition, isMet -> isMet);
+        return pollUntil(timeoutMs, intervalMs, condition, isMet -> isMet);
     }
 
     /**
@@ -393,13 +393,13 @@ public final class Shell implements AutoCloseable {
             long intervalMs,
             Predicate<RuntimeException> isRetryable,
             Function<RuntimeException, T> attempt) {
-        long startNs = time().nowNs();
+        long startNs = clock().nowNs();
         RuntimeException last = null;
         while (true) {
             try {
                 return attempt.apply(last);
             } catch (RuntimeException e) {
-                if (!isRetryable.test(e) || (time().nowNs() - startNs) / 1_000_000 >= timeoutMs) {
+                if (!isRetryable.test(e) || (clock().nowNs() - startNs) / 1_000_000 >= timeoutMs) {
                     throw e;
                 }
                 last = e;

@@ -12,10 +12,10 @@ import kvctl.client.KvClient;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.Endpoints;
 import kvctl.cluster.local.KvctlHome;
+import kvctl.text.AccessTokenParser;
 import kvctl.text.ExitCode;
-import kvctl.text.FileError;
+import kvctl.text.FileErrorMessages;
 import kvctl.text.TextDecoder;
-import kvctl.text.Tokens;
 import kvctl.text.UserException;
 
 /**
@@ -67,7 +67,7 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
             return new Target(dir.name(), endpoints.clusterId(), List.of(addresses), dir, credentials);
         } catch (UncheckedIOException e) {
             String hint = KvctlHome.hintForError(KvctlHome.resolve(env), e.getCause());
-            throw new UserException(ExitCode.CONFIG, FileError.describe(e.getCause()), hint, e);
+            throw new UserException(ExitCode.CONFIG, FileErrorMessages.describe(e.getCause()), hint, e);
         } catch (InvalidPathException e) {
             throw e; // ErrorReporter has a specific message for this exception.
         } catch (IllegalArgumentException e) {
@@ -80,7 +80,7 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
         String file = settings.auth().tokenFile();
         try {
             return new Credentials(
-                    file == null ? found.token() : Tokens.parseFirst(TextDecoder.readFile(Path.of(file))),
+                    file == null ? found.token() : AccessTokenParser.parseFirst(TextDecoder.readFile(Path.of(file))),
                     settings.auth().tls() == null
                             ? found.folder()
                             : Path.of(settings.auth().tls()));
@@ -94,7 +94,7 @@ public record Target(String name, String clusterId, List<String> addresses, Clus
      * set inside a node's container, or else from the local cluster that has the address.
      */
     private static Credentials findCredentials(Map<String, String> env, String address, boolean admin) {
-        String token = Tokens.parseFirst(env.getOrDefault("KVCTL_TOKEN", ""));
+        String token = AccessTokenParser.parseFirst(env.getOrDefault("KVCTL_TOKEN", ""));
         String tls = env.getOrDefault("KVCTL_TLS", "");
         String tokens = env.getOrDefault("KVCTL_TOKENS", "");
         token = token.isEmpty() && !tokens.isEmpty() ? ClusterDir.token(Path.of(tokens), admin) : token;

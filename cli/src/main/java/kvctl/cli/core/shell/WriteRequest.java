@@ -6,7 +6,7 @@ import java.util.List;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.syntax.InvisibleCharacters;
 import kvctl.client.RequestId;
@@ -39,7 +39,7 @@ public record WriteRequest(Op op, byte[] key, long version, byte[] value, Reques
      *
      * @return the write, or null if the arguments are another command or need the full command's validation
      */
-    public static WriteRequest tryParsePlain(Shell shell, String... args) {
+    public static WriteRequest tryParseSimpleWrite(Shell shell, String... args) {
         Op op = args.length == 3 ? Op.PUT : Op.DELETE;
         op = args.length == 3 && args[0].equals("append") ? Op.APPEND : op;
         if (args.length < 2 || args.length > 3 || !args[0].equals(op.word())) {
@@ -50,7 +50,7 @@ public record WriteRequest(Op op, byte[] key, long version, byte[] value, Reques
         boolean needsFullParser = args[1].startsWith("-")
                 || Limits.validateKey(key) != null
                 || InvisibleCharacters.describe(args[1]) != null
-                || op == Op.DELETE && Keys.notFoundHint(key) != null
+                || op == Op.DELETE && KeyText.notFoundHint(key) != null
                 || value != null && (args[2].startsWith("-") || args[2].endsWith("\r"))
                 || value != null && Limits.validateValueSize(value.length) != null;
         return needsFullParser
@@ -66,7 +66,7 @@ public record WriteRequest(Op op, byte[] key, long version, byte[] value, Reques
 
     /** Sends the write, waits for the response and prints the result. */
     public int run(Shell shell) {
-        return printResult(shell, op.word(), shell.dataConnection().write(this));
+        return printResult(shell, op.word(), shell.keyValueConnection().write(this));
     }
 
     public int printResult(Shell shell, String verb, Result result) {
@@ -81,12 +81,12 @@ public record WriteRequest(Op op, byte[] key, long version, byte[] value, Reques
             return 0;
         }
         List<Column> columns = new ArrayList<>(List.of(
-                Column.bytes("key"),
-                Column.flag("changed"),
-                Column.number("version"),
-                Column.number("shard"),
-                Column.text("group"),
-                Column.number("index")));
+                Column.ofBytes("key"),
+                Column.ofBoolean("changed"),
+                Column.ofInteger("version"),
+                Column.ofInteger("shard"),
+                Column.ofText("group"),
+                Column.ofInteger("index")));
         List<Object> cells = new ArrayList<>(Arrays.asList(
                 key,
                 result.done(),
@@ -96,10 +96,13 @@ public record WriteRequest(Op op, byte[] key, long version, byte[] value, Reques
                 result.index()));
         if (result.response() instanceof Response.Accepted accepted) {
             columns.addAll(List.of(
-                    Column.text("ack"), Column.text("node"), Column.number("term"), Column.flag("may_be_lost")));
+                    Column.ofText("ack"),
+                    Column.ofText("node"),
+                    Column.ofInteger("term"),
+                    Column.ofBoolean("may_be_lost")));
             cells.addAll(List.of("leader", result.node(), accepted.term(), true));
         }
-        try (RowWriter rows = shell.openSingleRow(verb, columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.openSingleRowWriter(verb, columns.toArray(Column[]::new))) {
             rows.writeRow(cells.toArray());
         }
         return 0;
@@ -110,7 +113,7 @@ public record WriteRequest(Op op, byte[] key, long version, byte[] value, Reques
      * to get the result.
      */
     public static void printOk(Shell shell, String detail) {
-        if (shell.console().outIsTty() && !shell.settings().quiet()) {
+        if (shell.console().outIsTty() && !shell.settings().isQuiet()) {
             shell.console().println((shell.console().colorize(Color.GREEN, "ok") + "  " + detail).stripTrailing());
         }
     }

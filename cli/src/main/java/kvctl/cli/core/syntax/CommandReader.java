@@ -6,7 +6,7 @@ import java.io.StringReader;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.protocol.SizeText;
+import kvctl.protocol.ByteSizeFormat;
 
 /**
  * Reads commands from a stream of lines. Each line is one command, unless a trailing backslash or an open quote
@@ -57,7 +57,8 @@ public final class CommandReader {
         private final int line;
 
         TooLongException(int line) {
-            super("The line is too long: the limit for one command is " + SizeText.format(MAX_COMMAND_BYTES) + ".");
+            super("The line is too long: the limit for one command is " + ByteSizeFormat.format(MAX_COMMAND_BYTES)
+                    + ".");
             this.line = line;
         }
 
@@ -85,7 +86,7 @@ public final class CommandReader {
         commandBytes = 0;
         Command command = null;
         char openQuote = 0;
-        for (int c = read(); c >= 0; c = read()) {
+        for (int c = readChar(); c >= 0; c = readChar()) {
             if (command != null) {
                 segments.add(command.text());
                 command = null;
@@ -93,8 +94,8 @@ public final class CommandReader {
             if (line++ >= first) {
                 append('\n', first);
             }
-            for (; c >= 0 && c != '\n'; c = read()) {
-                openQuote = mayEndQuote(openQuote, c) ? 0 : openQuote;
+            for (; c >= 0 && c != '\n'; c = readChar()) {
+                openQuote = mayCloseQuote(openQuote, c) ? 0 : openQuote;
                 append((char) c, first);
             }
             if (openQuote == 0) { // Tokenize a long quoted text again only after a line that may close the quote.
@@ -115,12 +116,12 @@ public final class CommandReader {
     }
 
     /** Returns whether the character may close the open quote, or may escape or imitate a closing quote. */
-    private static boolean mayEndQuote(char quote, int c) {
+    private static boolean mayCloseQuote(char quote, int c) {
         return c == quote || quote == '"' && c == '\\' || c >= '\u2018' && c <= '\u201f';
     }
 
     /** Reads one character, or -1 at the end. CR and CRLF are read as LF. */
-    private int read() throws IOException {
+    private int readChar() throws IOException {
         int c = lines.read();
         if (skipsLineFeed && c == '\n') {
             c = lines.read();
@@ -144,17 +145,17 @@ public final class CommandReader {
         }
         tail.append(c);
         if (tail.length() == SEGMENT_CHARS) {
-            endSegment();
+            flushTextSegment();
         }
     }
 
-    private void endSegment() {
+    private void flushTextSegment() {
         segments.add(tail.toString());
         tail.setLength(0);
     }
 
     private Command parse(int firstLine) {
-        endSegment();
+        flushTextSegment();
         String text = String.join("", segments);
         segments.clear();
         return new Command(text, firstLine, offset, Tokenizer.tokenize(text));

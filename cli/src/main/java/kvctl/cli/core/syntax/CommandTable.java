@@ -88,7 +88,7 @@ public final class CommandTable {
             cas           writes   command.data.CasCommand                   page   : setnx
             incr          writes   command.data.IncrCommand*                        : incrby decr decrby increment
             ttl           writes   command.data.TtlCommand*                         : expire pexpire pttl
-            persist       writes   command.data.TtlCommand$Persist*
+            persist       writes   command.data.TtlCommand$PersistCommand*
             txn           writes   command.data.TxnCommand*                         : multi exec begin transaction
             scan          reads    command.data.ScanCommand                         : ls list dir find range
             keys          reads    command.data.KeysCommand
@@ -230,14 +230,14 @@ public final class CommandTable {
          * input.
          */
         public boolean isInteractive() {
-            return tag.equals("person") || isLectureCommand();
+            return tag.equals("person") || isLessonCommand();
         }
 
         /**
          * Returns whether the command runs an interactive lesson, in which case a script continues with its next line
          * even if the command fails.
          */
-        public boolean isLectureCommand() {
+        public boolean isLessonCommand() {
             return tag.equals("class");
         }
 
@@ -265,11 +265,11 @@ public final class CommandTable {
     public record HelpGroup(String name, String purpose, List<String> commands) {}
 
     /** A command that the help overview recommends to beginners, with its description. */
-    public record StarterCommand(String commandLine, String description) {}
+    public record BeginnerCommand(String commandLine, String description) {}
 
     private static final List<HelpGroup> GROUPS = new ArrayList<>();
     private static final Map<String, CommandInfo> COMMANDS = new LinkedHashMap<>();
-    private static final List<StarterCommand> STARTER_COMMANDS = new ArrayList<>();
+    private static final List<BeginnerCommand> STARTER_COMMANDS = new ArrayList<>();
 
     static {
         String parent = "";
@@ -281,7 +281,7 @@ public final class CommandTable {
                 case "=" -> GROUPS.add(new HelpGroup(fields.get(1), afterColon, new ArrayList<>()));
                 case ">" ->
                     STARTER_COMMANDS.add(
-                            new StarterCommand(String.join(" ", fields.subList(1, fields.size())), afterColon));
+                            new BeginnerCommand(String.join(" ", fields.subList(1, fields.size())), afterColon));
                 default -> {
                     boolean isSubcommand = line.startsWith(" ");
                     parent = isSubcommand ? parent : fields.get(0);
@@ -322,7 +322,7 @@ public final class CommandTable {
         return words;
     }
 
-    public static List<HelpGroup> groups() {
+    public static List<HelpGroup> helpGroups() {
         return GROUPS;
     }
 
@@ -331,7 +331,7 @@ public final class CommandTable {
     }
 
     /** Returns the commands that the help overview recommends to beginners. */
-    public static List<StarterCommand> starterCommands() {
+    public static List<BeginnerCommand> beginnerCommands() {
         return STARTER_COMMANDS;
     }
 

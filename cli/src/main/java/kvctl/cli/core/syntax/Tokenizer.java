@@ -2,8 +2,8 @@ package kvctl.cli.core.syntax;
 
 import java.util.ArrayList;
 import java.util.List;
+import kvctl.protocol.ByteSizeFormat;
 import kvctl.protocol.Limits;
-import kvctl.protocol.SizeText;
 import kvctl.text.Bytes;
 import kvctl.text.Confusables;
 
@@ -105,7 +105,7 @@ public final class Tokenizer {
      */
     public static Line tokenize(String source) {
         Tokenizer tokenizer = new Tokenizer(source);
-        tokenizer.run();
+        tokenizer.readAllTokens();
         return new Line(
                 tokenizer.state,
                 List.copyOf(tokenizer.tokens),
@@ -115,7 +115,7 @@ public final class Tokenizer {
                 tokenizer.pipe);
     }
 
-    private void run() {
+    private void readAllTokens() {
         while (state == State.COMPLETE) {
             skipWhitespace();
             if (position == source.length() || state != State.COMPLETE) {
@@ -167,8 +167,8 @@ public final class Tokenizer {
             char c = source.charAt(position);
             if (isWhitespace(c) || c == '\u200b' || c == '\ufeff') {
                 position++;
-            } else if (isContinuation()) {
-                continueLine();
+            } else if (isAtLineContinuation()) {
+                skipLineContinuation();
             } else {
                 return;
             }
@@ -176,12 +176,12 @@ public final class Tokenizer {
     }
 
     /** Returns whether the current character is a backslash at the end of a line. */
-    private boolean isContinuation() {
+    private boolean isAtLineContinuation() {
         return source.charAt(position) == '\\'
                 && (position + 1 == source.length() || source.charAt(position + 1) == '\n');
     }
 
-    private void continueLine() {
+    private void skipLineContinuation() {
         if (position + 1 == source.length()) {
             state = State.CONTINUED;
         }
@@ -211,8 +211,8 @@ public final class Tokenizer {
                 && state == State.COMPLETE
                 && !rejectIfTooLong(start)) {
             char c = source.charAt(position);
-            if (isContinuation()) {
-                continueLine();
+            if (isAtLineContinuation()) {
+                skipLineContinuation();
             } else if ((c == '\'' || c == '"') && isAtOptionValue(start)) {
                 readQuoted(c);
             } else if (TYPOGRAPHIC_QUOTES.indexOf(c) >= 0 && (position == start || isAtOptionValue(start))) {
@@ -228,7 +228,8 @@ public final class Tokenizer {
         boolean isTooLong = tokenText.length() >= MAX_TOKEN_CHARS;
         if (isTooLong) {
             setError(
-                    "this argument is too long; the limit for a value is " + SizeText.format(Limits.MAX_VALUE_BYTES),
+                    "this argument is too long; the limit for a value is "
+                            + ByteSizeFormat.format(Limits.MAX_VALUE_BYTES),
                     start);
         }
         return isTooLong;
@@ -292,12 +293,12 @@ public final class Tokenizer {
     private void readQuoted(char quote) {
         for (char next = quote; next != 0; ) {
             readQuotedSegment(next);
-            next = state == State.COMPLETE ? nextSegmentQuote(next) : 0;
+            next = state == State.COMPLETE ? nextOpeningQuote(next) : 0;
         }
     }
 
     /** Returns the quote character that opens the next segment of the token, or 0 if the token is complete. */
-    private char nextSegmentQuote(char closed) {
+    private char nextOpeningQuote(char closed) {
         char before = closed;
         while (source.startsWith("\\'", position)) {
             tokenText.append('\'');

@@ -2,8 +2,8 @@ package kvctl.cli.ui.browser;
 
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.cli.core.monitor.SnapshotJson;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.monitor.SnapshotJsonEncoder;
+import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
 import kvctl.cli.ui.lesson.WebLessonController;
@@ -57,7 +57,8 @@ public final class BrowserMain {
                 (kind, json) -> uiListener.onEvent(kind, json));
         uiListener.onEvent(
                 "map",
-                SnapshotJson.encodeShardMap("simulated", simulation.group().shardMap()));
+                SnapshotJsonEncoder.encodeShardMap(
+                        "simulated", simulation.raftGroup().shardMap()));
         publishState();
     }
 
@@ -69,12 +70,13 @@ public final class BrowserMain {
     }
 
     private static void publishState() {
-        SimulatedRaftGroup group = simulation.group();
-        String events = SnapshotJson.encodeEvents(group.drainEvents());
+        SimulatedRaftGroup group = simulation.raftGroup();
+        String events = SnapshotJsonEncoder.encodeEvents(group.drainEvents());
         if (!events.equals("[]")) {
             uiListener.onEvent("news", events);
         }
-        uiListener.onEvent("moment", SnapshotJson.encodeSnapshot(group.captureState(), group.nowMs(), text -> true));
+        uiListener.onEvent(
+                "moment", SnapshotJsonEncoder.encodeSnapshot(group.captureState(), group.nowMs(), text -> true));
     }
 
     /** Rewinds the simulation by replaying it up to the given tick. It then continues from that tick. */
@@ -91,11 +93,11 @@ public final class BrowserMain {
     }
 
     private static String resultToJson(CommandResult result) {
-        Json json = new Json().open('{').name("code").number(result.exitCode());
-        json.name("out").text(result.output().isEmpty() ? null : result.output());
-        return json.name("err")
-                .text(result.error() == null ? "" : result.error().getMessage())
-                .close('}')
+        JsonWriter json = new JsonWriter().beginContainer('{').fieldName("code").numberValue(result.exitCode());
+        json.fieldName("out").stringValue(result.output().isEmpty() ? null : result.output());
+        return json.fieldName("err")
+                .stringValue(result.error() == null ? "" : result.error().getMessage())
+                .endContainer('}')
                 .toString();
     }
 

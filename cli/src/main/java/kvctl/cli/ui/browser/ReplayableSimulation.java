@@ -37,11 +37,11 @@ final class ReplayableSimulation {
         reset();
     }
 
-    SimulatedRaftGroup group() {
+    SimulatedRaftGroup raftGroup() {
         return group;
     }
 
-    SimulatedCommandRunner commands() {
+    SimulatedCommandRunner commandRunner() {
         return commands;
     }
 
@@ -58,12 +58,12 @@ final class ReplayableSimulation {
         while (commandLog.size() > startedCount) {
             commandLog.remove(commandLog.size() - 1);
         }
-        commandLog.add(new RecordedCommand(group.ticks(), timeoutMs, line));
+        commandLog.add(new RecordedCommand(group.tickCount(), timeoutMs, line));
         startNextCommand(callback);
     }
 
     void tick() {
-        while (startedCount < commandLog.size() && commandLog.get(startedCount).tick() <= group.ticks()) {
+        while (startedCount < commandLog.size() && commandLog.get(startedCount).tick() <= group.tickCount()) {
             startNextCommand(result -> {});
         }
         group.tick();
@@ -78,7 +78,7 @@ final class ReplayableSimulation {
                 ExitCode.INTERRUPTED, "The simulation was rewound before the command finished.");
         List.copyOf(inFlight).forEach(each -> each.callback().accept(interrupted));
         reset();
-        while (group.ticks() < tick) {
+        while (group.tickCount() < tick) {
             tick();
             // Capture the state on every tick, because a node that is down is shown with its last known state.
             group.captureState();

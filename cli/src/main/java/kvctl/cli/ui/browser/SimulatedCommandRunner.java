@@ -126,9 +126,9 @@ final class SimulatedCommandRunner {
     private void runImmediateCommand(String command, List<String> args) {
         switch (command) {
             case "kill" -> parseNodeIds(args).forEach(id -> group.setProcessState(id, NodeState.KILLED));
-            case "start" -> transitionNodes(parseNodeIds(args), NodeState.KILLED, NodeState.UP);
-            case "pause" -> transitionNodes(parseNodeIds(args), NodeState.UP, NodeState.PAUSED);
-            case "resume" -> transitionNodes(parseNodeIds(args), NodeState.PAUSED, NodeState.UP);
+            case "start" -> changeProcessStates(parseNodeIds(args), NodeState.KILLED, NodeState.UP);
+            case "pause" -> changeProcessStates(parseNodeIds(args), NodeState.UP, NodeState.PAUSED);
+            case "resume" -> changeProcessStates(parseNodeIds(args), NodeState.PAUSED, NodeState.UP);
             case "isolate" ->
                 injectFault(
                         "isolate " + joinNodeNames(parseNodeIds(args)),
@@ -168,7 +168,7 @@ final class SimulatedCommandRunner {
     // --- Key-value commands ---
 
     private PendingCommand startWrite(String command, List<String> args, long timeoutMs) {
-        boolean leaderAckOnly = takeBinaryOption(args, "--ack", "leader", "quorum");
+        boolean leaderAckOnly = takeTwoValuedOption(args, "--ack", "leader", "quorum");
         Op op = command.equals("put") ? Op.PUT : command.equals("append") ? Op.APPEND : Op.DELETE;
         if (rejectExtraArgs(command, args).size() != (op.hasValue() ? 2 : 1)) {
             throw usageError("'" + command + "' takes a key" + (op.hasValue() ? " and a value." : "."));
@@ -182,7 +182,7 @@ final class SimulatedCommandRunner {
     }
 
     private PendingCommand startRead(List<String> args, long timeoutMs) {
-        boolean isStale = takeBinaryOption(args, "--read", "stale", "linearizable");
+        boolean isStale = takeTwoValuedOption(args, "--read", "stale", "linearizable");
         String from = takeOption(args, "--from");
         String key = requireArg(rejectExtraArgs("get", args), 0, "a key");
         if (isStale) {
@@ -224,7 +224,7 @@ final class SimulatedCommandRunner {
                         : SimulatedGroupClient.errorResult(ExitCode.NO_QUORUM, timeoutMessage);
     }
 
-    private void transitionNodes(List<Integer> nodeIds, NodeState from, NodeState to) {
+    private void changeProcessStates(List<Integer> nodeIds, NodeState from, NodeState to) {
         nodeIds.stream().filter(id -> group.processState(id) == from).forEach(id -> group.setProcessState(id, to));
     }
 
@@ -326,7 +326,7 @@ final class SimulatedCommandRunner {
      * Removes an option with two allowed values from the arguments, and returns whether it was set to the non-default
      * value.
      */
-    private static boolean takeBinaryOption(List<String> args, String name, String value, String defaultValue) {
+    private static boolean takeTwoValuedOption(List<String> args, String name, String value, String defaultValue) {
         String given = takeOption(args, name);
         if (given != null && !given.equals(value) && !given.equals(defaultValue)) {
             throw usageError("In the simulation, " + name + " must be " + defaultValue + " or " + value

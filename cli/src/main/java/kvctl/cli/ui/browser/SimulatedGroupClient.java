@@ -6,7 +6,7 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.function.Function;
 import kvctl.cli.ui.lesson.LessonCluster.CommandResult;
-import kvctl.node.kv.command.CommandText;
+import kvctl.node.kv.command.LogCommandFormatter;
 import kvctl.node.kv.command.WriteCommand;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
@@ -49,7 +49,7 @@ final class SimulatedGroupClient {
     }
 
     static String describeEntry(Entry entry) {
-        return entry.kind() == Entry.Kind.COMMAND ? CommandText.summarize(decodeWrite(entry)) : "no-op";
+        return entry.kind() == Entry.Kind.COMMAND ? LogCommandFormatter.summarize(decodeWrite(entry)) : "no-op";
     }
 
     private static Request.Write decodeWrite(Entry entry) {
@@ -76,7 +76,7 @@ final class SimulatedGroupClient {
                 mayHaveTakenEffect = true;
                 node.execute(raft -> {
                     if (leaderAckOnly) {
-                        raft.proposeWithLeaderAck(GROUP_ID, command, callback);
+                        raft.proposeWithLeaderOnlyAck(GROUP_ID, command, callback);
                     } else {
                         raft.propose(GROUP_ID, command, callback);
                     }

@@ -55,29 +55,29 @@ final class SimulatedLessonCluster implements LessonCluster {
 
     @Override
     public ShardMap shardMap() {
-        return simulation.group().shardMap();
+        return simulation.raftGroup().shardMap();
     }
 
     @Override
     public ClusterSnapshot captureState() {
-        return simulation.group().captureState();
+        return simulation.raftGroup().captureState();
     }
 
     @Override
     public List<FaultStatus> faults() {
-        return simulation.group().faults();
+        return simulation.raftGroup().faults();
     }
 
     @Override
     public String findHealthProblem() {
-        return simulation.commands().findHealthProblem();
+        return simulation.commandRunner().findHealthProblem();
     }
 
     @Override
     public boolean await(BooleanSupplier condition) {
-        long deadlineMs = simulation.group().nowMs() + TIMEOUT_MS;
+        long deadlineMs = simulation.raftGroup().nowMs() + TIMEOUT_MS;
         while (!condition.getAsBoolean()) {
-            if (simulation.group().nowMs() >= deadlineMs) {
+            if (simulation.raftGroup().nowMs() >= deadlineMs) {
                 return false;
             }
             waitForTicks.run();

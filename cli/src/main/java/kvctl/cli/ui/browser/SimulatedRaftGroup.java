@@ -79,7 +79,7 @@ final class SimulatedRaftGroup {
                 RaftStatus current = node.status(GROUP_ID);
                 long writes = node.stateMachine(GROUP_ID).state().commands();
                 NodeSight.Replica replica =
-                        ReplicaDiagnostics.of(node.replicas(), current, node.nowMs(), 0, writes, peer -> true);
+                        ReplicaDiagnostics.forReplica(node.replicas(), current, node.nowMs(), 0, writes, peer -> true);
                 diagnostics = new NodeSight(node.nodeId(), nowMs(), List.of(replica), List.of());
                 entries = node.replicas().lastEntries(GROUP_ID, REPORTED_ENTRY_COUNT).stream()
                         .map(entry -> new EntryText(
@@ -114,7 +114,7 @@ final class SimulatedRaftGroup {
                         noCompaction,
                         0));
         cluster.nodes().forEach(node -> nodes.put(node.nodeId(), new NodeTracker(node)));
-        cluster.simulation().afterEachEvent(() -> nodes.values().forEach(NodeTracker::recordStatusChange));
+        cluster.simulation().setAfterEventHook(() -> nodes.values().forEach(NodeTracker::recordStatusChange));
         cluster.startAll();
     }
 
@@ -128,7 +128,7 @@ final class SimulatedRaftGroup {
 
     // --- Time ---
 
-    int ticks() {
+    int tickCount() {
         return ticks;
     }
 

@@ -11,8 +11,8 @@ import java.util.regex.Pattern;
 import java.util.stream.LongStream;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.EventFormatter;
-import kvctl.cli.core.monitor.GroupLogs;
-import kvctl.cli.core.monitor.LogEntryTexts;
+import kvctl.cli.core.monitor.LogEntryTextIndex;
+import kvctl.cli.core.monitor.ReplicaLogComparison;
 import kvctl.protocol.NodeSight.Replica;
 import kvctl.protocol.Role;
 import kvctl.protocol.ShardMap;
@@ -33,7 +33,8 @@ final class LessonAssertion {
                     "a node other than (\\S+) is leader",
                     (state, match) ->
                             state.logs.leader() != null && !match.group(1).equals(Voice.leader(state.replicas))),
-            Map.entry("(\\S+) is replaced as the leader", (state, match) -> state.isReplacedAsLeader(match.group(1))),
+            Map.entry(
+                    "(\\S+) is replaced as the leader", (state, match) -> state.hasNewLeaderCommitted(match.group(1))),
             Map.entry(
                     "(\\S+) is not leader",
                     (state, match) -> state.allReplicasMatch(match.group(1), replica -> !replica.is(Role.LEADER))),
@@ -60,13 +61,13 @@ final class LessonAssertion {
             Map.entry("all logs are equal", (state, match) -> state.areAllLogsEqual()),
             Map.entry(
                     "a majority has (\\S+)",
-                    (state, match) -> state.countReplicasWithWrite(match.group(1)) >= state.group.majority()),
+                    (state, match) -> state.countReplicasWithLatestWrite(match.group(1)) >= state.group.majority()),
             Map.entry(
                     "(\\S+) does not have (\\S+)",
                     (state, match) -> state.allReplicasMatch(
                             match.group(1),
                             replica -> state.texts.textAt(replica, replica.lastIndex()) != null
-                                    && !state.hasLatestWrite(replica, match.group(2)))));
+                                    && !state.latestWriteMatches(replica, match.group(2)))));
 
     private final ShardMap map;
     private final ShardMap.Group group;
@@ -74,8 +75,8 @@ final class LessonAssertion {
     /** The replicas on the nodes that responded, by node name. */
     private final Map<String, Replica> replicas = new HashMap<>();
 
-    private final GroupLogs logs;
-    private final LogEntryTexts texts;
+    private final ReplicaLogComparison logs;
+    private final LogEntryTextIndex texts;
     private final boolean hasProgramWarnings;
 
     private LessonAssertion(ClusterSnapshot state, int groupId) {
@@ -89,8 +90,8 @@ final class LessonAssertion {
         hasProgramWarnings = state.nodes().values().stream()
                 .filter(node -> node.diagnostics() != null)
                 .anyMatch(node -> node.diagnostics().events().stream().anyMatch(EventFormatter::isProgramWarning));
-        logs = GroupLogs.of(List.copyOf(replicas.values()), List.of());
-        texts = new LogEntryTexts(state.nodes().values().stream()
+        logs = ReplicaLogComparison.compare(List.copyOf(replicas.values()), List.of());
+        texts = new LogEntryTextIndex(state.nodes().values().stream()
                 .map(ClusterSnapshot.ObservedNode::entries)
                 .toList());
     }
@@ -117,7 +118,7 @@ final class LessonAssertion {
     }
 
     /** Returns whether another node is now the leader and has committed an entry in its own term. */
-    private boolean isReplacedAsLeader(String node) {
+    private boolean hasNewLeaderCommitted(String node) {
         String name = Voice.leader(replicas);
         Replica leader = replicas.get(name);
         return leader != null && !name.equals(node) && leader.termAt(leader.commitIndex()) == leader.term();
@@ -138,9 +139,9 @@ final class LessonAssertion {
                                 && logs.lastCommittedIndex(each) == each.lastIndex());
     }
 
-    private long countReplicasWithWrite(String text) {
+    private long countReplicasWithLatestWrite(String text) {
         return replicas.values().stream()
-                .filter(each -> hasLatestWrite(each, text))
+                .filter(each -> latestWriteMatches(each, text))
                 .count();
     }
 
@@ -148,7 +149,7 @@ final class LessonAssertion {
      * Returns whether the most recent write to the lesson key in the replica's log matches {@code text}. Older writes
      * are ignored, because an earlier lesson may have written the same value.
      */
-    private boolean hasLatestWrite(Replica replica, String text) {
+    private boolean latestWriteMatches(Replica replica, String text) {
         return LongStream.range(0, INSPECTED_ENTRY_COUNT)
                 .mapToObj(back -> texts.textAt(replica, replica.lastIndex() - back))
                 .filter(each -> each != null && each.startsWith(LessonVariables.LESSON_KEY))

@@ -8,7 +8,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignal;
+import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
 import picocli.CommandLine.Command;
@@ -62,7 +62,7 @@ public final class LessonCommand implements Callable<Integer> {
         boolean isProgramCluster = shell.targetsExternalProgram();
         List<Lesson> lessons = isProgramCluster ? Lesson.loadProgramLessons() : Lesson.loadStandardLessons();
         if (name == null) {
-            try (RowWriter rows = shell.openRows("lesson-list", Column.text("name"), Column.text("title"))) {
+            try (RowWriter rows = shell.openRowWriter("lesson-list", Column.ofText("name"), Column.ofText("title"))) {
                 lessons.forEach(lesson -> rows.writeRow(lesson.name(), lesson.title()));
             }
             return 0;
@@ -81,7 +81,7 @@ public final class LessonCommand implements Callable<Integer> {
         Lesson lesson = Lesson.findByName(lessons, name);
         // Use a new runner, so that a check already running in this shell does not affect the lesson's commands.
         CommandRunner lessonCommands = commands.withShell(shell);
-        try (StopSignal stop = new StopSignal(shell)) {
+        try (StopSignalHandler stop = new StopSignalHandler(shell)) {
             LessonView view = new TerminalLessonView(shell, auto, stop::isStopRequested);
             String score = new LessonRunner(
                             new ShellLessonCluster(shell, lessonCommands), lesson, view, stop::isStopRequested)

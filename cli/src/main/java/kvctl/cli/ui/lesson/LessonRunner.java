@@ -214,7 +214,7 @@ public final class LessonRunner {
         RunMode mode = parts.group(1) == null ? RunMode.VISIBLE : RunMode.OTHER_CLIENT;
         LessonCluster.CommandResult result = cluster.run(name == null ? command : command + " -o json", mode);
         view.showCommandResult(
-                name == null ? result.output() : captureVersion(name, result.output()), result.errorSummary());
+                name == null ? result.output() : storeVersionInVariable(name, result.output()), result.errorSummary());
         int expectedCode = parts.group(3) == null ? 0 : Integer.parseInt(parts.group(3));
         String expectedOutput = parts.group(5);
         if (isStopped.getAsBoolean()) {
@@ -235,7 +235,7 @@ public final class LessonRunner {
      *
      * @return the line that the write would print in a terminal, or an empty string if the output has no version
      */
-    private String captureVersion(String name, String json) {
+    private String storeVersionInVariable(String name, String json) {
         Matcher version = VERSION_PATTERN.matcher(json);
         if (!version.find()) {
             return "";

@@ -8,10 +8,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
 import kvctl.cli.core.monitor.ClusterSnapshot;
-import kvctl.cli.core.monitor.LogEntryTexts;
+import kvctl.cli.core.monitor.LogEntryTextIndex;
 import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.monitor.NodeState;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Connection;
@@ -50,14 +50,15 @@ public final class ShellLessonCluster implements LessonCluster {
     @Override
     public CommandResult run(String command, RunMode mode) {
         if (mode == RunMode.QUIET) {
-            shell.errors().setMuted(true);
+            shell.errorReporter().setMuted(true);
             try {
                 return runCapturingOutput(shell, commands, command);
             } finally {
-                shell.errors().setMuted(false);
+                shell.errorReporter().setMuted(false);
             }
         }
-        boolean handlesSigint = !shell.isRepl() && shell.console().ownsProcess(); // The REPL handles Ctrl-C itself.
+        boolean handlesSigint =
+                !shell.isRepl() && shell.console().mayHandleSignals(); // The REPL handles Ctrl-C itself.
         Object previousHandler = handlesSigint ? Signals.register("INT", shell::cancel) : null;
         try (Shell other = mode == RunMode.OTHER_CLIENT ? new Shell(shell.console(), shell.settings()) : null) {
             CommandResult result = other == null
@@ -77,29 +78,31 @@ public final class ShellLessonCluster implements LessonCluster {
     private static CommandResult runCapturingOutput(Shell shell, CommandRunner runner, String command) {
         Console console = shell.console();
         ByteArrayOutputStream output = new ByteArrayOutputStream();
-        Console.Destination previousTarget = console.redirect(new Console.Destination(output, console.outIsTty()));
-        ScriptPosition line = shell.position();
-        shell.setPosition(null); // Do not attribute the errors of a lesson's commands to a line of the calling script.
+        Console.OutputDestination previousTarget =
+                console.redirectOutput(new Console.OutputDestination(output, console.outIsTty()));
+        ScriptPosition line = shell.scriptPosition();
+        shell.setScriptPosition(
+                null); // Do not attribute the errors of a lesson's commands to a line of the calling script.
         try {
             List<String> args = new ArrayList<>(List.of("-q"));
             args.addAll(List.of(Tokenizer.tokenize(command).args()));
-            shell.errors().takeLastError();
+            shell.errorReporter().takeLastError();
             int code = runner.runNested(args.toArray(String[]::new));
             console.flush();
             return new CommandResult(
                     code,
                     output.toString(StandardCharsets.UTF_8).stripTrailing(),
-                    shell.errors().takeLastError());
+                    shell.errorReporter().takeLastError());
         } finally {
-            shell.setPosition(line);
-            console.restore(previousTarget);
+            shell.setScriptPosition(line);
+            console.restoreOutput(previousTarget);
         }
     }
 
     @Override
     public ShardMap shardMap() {
         try {
-            return shell.connection().fetchMapOrCached();
+            return shell.connection().fetchShardMapOrCached();
         } catch (KvException e) {
             return null;
         }
@@ -108,7 +111,7 @@ public final class ShellLessonCluster implements LessonCluster {
     @Override
     public ClusterSnapshot captureState() {
         Connection connection = shell.connection();
-        ShardMap map = connection.fetchMapOrCached();
+        ShardMap map = connection.fetchShardMapOrCached();
         Map<Integer, ClusterSnapshot.ObservedNode> nodeStates = new HashMap<>();
         NodePollResult.pollAll(
                         connection, map, id -> map.isOfPrograms() ? 0 : Long.MAX_VALUE, ClusterView.NODE_TIMEOUT_MS)
@@ -123,21 +126,23 @@ public final class ShellLessonCluster implements LessonCluster {
                                             pollResult.diagnostics(),
                                             List.of(),
                                             List.of(),
-                                            connection.call(client -> LogEntryTexts.fetch(
+                                            connection.sendAndAwait(client -> LogEntryTextIndex.fetch(
                                                     client, id, LessonAssertion.INSPECTED_ENTRY_COUNT))));
                 });
-        return new ClusterSnapshot(connection.target().name(), map, nodeStates, List.of());
+        return new ClusterSnapshot(connection.targetCluster().name(), map, nodeStates, List.of());
     }
 
     @Override
     public List<FaultStatus> faults() {
-        return shardMap() == null ? List.of() : new NodeResolver(shell).faults().inForce();
+        return shardMap() == null
+                ? List.of()
+                : new LiveClusterInfo(shell).faultController().inForce();
     }
 
     @Override
     public String findHealthProblem() {
         try {
-            return shell.connection().fetchView(null).unhealthyReason();
+            return shell.connection().fetchClusterView(null).unhealthyReason();
         } catch (KvException e) {
             return e.getMessage().replaceFirst("\\.$", "");
         }
@@ -145,7 +150,7 @@ public final class ShellLessonCluster implements LessonCluster {
 
     @Override
     public boolean await(BooleanSupplier condition) {
-        return shell.poll(shell.settings().requestTimeoutMs(), POLL_INTERVAL_MS, condition::getAsBoolean);
+        return shell.pollUntil(shell.settings().requestTimeoutMs(), POLL_INTERVAL_MS, condition::getAsBoolean);
     }
 
     @Override
@@ -177,7 +182,7 @@ public final class ShellLessonCluster implements LessonCluster {
         boolean isCancelled = shell.isCancelled();
         shell.clearCancellation();
         try {
-            if (!shell.connection().target().isDown()) {
+            if (!shell.connection().targetCluster().isDown()) {
                 steps.run();
             }
         } catch (KvException | UserException | Shell.CancelledException e) {

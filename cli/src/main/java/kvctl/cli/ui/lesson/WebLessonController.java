@@ -3,7 +3,7 @@ package kvctl.cli.ui.lesson;
 import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.JsonWriter;
 import kvctl.text.UserException;
 
 /** Starts and stops lessons for the web UI. At most one lesson runs at a time, on a dedicated thread. */
@@ -26,12 +26,12 @@ public final class WebLessonController {
         this.lessons = lessons;
         this.clusterFactory = clusterFactory;
         this.eventSink = eventSink;
-        Json lessonList = new Json().open('[');
+        JsonWriter lessonList = new JsonWriter().beginContainer('[');
         for (Lesson lesson : lessons) {
-            lessonList.open('{').name("name").text(lesson.name());
-            lessonList.name("title").text(lesson.title()).close('}');
+            lessonList.beginContainer('{').fieldName("name").stringValue(lesson.name());
+            lessonList.fieldName("title").stringValue(lesson.title()).endContainer('}');
         }
-        eventSink.accept("lessons", lessonList.close(']').toString());
+        eventSink.accept("lessons", lessonList.endContainer(']').toString());
     }
 
     /**
@@ -52,8 +52,14 @@ public final class WebLessonController {
             }
             return "{\"code\":0}";
         } catch (UserException e) {
-            Json json = new Json().open('{').name("code").number(e.code().code());
-            return json.name("err").text(e.getMessage()).close('}').toString();
+            JsonWriter json = new JsonWriter()
+                    .beginContainer('{')
+                    .fieldName("code")
+                    .numberValue(e.code().code());
+            return json.fieldName("err")
+                    .stringValue(e.getMessage())
+                    .endContainer('}')
+                    .toString();
         }
     }
 

@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.function.Consumer;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.JsonWriter;
 
 /**
  * Presents one lesson in the web UI. Every change is published as a complete slide, so a browser that connects later
@@ -203,20 +203,27 @@ final class WebLessonView implements LessonView {
     }
 
     private synchronized void publishSlide() {
-        Json json = new Json().open('{');
-        json.name("name").text(lesson.name()).name("title").text(lesson.title());
-        json.name("step").number(step).name("steps").number(lesson.steps().size());
-        json.name("view").text(visualizationId).name("holds").bool(isFrozen);
-        json.name("text").text(text).name("choices").open('[');
-        choices.forEach(json::text);
-        json.close(']').name("guess").number(guess).name("answer").number(answer);
-        json.name("verdict")
-                .text(verdict)
-                .name("command")
-                .text(command)
-                .name("result")
-                .text(awaitedCondition == null ? result : "waiting until " + awaitedCondition + " …");
-        json.name("waits").text(promptState).name("turn").number(promptNumber);
-        slides.accept(json.close('}').toString());
+        JsonWriter json = new JsonWriter().beginContainer('{');
+        json.fieldName("name").stringValue(lesson.name()).fieldName("title").stringValue(lesson.title());
+        json.fieldName("step")
+                .numberValue(step)
+                .fieldName("steps")
+                .numberValue(lesson.steps().size());
+        json.fieldName("view").stringValue(visualizationId).fieldName("holds").booleanValue(isFrozen);
+        json.fieldName("text").stringValue(text).fieldName("choices").beginContainer('[');
+        choices.forEach(json::stringValue);
+        json.endContainer(']')
+                .fieldName("guess")
+                .numberValue(guess)
+                .fieldName("answer")
+                .numberValue(answer);
+        json.fieldName("verdict")
+                .stringValue(verdict)
+                .fieldName("command")
+                .stringValue(command)
+                .fieldName("result")
+                .stringValue(awaitedCondition == null ? result : "waiting until " + awaitedCondition + " …");
+        json.fieldName("waits").stringValue(promptState).fieldName("turn").numberValue(promptNumber);
+        slides.accept(json.endContainer('}').toString());
     }
 }

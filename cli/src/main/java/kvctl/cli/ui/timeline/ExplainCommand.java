@@ -8,10 +8,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Keys;
+import kvctl.cli.core.output.KeyText;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Connection;
-import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.syntax.CommandTable;
 import kvctl.client.KvClient;
@@ -119,18 +119,18 @@ public final class ExplainCommand {
         keyArg = keyText;
         valueArg = valueText;
         shell.rejectRawFormat("explain");
-        byte[] key = Keys.parse(keyArg);
+        byte[] key = KeyText.parse(keyArg);
         byte[] value = valueArg == null ? null : Bytes.of(valueArg);
-        ShardMap map = shell.connection().fetchMap();
+        ShardMap map = shell.connection().fetchShardMap();
         ShardMap.Group group = map.group(map.shardGroups()[Shards.forKey(key, map.shardGroups().length)]);
         int followers = countTracingNodes(map, group) - 1;
 
         long traceId = ThreadLocalRandom.current().nextLong() | 1;
         AtomicLong endNs = new AtomicLong();
-        Connection connection = shell.dataConnection();
+        Connection connection = shell.keyValueConnection();
         warmUp(connection, key);
         long startNs = System.nanoTime();
-        CompletableFuture<Result> response = connection.call(
+        CompletableFuture<Result> response = connection.sendAndAwait(
                 client -> CompletableFuture.completedFuture(Ways.send(client, traceId, operation, key, value)
                         .whenComplete((result, error) -> endNs.set(System.nanoTime()))));
         Result result;
@@ -154,7 +154,7 @@ public final class ExplainCommand {
 
     /** Performs one untraced read first, so that JVM class loading is not included in the measured time. */
     private static void warmUp(Connection connection, byte[] key) {
-        connection.call(client -> Ways.send(client, 0, "get", key, null)
+        connection.sendAndAwait(client -> Ways.send(client, 0, "get", key, null)
                 .handle((result, error) -> true)
                 .completeOnTimeout(true, WARMUP_TIMEOUT_MS, TimeUnit.MILLISECONDS));
     }
@@ -181,7 +181,8 @@ public final class ExplainCommand {
             if (problem != null
                     && problem.code() != KvException.Code.TIMED_OUT
                     && shell.connection()
-                            .call(client -> NodePollResult.pollOlderNode(client, id, NodePollResult.SHORT_TIMEOUT_MS))
+                            .sendAndAwait(client ->
+                                    NodePollResult.pollOlderReleaseNode(client, id, NodePollResult.SHORT_TIMEOUT_MS))
                             .isOlderRelease()) {
                 String message = map.nodeName(id) + " runs an older release, which can't explain a request.";
                 throw new UserException(ExitCode.CONFLICT, message, "without the explanation: kvctl " + operation);
@@ -191,7 +192,7 @@ public final class ExplainCommand {
     }
 
     private Way fetchTrace(int nodeId, long traceId, int followers) {
-        return shell.poll(
+        return shell.pollUntil(
                 FOLLOWER_ACK_WAIT_MS,
                 POLL_INTERVAL_MS,
                 () -> NodePollResult.queryNodes(
@@ -212,26 +213,26 @@ public final class ExplainCommand {
         if (shell.isTableOutput()) {
             String outcome = trace.index() != 0
                     ? "entry " + trace.index() + " of term " + trace.term()
-                    : result.value() == null ? "nothing" : Keys.formatForMessage(result.value());
+                    : result.value() == null ? "nothing" : KeyText.formatForMessage(result.value());
             String leader = (result.relaxed() == null ? "leader " : "") + result.node();
             printTrace(key, List.of("shard " + result.shardId(), group, leader, outcome), map, spans);
             if (result.attempts() > 1) {
                 shell.printInfo("The request was sent " + result.attempts() + " times; '" + TraceRenderer.NETWORK_LABEL
                         + "' includes the time of all attempts.");
             }
-            Consistency.printFreshness(shell, result);
+            ConsistencyLevels.printFreshness(shell, result);
             return;
         }
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "explain",
-                Column.number("shard"),
-                Column.text("group"),
-                Column.number("index"),
-                Column.number("term"),
-                Column.text("step"),
-                Column.text("node"),
-                Column.durationMs("took_ms", "TOOK"),
-                Column.durationMs("later_ms", "LATER"))) {
+                Column.ofInteger("shard"),
+                Column.ofText("group"),
+                Column.ofInteger("index"),
+                Column.ofInteger("term"),
+                Column.ofText("step"),
+                Column.ofText("node"),
+                Column.ofDurationMs("took_ms", "TOOK"),
+                Column.ofDurationMs("later_ms", "LATER"))) {
             for (TraceRenderer.Span span : spans) {
                 rows.writeRow(
                         result.shardId(),
@@ -250,7 +251,7 @@ public final class ExplainCommand {
     }
 
     private void printTrace(byte[] key, List<String> route, ShardMap map, List<TraceRenderer.Span> spans) {
-        shell.console().println(Keys.formatForMessage(key) + " -> " + String.join(" -> ", route));
+        shell.console().println(KeyText.formatForMessage(key) + " -> " + String.join(" -> ", route));
         new TraceRenderer(shell.console(), map)
                 .render(spans, valueArg != null)
                 .forEach(line -> shell.console().println(line));
@@ -279,9 +280,9 @@ public final class ExplainCommand {
             int nodeId = group.nodeIds().get(newest);
             String entry = "entry " + trace.index() + " of term " + trace.term();
             List<TraceRenderer.Span> spans = TraceRenderer.toSpans(trace, nodeId, -1);
-            printTrace(Keys.parse(keyArg), List.of(group.name(), map.nodeName(nodeId), entry), map, spans);
+            printTrace(KeyText.parse(keyArg), List.of(group.name(), map.nodeName(nodeId), entry), map, spans);
         }
-        String entryStatus = PendingEntryLocator.describeEntryStatus(
+        String entryStatus = PendingEntryDiagnostics.describeEntryStatus(
                 group,
                 trace,
                 NodePollResult.pollAll(shell.connection(), map, id -> Long.MAX_VALUE, DIAGNOSIS_TIMEOUT_MS));

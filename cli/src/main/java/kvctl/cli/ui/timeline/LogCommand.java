@@ -7,11 +7,11 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.random.RandomGenerator;
-import kvctl.cli.core.monitor.GroupLogs;
-import kvctl.cli.core.monitor.LogEntryTexts;
+import kvctl.cli.core.monitor.LogEntryTextIndex;
 import kvctl.cli.core.monitor.NodePollResult;
 import kvctl.cli.core.monitor.NodeState;
-import kvctl.cli.core.options.NodeResolver;
+import kvctl.cli.core.monitor.ReplicaLogComparison;
+import kvctl.cli.core.options.LiveClusterInfo;
 import kvctl.cli.core.options.NodeSelector;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
@@ -90,8 +90,8 @@ public final class LogCommand implements Callable<Integer> {
             throw UserException.usage(
                     "-n must be a number from 1 to " + MAX_ENTRY_COUNT + ", not " + count + ".", null);
         }
-        NodeResolver resolver = new NodeResolver(shell);
-        ShardMap map = shell.connection().fetchMap();
+        LiveClusterInfo resolver = new LiveClusterInfo(shell);
+        ShardMap map = shell.connection().fetchShardMap();
         List<ShardMap.Group> groups = NodeSelector.resolveGroups(map, name);
         List<String> selectedNodes = node == null
                 ? resolver.nodeNames()
@@ -112,7 +112,7 @@ public final class LogCommand implements Callable<Integer> {
         int linesDrawn = 0;
         do {
             Map<ShardMap.Node, NodePollResult> pollResults = pollNodes(map);
-            LogEntryTexts texts = fetchEntryTexts(map);
+            LogEntryTextIndex texts = fetchEntryTexts(map);
             StringBuilder text = new StringBuilder(linesDrawn == 0 ? "" : "\u001b[" + linesDrawn + "A\u001b[J");
             linesDrawn = 0;
             for (ShardMap.Group group : groups) {
@@ -133,40 +133,40 @@ public final class LogCommand implements Callable<Integer> {
         return NodePollResult.pollAll(shell.connection(), map, id -> Long.MAX_VALUE, ClusterView.NODE_TIMEOUT_MS);
     }
 
-    private LogEntryTexts fetchEntryTexts(ShardMap map) {
+    private LogEntryTextIndex fetchEntryTexts(ShardMap map) {
         int last = Math.min(count == null ? DEFAULT_ENTRY_COUNT : count, Limits.MAX_ENTRY_SUMMARIES);
         List<Integer> ids = map.nodes().stream().map(ShardMap.Node::nodeId).toList();
-        return new LogEntryTexts(NodePollResult.queryNodes(
-                shell.connection(), ids, (client, id) -> LogEntryTexts.fetch(client, id, last)));
+        return new LogEntryTextIndex(NodePollResult.queryNodes(
+                shell.connection(), ids, (client, id) -> LogEntryTextIndex.fetch(client, id, last)));
     }
 
     /** Collects the logs of a group's replicas from the poll results, omitting nodes that did not respond. */
-    static GroupLogs collectGroupLogs(ShardMap.Group group, Map<ShardMap.Node, NodePollResult> pollResults) {
+    static ReplicaLogComparison collectGroupLogs(ShardMap.Group group, Map<ShardMap.Node, NodePollResult> pollResults) {
         List<NodeSight.Replica> replicas = pollResults.values().stream()
                 .map(pollResult -> pollResult.replica(group.groupId()))
                 .filter(Objects::nonNull)
                 .toList();
-        return GroupLogs.of(replicas, List.of());
+        return ReplicaLogComparison.compare(replicas, List.of());
     }
 
     private void writeRows(
             List<ShardMap.Group> groups,
             Map<ShardMap.Node, NodePollResult> pollResults,
-            LogEntryTexts texts,
+            LogEntryTextIndex texts,
             List<String> selectedNodes) {
         List<Column> columns = new ArrayList<>(List.of(
-                Column.text("group"),
-                Column.text("node"),
-                Column.text("role"),
-                Column.number("index"),
-                Column.number("term"),
-                Column.text("state")));
+                Column.ofText("group"),
+                Column.ofText("node"),
+                Column.ofText("role"),
+                Column.ofInteger("index"),
+                Column.ofInteger("term"),
+                Column.ofText("state")));
         if (contents) {
-            columns.add(Column.text("contents"));
+            columns.add(Column.ofText("contents"));
         }
-        try (RowWriter rows = shell.openRows("log", columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.openRowWriter("log", columns.toArray(Column[]::new))) {
             for (ShardMap.Group group : groups) {
-                GroupLogs logs = collectGroupLogs(group, pollResults);
+                ReplicaLogComparison logs = collectGroupLogs(group, pollResults);
                 pollResults.forEach((logNode, pollResult) -> {
                     if (group.nodeIds().contains(logNode.nodeId()) && selectedNodes.contains(logNode.name())) {
                         writeNodeRows(rows, group, logNode.name(), pollResult, logs, texts);
@@ -185,8 +185,8 @@ public final class LogCommand implements Callable<Integer> {
             ShardMap.Group group,
             String logNode,
             NodePollResult pollResult,
-            GroupLogs logs,
-            LogEntryTexts texts) {
+            ReplicaLogComparison logs,
+            LogEntryTextIndex texts) {
         NodeSight.Replica replica = pollResult.replica(group.groupId());
         List<Object[]> cells = new ArrayList<>();
         if (replica != null && !pollResult.isOlderRelease()) {

@@ -7,18 +7,18 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import kvctl.cli.core.monitor.ExternalProgramHistory;
+import kvctl.cli.core.monitor.ExternalProgramHistory.TimelineMarker;
 import kvctl.cli.core.monitor.MessageFilter;
 import kvctl.cli.core.monitor.MessageLogReader;
-import kvctl.cli.core.monitor.ProgramClusterHistory;
-import kvctl.cli.core.monitor.ProgramClusterHistory.TimelineMarker;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
+import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.node.external.LoggedMessage;
-import kvctl.node.external.ProgramDiagnostic;
 import kvctl.text.UserException;
 
 /**
@@ -29,7 +29,7 @@ final class MessageTimeline {
     private static final long POLL_INTERVAL_MS = 200;
 
     private final Shell shell;
-    private final ProgramClusterHistory history;
+    private final ExternalProgramHistory history;
     private final MessageLogReader files;
     private final MessageFilter filter;
     private final long untilUs;
@@ -58,7 +58,7 @@ final class MessageTimeline {
                     null);
         }
         this.shell = shell;
-        this.history = new ProgramClusterHistory(dir);
+        this.history = new ExternalProgramHistory(dir);
         this.files = history.messages();
         this.filter = options.toFilter(history.nodeNames());
         this.fromUs = sinceMs == null ? 0 : Math.max(0, System.currentTimeMillis() - sinceMs) * 1000;
@@ -102,16 +102,16 @@ final class MessageTimeline {
     }
 
     private void writeRows() {
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "messages",
-                Column.text("time"),
-                Column.number("number"),
-                Column.text("from"),
-                Column.text("to"),
-                Column.text("type"),
-                Column.text("fate"),
-                Column.number("delay_us"),
-                Column.text("body"))) {
+                Column.ofText("time"),
+                Column.ofInteger("number"),
+                Column.ofText("from"),
+                Column.ofText("to"),
+                Column.ofText("type"),
+                Column.ofText("fate"),
+                Column.ofInteger("delay_us"),
+                Column.ofText("body"))) {
             streamMessages(
                     message -> rows.writeRow(
                             Instant.EPOCH.plus(message.loggedUs(), ChronoUnit.MICROS),
@@ -132,7 +132,7 @@ final class MessageTimeline {
             // The process that hosts the user's external program logs messages with a short delay. Hold back recent
             // markers (warnings and node state changes), so that they are not printed ahead of earlier messages.
             long settledUs = follow ? (System.currentTimeMillis() - POLL_INTERVAL_MS) * 1000 : untilUs;
-            history.readMarkers().stream()
+            history.readTimelineMarkers().stream()
                     .filter(mark -> mark.atUs() >= fromUs && seenMarkers.add(mark))
                     .forEach(pendingMarkers::add);
             position = files.readForward(position, endPosition, filter, message -> {
@@ -167,7 +167,7 @@ final class MessageTimeline {
                 first == null || last == null
                         ? "No message has been logged yet."
                         : "No message matches. The log goes from "
-                                + ProgramDiagnostic.formatTimeOfDay(first.loggedUs() / 1000) + " to "
-                                + ProgramDiagnostic.formatTimeOfDay(last.loggedUs() / 1000) + ".");
+                                + ExternalProgramDiagnostic.formatTimeOfDay(first.loggedUs() / 1000) + " to "
+                                + ExternalProgramDiagnostic.formatTimeOfDay(last.loggedUs() / 1000) + ".");
     }
 }

@@ -6,9 +6,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import kvctl.cli.core.monitor.GroupLogs;
-import kvctl.cli.core.monitor.LogEntryTexts;
+import kvctl.cli.core.monitor.LogEntryTextIndex;
 import kvctl.cli.core.monitor.NodePollResult;
+import kvctl.cli.core.monitor.ReplicaLogComparison;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
@@ -26,7 +26,7 @@ final class RaftLogRenderer {
     private final ShardMap map;
     private final ShardMap.Group group;
     private final Integer count;
-    private final LogEntryTexts texts;
+    private final LogEntryTextIndex texts;
 
     /** Maps each symbol used in the rendered logs to its explanation. */
     private final Map<String, String> legend = new LinkedHashMap<>();
@@ -36,7 +36,7 @@ final class RaftLogRenderer {
      *
      * @param count the number of entries to show, or null for as many as fit the terminal width
      */
-    RaftLogRenderer(Console console, ShardMap map, ShardMap.Group group, Integer count, LogEntryTexts texts) {
+    RaftLogRenderer(Console console, ShardMap map, ShardMap.Group group, Integer count, LogEntryTextIndex texts) {
         this.console = console;
         this.map = map;
         this.group = group;
@@ -51,12 +51,12 @@ final class RaftLogRenderer {
      */
     List<String> render(Map<ShardMap.Node, NodePollResult> pollResults, List<String> selectedNodes) {
         List<String> lines = new ArrayList<>();
-        GroupLogs logs = LogCommand.collectGroupLogs(group, pollResults);
+        ReplicaLogComparison logs = LogCommand.collectGroupLogs(group, pollResults);
         long last = 0;
         int nameWidth = 0;
         for (Map.Entry<ShardMap.Node, NodePollResult> each : pollResults.entrySet()) {
             Replica replica = each.getValue().replica(group.groupId());
-            if (replica != null && isNodeShown(each.getKey(), selectedNodes) && !reportsNoEntries(replica)) {
+            if (replica != null && isNodeShown(each.getKey(), selectedNodes) && !isProgramWithoutEntries(replica)) {
                 last = Math.max(last, replica.lastIndex());
             }
             nameWidth = Math.max(nameWidth, each.getKey().name().length());
@@ -130,7 +130,7 @@ final class RaftLogRenderer {
      * Returns whether the replica is an external program that reports no entries, either because its log is empty or
      * because it does not expose its log.
      */
-    private boolean reportsNoEntries(Replica replica) {
+    private boolean isProgramWithoutEntries(Replica replica) {
         return map.isOfPrograms() && replica.stretches().isEmpty();
     }
 
@@ -138,7 +138,7 @@ final class RaftLogRenderer {
         return group.nodeIds().contains(node.nodeId()) && selectedNodes.contains(node.name());
     }
 
-    private String formatHeadline(GroupLogs logs) {
+    private String formatHeadline(ReplicaLogComparison logs) {
         String committed = "committed up to " + logs.commitIndex();
         if (logs.mostCommitted() == null) {
             return "no replica responds";
@@ -150,7 +150,8 @@ final class RaftLogRenderer {
         return leader + " is leader in term " + logs.leader().term() + ", " + committed;
     }
 
-    private String renderNodeRow(NodePollResult pollResult, GroupLogs logs, long first, long last, int width) {
+    private String renderNodeRow(
+            NodePollResult pollResult, ReplicaLogComparison logs, long first, long last, int width) {
         Replica replica = pollResult.replica(group.groupId());
         if (replica == null) {
             String reason = pollResult.diagnostics() != null
@@ -163,7 +164,7 @@ final class RaftLogRenderer {
         }
         String state = replica.role()
                 + (logs.leader() != null && replica.term() < logs.leader().term() ? ", term " + replica.term() : "");
-        if (reportsNoEntries(replica)) {
+        if (isProgramWithoutEntries(replica)) {
             return replica.is(Role.UNTOLD) ? "  reports no role and no log" : "  " + state + ", reports no entries";
         }
         if (replica.lastIndex() < first) {

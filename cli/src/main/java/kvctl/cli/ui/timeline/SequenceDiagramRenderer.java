@@ -2,15 +2,15 @@ package kvctl.cli.ui.timeline;
 
 import java.util.ArrayList;
 import java.util.List;
+import kvctl.cli.core.monitor.ExternalProgramHistory.TimelineMarker;
 import kvctl.cli.core.monitor.MessageFilter;
 import kvctl.cli.core.monitor.MessageFormatter;
-import kvctl.cli.core.monitor.ProgramClusterHistory.TimelineMarker;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
+import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.node.external.LoggedMessage;
 import kvctl.node.external.LoggedMessage.Outcome;
-import kvctl.node.external.ProgramDiagnostic;
 
 /**
  * Renders messages as a sequence diagram for a terminal. Each message is one line, with an arrow from the sender's
@@ -63,7 +63,7 @@ final class SequenceDiagramRenderer {
     }
 
     private int laneColumnOf(String name) {
-        String lane = MessageFilter.laneOf(nodes, name);
+        String lane = MessageFilter.diagramLaneOf(nodes, name);
         if (!lanes.contains(lane)) {
             addLane(lane);
         }
@@ -90,11 +90,11 @@ final class SequenceDiagramRenderer {
         String other = nodes.contains(message.from()) ? message.to() : message.from();
         String peerLabel = nodes.contains(other) ? "" : " " + MessageFormatter.escape(other);
         String annotation = TextWidth.truncate(
-                peerLabel + (fate.isEmpty() ? "" : " (" + fate + ")"), availableWidth - TextWidth.of(type));
+                peerLabel + (fate.isEmpty() ? "" : " (" + fate + ")"), availableWidth - TextWidth.displayWidth(type));
         String summary = MessageFormatter.bodyWithoutType(message);
         String rest = summary.isEmpty()
                 ? ""
-                : TextWidth.truncate(" " + summary, availableWidth - TextWidth.of(type + annotation));
+                : TextWidth.truncate(" " + summary, availableWidth - TextWidth.displayWidth(type + annotation));
 
         List<String> lines = new ArrayList<>();
         if (linesSinceHeader++ >= HEADER_INTERVAL_LINES) {
@@ -137,7 +137,7 @@ final class SequenceDiagramRenderer {
     private String formatTime(long atUs) {
         if (atUs / 1000 != cachedTimeMs) {
             cachedTimeMs = atUs / 1000;
-            cachedTimeText = console.colorize(Color.DIM, ProgramDiagnostic.formatTimeOfDay(cachedTimeMs));
+            cachedTimeText = console.colorize(Color.DIM, ExternalProgramDiagnostic.formatTimeOfDay(cachedTimeMs));
         }
         return cachedTimeText;
     }

@@ -120,7 +120,7 @@ public final class TimelineCommand implements Callable<Integer> {
         lastEventNumbers.clear();
         lastStateChangeMs.clear();
         reportedProblems.clear();
-        ShardMap map = shell.connection().fetchMap();
+        ShardMap map = shell.connection().fetchShardMap();
         List<ShardMap.Group> groups = NodeSelector.resolveGroups(map, name);
         if (shell.isTableOutput()) {
             TimelineRenderer renderer = new TimelineRenderer(shell.console(), map, groups);
@@ -134,15 +134,15 @@ public final class TimelineCommand implements Callable<Integer> {
     }
 
     private void writeRows(ShardMap map, List<ShardMap.Group> groups) {
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 "timeline",
-                Column.text("time"),
-                Column.text("node"),
-                Column.text("group"),
-                Column.text("event"),
-                Column.number("term"),
-                Column.text("peer"),
-                Column.text("text"))) {
+                Column.ofText("time"),
+                Column.ofText("node"),
+                Column.ofText("group"),
+                Column.ofText("event"),
+                Column.ofInteger("term"),
+                Column.ofText("peer"),
+                Column.ofText("text"))) {
             streamEvents(map, groups, Integer.MAX_VALUE, newEvents -> {
                 for (NodeEvent each : newEvents) {
                     NodeSight.Event event = each.event();
@@ -203,7 +203,7 @@ public final class TimelineCommand implements Callable<Integer> {
                         }
                     }
                 });
-        ClusterDir dir = shell.connection().target().dir();
+        ClusterDir dir = shell.connection().targetCluster().dir();
         if (dir != null) {
             map.nodes().stream()
                     .filter(node ->

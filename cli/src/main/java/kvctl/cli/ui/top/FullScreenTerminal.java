@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.TerminalModes;
+import kvctl.cli.core.output.TerminalSettings;
 import kvctl.cluster.local.KvctlHome;
 import kvctl.text.ExitCode;
 import kvctl.text.UserException;
@@ -43,7 +43,7 @@ final class FullScreenTerminal implements AutoCloseable {
     /**
      * The terminal modes to restore on close, or null if the terminal belongs to the REPL, which continues to use it.
      */
-    private final TerminalModes modes;
+    private final TerminalSettings modes;
 
     private final Display display;
     private final Attributes originalAttributes;
@@ -56,7 +56,7 @@ final class FullScreenTerminal implements AutoCloseable {
     private boolean restored;
     private volatile boolean shuttingDown;
 
-    private FullScreenTerminal(Console console, Terminal terminal, TerminalModes modes) {
+    private FullScreenTerminal(Console console, Terminal terminal, TerminalSettings modes) {
         this.console = console;
         this.terminal = terminal;
         this.modes = modes;
@@ -81,9 +81,9 @@ final class FullScreenTerminal implements AutoCloseable {
         if (console.terminal() != null) {
             return isDumb(console.terminal()) ? null : new FullScreenTerminal(console, console.terminal(), null);
         }
-        TerminalModes modes = new TerminalModes();
+        TerminalSettings modes = new TerminalSettings();
         try {
-            Terminal terminal = TerminalModes.openTerminal(KvctlHome.resolve(console.env()));
+            Terminal terminal = TerminalSettings.openTerminal(KvctlHome.resolve(console.env()));
             if (!isDumb(terminal)) {
                 return new FullScreenTerminal(console, terminal, modes);
             }
@@ -170,7 +170,7 @@ final class FullScreenTerminal implements AutoCloseable {
     private synchronized void restoreScreen() {
         restored = true;
         try {
-            OutputStream out = console.destination().stream();
+            OutputStream out = console.outputDestination().stream();
             out.write(restoreSequence);
             out.flush();
         } catch (IOException e) {

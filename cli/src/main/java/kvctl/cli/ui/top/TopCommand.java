@@ -79,13 +79,13 @@ public final class TopCommand implements Callable<Integer> {
         if (!console.inIsTty() || !console.outIsTty()) {
             throw terminalRequiredError();
         }
-        shell.connection().fetchMap(); // Fails with a descriptive error if no node responds.
-        Target target = shell.connection().target();
+        shell.connection().fetchShardMap(); // Fails with a descriptive error if no node responds.
+        Target target = shell.connection().targetCluster();
         Settings settings = shell.settings().withCluster(target.name()).withFormat(Format.AUTO);
         latest = null;
         try (ClusterPoller cluster = new ClusterPoller(() -> Target.resolve(console.env(), settings));
-                KeyCommandRunner runner =
-                        new KeyCommandRunner(shell, commands, settings, commandPrefix(console.env(), target))) {
+                HotkeyCommandRunner runner =
+                        new HotkeyCommandRunner(shell, commands, settings, commandPrefix(console.env(), target))) {
             cluster.setListener(snapshot -> latest = new ReceivedSnapshot(snapshot, System.nanoTime()));
             while (latest == null) {
                 shell.sleep(REDRAW_INTERVAL_MS / 10);
@@ -130,8 +130,8 @@ public final class TopCommand implements Callable<Integer> {
         return "kvctl -c " + CliText.quote(target.name());
     }
 
-    private void runDisplayLoop(FullScreenTerminal screen, KeyCommandRunner runner) throws IOException {
-        WriteRates rates = new WriteRates();
+    private void runDisplayLoop(FullScreenTerminal screen, HotkeyCommandRunner runner) throws IOException {
+        WriteRateTracker rates = new WriteRateTracker();
         while (!shell.isCancelled()) {
             ReceivedSnapshot last = latest;
             ClusterSnapshot snapshot = last.snapshot();
@@ -154,7 +154,7 @@ public final class TopCommand implements Callable<Integer> {
     }
 
     /** Pauses, resumes, kills, starts or isolates the selected node, depending on the key. */
-    private void handleNodeKey(String key, KeyCommandRunner runner, ClusterSnapshot snapshot) {
+    private void handleNodeKey(String key, HotkeyCommandRunner runner, ClusterSnapshot snapshot) {
         if (selectedNodeId == 0) {
             return;
         }
@@ -180,7 +180,7 @@ public final class TopCommand implements Callable<Integer> {
     }
 
     /** Handles a key press. Returns false if {@code top} should exit. */
-    private boolean handleKey(String key, KeyCommandRunner runner, ClusterSnapshot snapshot) {
+    private boolean handleKey(String key, HotkeyCommandRunner runner, ClusterSnapshot snapshot) {
         switch (key) {
             case "up" -> moveSelection(snapshot.map().nodes(), -1);
             case "down" -> moveSelection(snapshot.map().nodes(), 1);

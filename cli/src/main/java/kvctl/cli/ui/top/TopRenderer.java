@@ -8,7 +8,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
-import kvctl.cli.command.status.FaultTolerance;
+import kvctl.cli.command.status.GroupFaultTolerance;
 import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.EventFormatter;
@@ -18,7 +18,7 @@ import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Console;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.core.syntax.CliText;
-import kvctl.cli.ui.top.KeyCommandRunner.CommandStatus;
+import kvctl.cli.ui.top.HotkeyCommandRunner.CommandStatus;
 import kvctl.protocol.Fault;
 import kvctl.protocol.NodeSight.Event;
 import kvctl.protocol.NodeSight.Replica;
@@ -64,7 +64,7 @@ public final class TopRenderer {
 
     private final Console console;
     private final ClusterSnapshot snapshot;
-    private final WriteRates rates;
+    private final WriteRateTracker rates;
     private final ViewState viewState;
     private final List<ShardMap.Group> groups;
     private final int columns;
@@ -72,11 +72,17 @@ public final class TopRenderer {
     private boolean hasHiddenGroups;
 
     public static List<String> render(
-            Console console, ClusterSnapshot snapshot, WriteRates rates, ViewState viewState, int columns, int rows) {
+            Console console,
+            ClusterSnapshot snapshot,
+            WriteRateTracker rates,
+            ViewState viewState,
+            int columns,
+            int rows) {
         return new TopRenderer(console, snapshot, rates, viewState, columns).renderScreen(rows);
     }
 
-    private TopRenderer(Console console, ClusterSnapshot snapshot, WriteRates rates, ViewState viewState, int columns) {
+    private TopRenderer(
+            Console console, ClusterSnapshot snapshot, WriteRateTracker rates, ViewState viewState, int columns) {
         this.console = console;
         this.snapshot = snapshot;
         this.rates = rates;
@@ -84,7 +90,7 @@ public final class TopRenderer {
         this.columns = columns;
         this.groups = groupsInDisplayOrder(snapshot.map());
         this.nameWidth = snapshot.map().nodes().stream()
-                .mapToInt(node -> Math.min(MAX_NAME_WIDTH, TextWidth.of(node.name())))
+                .mapToInt(node -> Math.min(MAX_NAME_WIDTH, TextWidth.displayWidth(node.name())))
                 .max()
                 .orElse(0);
     }
@@ -166,22 +172,24 @@ public final class TopRenderer {
                 + " ".repeat(COLUMN_GAP)
                 + console.colorize(
                         up == 0 ? Color.RED : up < all ? Color.YELLOW : Color.PLAIN,
-                        TextWidth.truncate(nodes, columns - TextWidth.of(name) - COLUMN_GAP));
+                        TextWidth.truncate(nodes, columns - TextWidth.displayWidth(name) - COLUMN_GAP));
     }
 
     // --- groups ---
 
     private String renderGroupRow(ShardMap.Group group) {
         int groupWidth = groups.stream()
-                .mapToInt(each -> Math.min(MAX_NAME_WIDTH, TextWidth.of(each.name())))
+                .mapToInt(each -> Math.min(MAX_NAME_WIDTH, TextWidth.displayWidth(each.name())))
                 .max()
                 .orElse(0);
         String head = TextWidth.padOrTruncate(group.name(), groupWidth) + " ".repeat(COLUMN_GAP);
         QuorumHealth quorum = snapshot.quorumHealth(group);
         if (quorum.rolesUnknown() || snapshot.map().isOfPrograms() && snapshot.countResponsiveNodes() == 0) {
-            String summary =
-                    quorum.rolesUnknown() ? FaultTolerance.describeWithoutRoles(quorum) : "no program responds";
-            return console.colorize(Color.BOLD, head) + TextWidth.truncate(summary, columns - TextWidth.of(head));
+            String summary = quorum.rolesUnknown()
+                    ? GroupFaultTolerance.describeConnectivityOnly(quorum)
+                    : "no program responds";
+            return console.colorize(Color.BOLD, head)
+                    + TextWidth.truncate(summary, columns - TextWidth.displayWidth(head));
         }
         int leader = snapshot.leaderId(group.groupId());
         int spare = quorum.tolerableFailures();
@@ -201,7 +209,7 @@ public final class TopRenderer {
         Color color = leader == 0 || spare < 0 ? Color.RED : spare == 0 ? Color.YELLOW : Color.PLAIN;
         String middle =
                 TextWidth.padOrTruncate(leaderText, Math.max("no leader".length(), nameWidth + " leads".length()));
-        int rest = columns - TextWidth.of(head + middle + writes) - COLUMN_GAP;
+        int rest = columns - TextWidth.displayWidth(head + middle + writes) - COLUMN_GAP;
         return console.colorize(Color.BOLD, head)
                 + console.colorize(leader == 0 ? Color.RED : Color.GREEN, middle)
                 + writes
@@ -214,9 +222,9 @@ public final class TopRenderer {
     private void addNodeTable(List<String> lines, List<ShardMap.Node> nodes) {
         int cell = MIN_CELL_WIDTH;
         for (ShardMap.Group group : groups) {
-            cell = Math.max(cell, Math.min(MAX_NAME_WIDTH, TextWidth.of(group.name())));
+            cell = Math.max(cell, Math.min(MAX_NAME_WIDTH, TextWidth.displayWidth(group.name())));
             for (ShardMap.Node node : snapshot.map().nodes()) {
-                cell = Math.max(cell, TextWidth.of(formatRole(node.nodeId(), group)));
+                cell = Math.max(cell, TextWidth.displayWidth(formatRole(node.nodeId(), group)));
             }
         }
         int left = COLUMN_GAP + nameWidth + COLUMN_GAP + STATE_WIDTH;
@@ -290,7 +298,7 @@ public final class TopRenderer {
         return leaderReplica.peers().stream()
                 .filter(peer -> peer.nodeId() == nodeId
                         && peer.matchIndex() > 0
-                        && peer.matchIndex() < rates.expectedFollowerIndex(groupId))
+                        && peer.matchIndex() < rates.minExpectedFollowerIndex(groupId))
                 .mapToLong(peer -> leaderReplica.commitIndex() - peer.matchIndex())
                 .findFirst()
                 .orElse(0);

@@ -14,16 +14,16 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import kvctl.cli.core.monitor.ExternalProgramHistory;
+import kvctl.cli.core.monitor.ExternalProgramHistory.TimelineMarker;
 import kvctl.cli.core.monitor.MessageFilter;
 import kvctl.cli.core.monitor.MessageFormatter;
 import kvctl.cli.core.monitor.MessageLogReader;
-import kvctl.cli.core.monitor.ProgramClusterHistory;
-import kvctl.cli.core.monitor.ProgramClusterHistory.TimelineMarker;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.JsonWriter;
 import kvctl.cluster.local.ClusterDir;
 import kvctl.cluster.local.ProgramHostDir;
+import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.node.external.LoggedMessage;
-import kvctl.node.external.ProgramDiagnostic;
 import kvctl.text.UserException;
 
 /**
@@ -70,13 +70,13 @@ final class SequenceDiagramPager {
             if (!ProgramHostDir.existsIn(clusterDir)) {
                 return errorJson("Only a cluster of external programs on this machine has a message log.");
             }
-            return buildResponse(new ProgramClusterHistory(clusterDir), parseQuery(query));
+            return buildResponse(new ExternalProgramHistory(clusterDir), parseQuery(query));
         } catch (UserException | IllegalArgumentException | UncheckedIOException e) {
             return errorJson(e.getMessage());
         }
     }
 
-    private String buildResponse(ProgramClusterHistory history, Map<String, Set<String>> params) {
+    private String buildResponse(ExternalProgramHistory history, Map<String, Set<String>> params) {
         List<String> nodes = history.nodeNames();
         MessageLogReader files = history.messages();
         scanNewMessages(files, nodes);
@@ -92,35 +92,37 @@ final class SequenceDiagramPager {
         files.readBackward(position, 0, filter, collectRowsInto(before, maxRows));
         files.readForward(position, MessageLogReader.END, filter, collectRowsInto(after, maxRows));
         Collections.reverse(before);
-        for (TimelineMarker mark : history.readMarkers()) {
+        for (TimelineMarker mark : history.readTimelineMarkers()) {
             (mark.atUs() <= atUs ? before : after).add(new DiagramRow(mark.atUs(), null, mark));
         }
         before.sort(Comparator.comparingLong(DiagramRow::atUs));
         after.sort(Comparator.comparingLong(DiagramRow::atUs));
 
-        Json json = new Json()
-                .open('{')
-                .name("at")
-                .number(atUs)
-                .name("time")
-                .text(ProgramDiagnostic.formatTimeOfDay(atUs / 1000));
+        JsonWriter json = new JsonWriter()
+                .beginContainer('{')
+                .fieldName("at")
+                .numberValue(atUs)
+                .fieldName("time")
+                .stringValue(ExternalProgramDiagnostic.formatTimeOfDay(atUs / 1000));
         LoggedMessage first = files.firstMessage();
         LoggedMessage last = files.lastMessage();
-        json.name("first").number(first == null ? atUs : first.loggedUs());
-        json.name("last").number(last == null ? atUs : last.loggedUs());
-        json.name("lanes").open('[').text(MessageFilter.CLIENTS);
-        nodes.forEach(json::text);
+        json.fieldName("first").numberValue(first == null ? atUs : first.loggedUs());
+        json.fieldName("last").numberValue(last == null ? atUs : last.loggedUs());
+        json.fieldName("lanes").beginContainer('[').stringValue(MessageFilter.CLIENTS);
+        nodes.forEach(json::stringValue);
         if (hasServices) {
-            json.text(MessageFilter.SERVICES);
+            json.stringValue(MessageFilter.SERVICES);
         }
-        json.close(']').name("types").open('[');
-        types.forEach(type ->
-                json.open('[').text(type).text(MessageFormatter.escape(type)).close(']'));
-        json.close(']').name("before").open('[');
+        json.endContainer(']').fieldName("types").beginContainer('[');
+        types.forEach(type -> json.beginContainer('[')
+                .stringValue(type)
+                .stringValue(MessageFormatter.escape(type))
+                .endContainer(']'));
+        json.endContainer(']').fieldName("before").beginContainer('[');
         before.subList(Math.max(0, before.size() - maxRows), before.size()).forEach(row -> writeRow(json, nodes, row));
-        json.close(']').name("after").open('[');
+        json.endContainer(']').fieldName("after").beginContainer('[');
         after.stream().limit(maxRows).forEach(row -> writeRow(json, nodes, row));
-        return json.close(']').close('}').toString();
+        return json.endContainer(']').endContainer('}').toString();
     }
 
     private void scanNewMessages(MessageLogReader files, List<String> nodes) {
@@ -146,33 +148,33 @@ final class SequenceDiagramPager {
         return message -> rows.add(new DiagramRow(message.loggedUs(), message, null)) && rows.size() < maxRows;
     }
 
-    private static void writeRow(Json json, List<String> nodes, DiagramRow row) {
-        json.open('{')
-                .name("at")
-                .number(row.atUs())
-                .name("time")
-                .text(ProgramDiagnostic.formatTimeOfDay(row.atUs() / 1000));
+    private static void writeRow(JsonWriter json, List<String> nodes, DiagramRow row) {
+        json.beginContainer('{')
+                .fieldName("at")
+                .numberValue(row.atUs())
+                .fieldName("time")
+                .stringValue(ExternalProgramDiagnostic.formatTimeOfDay(row.atUs() / 1000));
         LoggedMessage message = row.message();
         if (message == null) {
-            json.name("text")
-                    .text(row.mark().text())
-                    .name("wrong")
-                    .bool(row.mark().isWarning());
+            json.fieldName("text")
+                    .stringValue(row.mark().text())
+                    .fieldName("wrong")
+                    .booleanValue(row.mark().isWarning());
         } else {
-            json.name("from").text(MessageFilter.laneOf(nodes, message.from()));
-            json.name("to").text(MessageFilter.laneOf(nodes, message.to()));
-            json.name("way").text(MessageFormatter.escape(message.from() + " → " + message.to()));
-            json.name("type").text(MessageFormatter.escape(message.type()));
-            json.name("kind")
-                    .text(
+            json.fieldName("from").stringValue(MessageFilter.diagramLaneOf(nodes, message.from()));
+            json.fieldName("to").stringValue(MessageFilter.diagramLaneOf(nodes, message.to()));
+            json.fieldName("way").stringValue(MessageFormatter.escape(message.from() + " → " + message.to()));
+            json.fieldName("type").stringValue(MessageFormatter.escape(message.type()));
+            json.fieldName("kind")
+                    .stringValue(
                             MessageFormatter.isLost(message)
                                     ? "lost"
                                     : message.outcome().label());
-            json.name("fate").text(MessageFormatter.formatDeliveryStatus(message));
-            json.name("gist").text(MessageFormatter.bodyWithoutType(message));
-            json.name("body").text(MessageFormatter.escape(message.body()));
+            json.fieldName("fate").stringValue(MessageFormatter.formatDeliveryStatus(message));
+            json.fieldName("gist").stringValue(MessageFormatter.bodyWithoutType(message));
+            json.fieldName("body").stringValue(MessageFormatter.escape(message.body()));
         }
-        json.close('}');
+        json.endContainer('}');
     }
 
     private static Map<String, Set<String>> parseQuery(String query) {
@@ -190,6 +192,11 @@ final class SequenceDiagramPager {
     }
 
     private static String errorJson(String text) {
-        return new Json().open('{').name("err").text(text).close('}').toString();
+        return new JsonWriter()
+                .beginContainer('{')
+                .fieldName("err")
+                .stringValue(text)
+                .endContainer('}')
+                .toString();
     }
 }

@@ -86,8 +86,8 @@ public final class UiCommand implements Callable<Integer> {
         if (simulated) {
             return serveSimulation(shareAddress);
         }
-        shell.connection().map(); // Fails with a helpful error if the cluster is unreachable.
-        Target target = shell.connection().target();
+        shell.connection().shardMap(); // Fails with a helpful error if the cluster is unreachable.
+        Target target = shell.connection().targetCluster();
         if (webUi == null
                 || port != 0 && port != webUi.ownerServer().port()
                 || !target.name().equals(servedClusterName)) {
@@ -162,11 +162,11 @@ public final class UiCommand implements Callable<Integer> {
                                 + (shell.console().outIsTty() ? "  (for others: they can only watch)" : ""));
             }
         } else if (spectatorUrl == null) {
-            try (RowWriter rows = shell.openSingleRow("ui", Column.text("address"))) {
+            try (RowWriter rows = shell.openSingleRowWriter("ui", Column.ofText("address"))) {
                 rows.writeRow(url);
             }
         } else {
-            try (RowWriter rows = shell.openSingleRow("ui", Column.text("address"), Column.text("shared"))) {
+            try (RowWriter rows = shell.openSingleRowWriter("ui", Column.ofText("address"), Column.ofText("shared"))) {
                 rows.writeRow(url, spectatorUrl);
             }
         }

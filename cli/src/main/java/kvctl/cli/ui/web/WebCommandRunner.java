@@ -7,7 +7,7 @@ import java.util.Arrays;
 import java.util.Map;
 import kvctl.cli.core.output.CapturedOutput;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.LineExecutor;
 import kvctl.cli.core.shell.Settings;
@@ -45,7 +45,7 @@ final class WebCommandRunner {
     }
 
     private Shell openShell(OutputStream out, OutputStream err) {
-        Shell shell = new Shell(Console.capturing(out, err, env), settings);
+        Shell shell = new Shell(Console.withCapturedOutput(out, err, env), settings);
         shell.reserveStdin();
         return shell;
     }
@@ -65,16 +65,17 @@ final class WebCommandRunner {
                 isReadCommand = CommandTable.lookup(args).effect() == CommandTable.Effect.READS;
                 code = commands.withShell(shell).run(args);
             } catch (UserException e) {
-                code = shell.errors().report(e);
+                code = shell.errorReporter().report(e);
             }
         }
-        Json json = new Json().open('{').name("code").number(code);
+        JsonWriter json = new JsonWriter().beginContainer('{').fieldName("code").numberValue(code);
         if (isReadCommand) {
-            json.name("out").text(out.toString(StandardCharsets.UTF_8) + (out.isTruncated() ? TRUNCATION_NOTICE : ""));
+            json.fieldName("out")
+                    .stringValue(out.toString(StandardCharsets.UTF_8) + (out.isTruncated() ? TRUNCATION_NOTICE : ""));
         }
-        return json.name("err")
-                .text(err.toString(StandardCharsets.UTF_8))
-                .close('}')
+        return json.fieldName("err")
+                .stringValue(err.toString(StandardCharsets.UTF_8))
+                .endContainer('}')
                 .toString();
     }
 

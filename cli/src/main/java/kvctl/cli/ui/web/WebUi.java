@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.UnaryOperator;
 import kvctl.cli.core.monitor.ClusterPoller;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.shell.CommandRunner;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Target;
@@ -44,14 +44,17 @@ final class WebUi implements AutoCloseable {
      */
     WebUi(CommandRunner commands, Settings settings, Map<String, String> env, String commandPrefix, int port) {
         cluster = new ClusterPoller(() -> Target.resolve(env, settings));
-        cluster.viewers()
-                .publishRetained("prefix", new Json().text(commandPrefix).toString());
+        cluster.webUiBroadcaster()
+                .publishAndRetain(
+                        "prefix", new JsonWriter().stringValue(commandPrefix).toString());
         WebCommandRunner shell = new WebCommandRunner(commands, settings, env);
         lessons = new WebLessonController(
-                ProgramHostDir.existsIn(cluster.dir()) ? Lesson.loadProgramLessons() : Lesson.loadStandardLessons(),
+                ProgramHostDir.existsIn(cluster.clusterDir())
+                        ? Lesson.loadProgramLessons()
+                        : Lesson.loadStandardLessons(),
                 shell::openLessonCluster,
-                cluster.viewers()::publishRetained);
-        SequenceDiagramPager messages = new SequenceDiagramPager(cluster::dir);
+                cluster.webUiBroadcaster()::publishAndRetain);
+        SequenceDiagramPager messages = new SequenceDiagramPager(cluster::clusterDir);
         shutdownHook = new Thread(lessons::endLesson, "kvctl-lesson-exit");
         Runtime.getRuntime().addShutdownHook(shutdownHook);
         try {
@@ -68,11 +71,11 @@ final class WebUi implements AutoCloseable {
 
     private WebUiServer startServer(InetSocketAddress address, Map<String, UnaryOperator<String>> postHandlers)
             throws IOException {
-        return new WebUiServer(address, cluster.viewers(), postHandlers, this::proxyHostNames);
+        return new WebUiServer(address, cluster.webUiBroadcaster(), postHandlers, this::proxyHostNames);
     }
 
     private List<String> proxyHostNames() {
-        ClusterDir dir = cluster.dir();
+        ClusterDir dir = cluster.clusterDir();
         try {
             return dir == null ? List.of() : StoredTopology.read(dir).service().names();
         } catch (TopologyException e) {

@@ -223,7 +223,7 @@ final class WebUiServer implements AutoCloseable {
             sendResponse(exchange, 503, "text/plain", "The web UI is open in too many browser tabs.".getBytes(UTF_8));
             return;
         }
-        WebUiBroadcaster.Viewer viewer = viewers.subscribe(isReadOnly() ? SPECTATOR_VISIBLE_ENTRIES : ALL_ENTRIES);
+        WebUiBroadcaster.Subscriber viewer = viewers.subscribe(isReadOnly() ? SPECTATOR_VISIBLE_ENTRIES : ALL_ENTRIES);
         try {
             exchange.getResponseHeaders().set("Content-Type", "text/event-stream; charset=utf-8");
             exchange.sendResponseHeaders(200, 0);

@@ -9,9 +9,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import kvctl.cli.core.options.AckOption;
 import kvctl.cli.core.options.ReadOptions;
-import kvctl.cli.core.options.ResultFile;
+import kvctl.cli.core.options.ResultFiles;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignal;
+import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.verify.workload.ClusterMonitor;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.cli.verify.workload.Timeline;
@@ -93,32 +93,33 @@ public final class BenchCommand implements Callable<Integer> {
     @Override
     public Integer call() throws InterruptedException {
         BenchPlan plan = options.toPlan();
-        ResultFile.checkWritable(options.report);
+        ResultFiles.checkWritable(options.report);
         return runBenchmark(plan, new BenchResultWriter(shell, read.resolve(shell), ack.resolve(shell)));
     }
 
     private int runBenchmark(BenchPlan plan, BenchResultWriter report) throws InterruptedException {
         List<KvClient> connections = new ArrayList<>();
-        try (StopSignal stop = new StopSignal(shell);
+        try (StopSignalHandler stop = new StopSignalHandler(shell);
                 SystemUnderTest cluster = clusterFactory.get()) {
-            KeySpace keys = KeySpace.of(plan.dataset(), cluster.map().shardGroups().length);
+            KeySpace keys =
+                    KeySpace.forDataset(plan.dataset(), cluster.shardMap().shardGroups().length);
             for (int i = 0; i < plan.connections(); i++) {
                 connections.add(cluster.connect().with(read.resolve(shell)).with(ack.resolve(shell)));
             }
             warmUp(plan, keys, connections, stop);
             TimeSeries timeSeries =
-                    options.report == null ? null : new TimeSeries(shell.time().nowNs());
+                    options.report == null ? null : new TimeSeries(shell.clock().nowNs());
             try (ClusterMonitor monitor = timeSeries == null ? null : new ClusterMonitor(cluster)) {
-                LoadGenerator load = LoadGenerator.start(plan, keys, connections, shell.time(), timeSeries);
+                LoadGenerator load = LoadGenerator.start(plan, keys, connections, shell.clock(), timeSeries);
                 // In an open-loop run, requests scheduled just before the end may still be waiting for a free client.
                 long waitMs = plan.isOpenLoop() && plan.durationMs() > 0 ? DRAIN_TIMEOUT_MS : 0;
                 runLoad(load, plan.durationMs() + waitMs, stop, true);
-                BenchResult result = load.statistics().snapshot(shell.time().nowNs());
-                NodeStatus node = fetchAnyNodeStatus(connections.get(0), cluster.map());
-                report.write(plan, result, cluster.map(), node);
+                BenchResult result = load.statistics().snapshot(shell.clock().nowNs());
+                NodeStatus node = fetchAnyNodeStatus(connections.get(0), cluster.shardMap());
+                report.write(plan, result, cluster.shardMap(), node);
                 boolean written = timeSeries == null
                         || writeHtmlReport(
-                                report.describeSettings(plan, cluster.map(), node),
+                                report.describeSettings(plan, cluster.shardMap(), node),
                                 result,
                                 timeSeries,
                                 monitor.finish(timeSeries.startNs()));
@@ -130,13 +131,13 @@ public final class BenchCommand implements Callable<Integer> {
         }
     }
 
-    private void warmUp(BenchPlan plan, KeySpace keys, List<KvClient> connections, StopSignal stop)
+    private void warmUp(BenchPlan plan, KeySpace keys, List<KvClient> connections, StopSignalHandler stop)
             throws InterruptedException {
         if (plan.workload().ycsb() != null) {
             if (shell.console().errIsTty()) {
                 shell.printInfo("Storing " + plan.dataset().keys() + " keys first.");
             }
-            LoadGenerator load = LoadGenerator.start(plan.toFillPlan(), keys, connections, shell.time(), null);
+            LoadGenerator load = LoadGenerator.start(plan.toFillPlan(), keys, connections, shell.clock(), null);
             runLoad(load, 0, stop, true);
             if (load.statistics().lastFailure() != null && !stop.isStopRequested()) {
                 printFailures("while storing the keys: ", load.statistics());
@@ -144,7 +145,7 @@ public final class BenchCommand implements Callable<Integer> {
             }
         }
         if (plan.warmupMs() > 0 && !stop.isStopRequested()) {
-            LoadGenerator load = LoadGenerator.start(plan.toWarmupPlan(), keys, connections, shell.time(), null);
+            LoadGenerator load = LoadGenerator.start(plan.toWarmupPlan(), keys, connections, shell.clock(), null);
             runLoad(load, plan.warmupMs(), stop, false);
             printFailures("during warm-up: ", load.statistics());
         }
@@ -165,7 +166,7 @@ public final class BenchCommand implements Callable<Integer> {
         List<BenchIncident> incidents = BenchIncident.fromTimeline(timeline, timeSeries);
         timeSeries.mergeSparseBuckets();
         BenchPage page = new BenchPage(settings, result, timeSeries, incidents);
-        return ResultFile.write(shell, "The report", options.report, file -> Files.writeString(file, page.render()));
+        return ResultFiles.write(shell, "The report", options.report, file -> Files.writeString(file, page.render()));
     }
 
     /** Returns the status of the first node that responds, or null if none does. */
@@ -173,7 +174,7 @@ public final class BenchCommand implements Callable<Integer> {
         for (ShardMap.Node node : map.nodes()) {
             try {
                 CompletableFuture<NodeStatus> status = client.statusAsync(node.nodeId(), STATUS_TIMEOUT_MS);
-                shell.time().join(status);
+                shell.clock().join(status);
                 return client.await(status);
             } catch (KvException e) {
                 // Try the next node.
@@ -188,14 +189,14 @@ public final class BenchCommand implements Callable<Integer> {
      *
      * @param durationMs how long to run, or 0 to run until all requests have completed
      */
-    private void runLoad(LoadGenerator load, long durationMs, StopSignal stop, boolean showProgress)
+    private void runLoad(LoadGenerator load, long durationMs, StopSignalHandler stop, boolean showProgress)
             throws InterruptedException {
-        long startNs = shell.time().nowNs();
+        long startNs = shell.clock().nowNs();
         long seconds = 0;
         BenchResult previous = null;
         long waitMs = durationMs == 0 ? POLL_INTERVAL_MS : Math.min(durationMs, POLL_INTERVAL_MS);
         while (waitMs > 0 && !stop.isStopRequested() && !load.await(waitMs)) {
-            long nowNs = shell.time().nowNs();
+            long nowNs = shell.clock().nowNs();
             if (showProgress && nowNs - startNs >= (seconds + 1) * SECOND_NS) {
                 BenchResult current = load.statistics().snapshot(nowNs);
                 seconds = (nowNs - startNs) / SECOND_NS;
@@ -233,7 +234,7 @@ public final class BenchCommand implements Callable<Integer> {
         }
     }
 
-    private int reportOutcome(BenchPlan plan, BenchStatistics statistics, BenchResult result, StopSignal stop) {
+    private int reportOutcome(BenchPlan plan, BenchStatistics statistics, BenchResult result, StopSignalHandler stop) {
         if (result.unsent() > 0 && !stop.isStopRequested()) {
             shell.printInfo(result.unsent() + " requests were never sent: the cluster is slower than --rate.");
         }

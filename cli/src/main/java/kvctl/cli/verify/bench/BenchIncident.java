@@ -41,16 +41,16 @@ record BenchIncident(Kind kind, String text, long fromNs, long toNs, TimeSeries.
                     timeSeries.findSlowestWrite(shard -> true, fault.fromNs(), fault.toNs());
             incidents.add(new BenchIncident(Kind.FAULT, fault.text(), fault.fromNs(), fault.toNs(), slowestWrite));
         }
-        for (Timeline.Change election : timeline.elections()) {
+        for (Timeline.LeaderOrOwnerChange election : timeline.elections()) {
             Set<Integer> owned = new HashSet<>();
             timeline.owners().stream()
                     .filter(owner -> election.group().equals(owner.group()))
                     .filter(owner -> owner.fromNs() <= election.fromNs() && owner.toNs() >= election.atNs())
                     .forEach(owner -> owned.add(owner.shard()));
-            incidents.add(fromChange(Kind.ELECTION, election, owned::contains, timeSeries));
+            incidents.add(forElectionOrMigration(Kind.ELECTION, election, owned::contains, timeSeries));
         }
-        for (Timeline.Change move : timeline.migrations()) {
-            incidents.add(fromChange(Kind.MOVE, move, shard -> shard == move.shard(), timeSeries));
+        for (Timeline.LeaderOrOwnerChange move : timeline.migrations()) {
+            incidents.add(forElectionOrMigration(Kind.MOVE, move, shard -> shard == move.shard(), timeSeries));
         }
         incidents.removeIf(incident -> incident.fromNs() - timeSeries.endNs() > 0);
         incidents.sort(Comparator.comparingLong(BenchIncident::fromNs));
@@ -61,9 +61,9 @@ record BenchIncident(Kind kind, String text, long fromNs, long toNs, TimeSeries.
      * Creates the incident for an election or a migration. It is dated by the first write that the new leader or owner
      * served, if there is one, because that proves the change even before polling detects it.
      */
-    private static BenchIncident fromChange(
-            Kind kind, Timeline.Change change, IntPredicate shards, TimeSeries timeSeries) {
-        OptionalLong handoverNs = timeSeries.findLastHandover(
+    private static BenchIncident forElectionOrMigration(
+            Kind kind, Timeline.LeaderOrOwnerChange change, IntPredicate shards, TimeSeries timeSeries) {
+        OptionalLong handoverNs = timeSeries.findLastServerChangeNs(
                 shards,
                 kind == Kind.ELECTION ? TimeSeries.RequestSample::node : TimeSeries.RequestSample::groupId,
                 change.fromNs() - MAX_DETECTION_DELAY_NS,

@@ -8,7 +8,7 @@ import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import kvctl.cli.core.output.HtmlTemplate;
 import kvctl.cli.core.output.HtmlText;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.JsonWriter;
 
 /**
  * Renders benchmark results as a self-contained HTML report with summary metrics, charts annotated with cluster events,
@@ -140,31 +140,33 @@ final class BenchPage {
     private String encodeChartData() {
         List<TimeSeries.Bucket> buckets = timeSeries.buckets();
         long bucketNs = timeSeries.bucketNs();
-        Json json = new Json().open('{').name("from").number(0);
-        json.name("to").number(Math.max(1, buckets.size()) * bucketNs);
-        json.name("stretch").number(bucketNs);
+        JsonWriter json = new JsonWriter().beginContainer('{').fieldName("from").numberValue(0);
+        json.fieldName("to").numberValue(Math.max(1, buckets.size()) * bucketNs);
+        json.fieldName("stretch").numberValue(bucketNs);
         writeSeries(json, "answered", buckets, bucket -> bucket.successCount);
         writeSeries(json, "failed", buckets, bucket -> bucket.failureCount);
         writeSeries(json, "p50", buckets, bucket -> percentileNs(bucket, 50));
         writeSeries(json, "p99", buckets, bucket -> percentileNs(bucket, 99));
         writeSeries(json, "max", buckets, bucket -> percentileNs(bucket, 100));
-        json.name("incidents").open('[');
+        json.fieldName("incidents").beginContainer('[');
         for (BenchIncident incident : incidents) {
-            json.open('[').text(incident.kind().name().toLowerCase(Locale.ROOT));
-            json.text(HtmlText.formatValue(incident.text(), 300));
-            json.number(incident.fromNs() - timeSeries.startNs()).number(incident.toNs() - timeSeries.startNs());
+            json.beginContainer('[').stringValue(incident.kind().name().toLowerCase(Locale.ROOT));
+            json.stringValue(HtmlText.formatValue(incident.text(), 300));
+            json.numberValue(incident.fromNs() - timeSeries.startNs())
+                    .numberValue(incident.toNs() - timeSeries.startNs());
             TimeSeries.RequestSample write = incident.slowestWrite();
-            json.number(write == null ? 0 : write.fromNs() - timeSeries.startNs());
-            json.number(write == null ? 0 : write.toNs() - timeSeries.startNs()).close(']');
+            json.numberValue(write == null ? 0 : write.fromNs() - timeSeries.startNs());
+            json.numberValue(write == null ? 0 : write.toNs() - timeSeries.startNs())
+                    .endContainer(']');
         }
-        return HtmlText.toEmbeddedJson(json.close(']').close('}'));
+        return HtmlText.toEmbeddedJson(json.endContainer(']').endContainer('}'));
     }
 
     private static void writeSeries(
-            Json json, String name, List<TimeSeries.Bucket> buckets, ToLongFunction<TimeSeries.Bucket> value) {
-        json.name(name).open('[');
-        buckets.forEach(bucket -> json.number(value.applyAsLong(bucket)));
-        json.close(']');
+            JsonWriter json, String name, List<TimeSeries.Bucket> buckets, ToLongFunction<TimeSeries.Bucket> value) {
+        json.fieldName(name).beginContainer('[');
+        buckets.forEach(bucket -> json.numberValue(value.applyAsLong(bucket)));
+        json.endContainer(']');
     }
 
     /** Returns a latency percentile of a time bucket in nanoseconds, or 0 if the bucket has no latency samples. */

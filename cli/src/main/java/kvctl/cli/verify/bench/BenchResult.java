@@ -30,7 +30,7 @@ public record BenchResult(
      * succeeded.
      */
     record LatencySummary(long count, Long p50Us, Long p90Us, Long p99Us, Long p999Us, Long maxUs) {
-        static LatencySummary of(Histogram histogram) {
+        static LatencySummary fromHistogram(Histogram histogram) {
             long count = histogram.getTotalCount();
             if (count == 0) {
                 return new LatencySummary(0, null, null, null, null, null);

@@ -7,7 +7,7 @@ import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.HtmlText;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.verify.bench.Workload.OperationType;
 import kvctl.client.Reads;
@@ -38,8 +38,8 @@ final class BenchResultWriter {
      */
     BenchResultWriter(Shell shell, Reads reads, Ack ack) {
         this.shell = shell;
-        this.read = Consistency.format(reads);
-        this.ack = Consistency.format(ack);
+        this.read = ConsistencyLevels.format(reads);
+        this.ack = ConsistencyLevels.format(ack);
         if (shell.settings().format() == Format.RAW) {
             throw UserException.usage(
                     "'" + OUTPUT_KIND + "' cannot be written as raw.", "choose table, json, ndjson, csv or tsv");
@@ -60,14 +60,16 @@ final class BenchResultWriter {
         } else {
             addMetricColumns(result);
             addSettingColumns(plan);
-            addNewerColumns(plan, result);
+            addExtendedColumns(plan, result);
             addNumberColumn("nodes", map.nodes().size());
             addNumberColumn("groups", map.dataGroups().size());
-            addColumn(Column.text("storage"), node == null ? null : node.store().lasts() ? "disk" : "memory");
             addColumn(
-                    Column.text("version"), BenchResultWriter.class.getPackage().getImplementationVersion());
+                    Column.ofText("storage"), node == null ? null : node.store().lasts() ? "disk" : "memory");
+            addColumn(
+                    Column.ofText("version"),
+                    BenchResultWriter.class.getPackage().getImplementationVersion());
         }
-        try (RowWriter rows = shell.openSingleRow(OUTPUT_KIND, columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.openSingleRowWriter(OUTPUT_KIND, columns.toArray(Column[]::new))) {
             rows.writeRow(cells.toArray());
         }
     }
@@ -105,16 +107,16 @@ final class BenchResultWriter {
     }
 
     private void printLatencyTable(BenchResult result) {
-        try (RowWriter rows = shell.openRows(
+        try (RowWriter rows = shell.openRowWriter(
                 OUTPUT_KIND,
-                Column.text("op"),
-                Column.number("ops"),
-                Column.number("ops_per_s").withHeading("OPS/S"),
-                Column.number("p50_us"),
-                Column.number("p90_us"),
-                Column.number("p99_us"),
-                Column.number("p999_us").withHeading("P99.9 US"),
-                Column.number("max_us"))) {
+                Column.ofText("op"),
+                Column.ofInteger("ops"),
+                Column.ofInteger("ops_per_s").withHeading("OPS/S"),
+                Column.ofInteger("p50_us"),
+                Column.ofInteger("p90_us"),
+                Column.ofInteger("p99_us"),
+                Column.ofInteger("p999_us").withHeading("P99.9 US"),
+                Column.ofInteger("max_us"))) {
             result.ops().forEach((op, latency) -> printLatencyRow(rows, op.label() + "s", result, latency));
             printLatencyRow(rows, "all", result, result.all());
         }
@@ -143,14 +145,14 @@ final class BenchResultWriter {
         if (plan.isOpenLoop()) {
             addNumberColumn("unsent", result.unsent());
         }
-        addColumn(Column.durationMs("longest_gap_ms", "LONGEST GAP"), result.longestGapMs());
-        addColumn(Column.durationMs("duration_ms", "DURATION"), result.durationNs() / 1_000_000);
+        addColumn(Column.ofDurationMs("longest_gap_ms", "LONGEST GAP"), result.longestGapMs());
+        addColumn(Column.ofDurationMs("duration_ms", "DURATION"), result.durationNs() / 1_000_000);
         if (plan.isOpenLoop()) {
             addNumberColumn("rate", plan.rate());
         }
         addNumberColumn("clients", plan.clients());
         addNumberColumn("connections", plan.connections());
-        addColumn(Column.number("keys"), keyCountCell(plan));
+        addColumn(Column.ofInteger("keys"), keyCountCell(plan));
     }
 
     private static Object keyCountCell(BenchPlan plan) {
@@ -180,32 +182,32 @@ final class BenchResultWriter {
         addNumberColumn("clients", plan.clients());
         addNumberColumn("connections", plan.connections());
         addNumberColumn("read_percent", plan.workload().readPercent());
-        addColumn(Column.number("keys"), keyCountCell(plan));
+        addColumn(Column.ofInteger("keys"), keyCountCell(plan));
         addNumberColumn("key_bytes", dataset.keyBytes());
         addNumberColumn("value_bytes", dataset.valueBytes());
         addNumberColumn("seed", dataset.seed());
-        addColumn(Column.text("prefix"), dataset.prefix());
+        addColumn(Column.ofText("prefix"), dataset.prefix());
         String shards = dataset.shards().stream().map(String::valueOf).collect(Collectors.joining(","));
-        addColumn(Column.text("shards"), shards.isEmpty() ? null : shards);
-        addColumn(Column.flag("fill"), plan.fill());
-        addColumn(Column.text("read"), read);
-        addColumn(Column.text("ack"), ack);
+        addColumn(Column.ofText("shards"), shards.isEmpty() ? null : shards);
+        addColumn(Column.ofBoolean("fill"), plan.fill());
+        addColumn(Column.ofText("read"), read);
+        addColumn(Column.ofText("ack"), ack);
     }
 
     /**
      * Adds the result columns that were introduced in later releases. They follow the original columns, so that the
      * positions that scripts rely on do not change.
      */
-    private void addNewerColumns(BenchPlan plan, BenchResult result) {
+    private void addExtendedColumns(BenchPlan plan, BenchResult result) {
         for (OperationType op : List.of(OperationType.SCAN, OperationType.RMW)) {
             addNumberColumn(op.label() + "s", result.ops().get(op).count());
             addLatencyColumns(op.label() + "_", result.ops().get(op));
         }
         addNumberColumn("unsent", result.unsent());
         addNumberColumn("rate", plan.isOpenLoop() ? plan.rate() : null);
-        addColumn(Column.text("ycsb"), plan.workload().ycsb());
+        addColumn(Column.ofText("ycsb"), plan.workload().ycsb());
         addColumn(
-                Column.text("dist"),
+                Column.ofText("dist"),
                 plan.fill() ? null : plan.workload().distribution().label());
     }
 
@@ -218,7 +220,7 @@ final class BenchResultWriter {
     }
 
     private void addNumberColumn(String name, Number value) {
-        addColumn(Column.number(name), value);
+        addColumn(Column.ofInteger(name), value);
     }
 
     private void addColumn(Column column, Object cell) {

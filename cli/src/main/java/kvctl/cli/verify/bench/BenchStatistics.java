@@ -89,12 +89,12 @@ final class BenchStatistics {
         Map<Workload.OperationType, BenchResult.LatencySummary> ops = new EnumMap<>(Workload.OperationType.class);
         latencies.forEach((op, latency) -> {
             all.add(latency);
-            ops.put(op, BenchResult.LatencySummary.of(latency));
+            ops.put(op, BenchResult.LatencySummary.fromHistogram(latency));
         });
         long openGapNs = hasResponse ? Math.max(0, untilNs - lastResponseNs) : 0;
         return new BenchResult(
                 untilNs - startNs,
-                BenchResult.LatencySummary.of(all),
+                BenchResult.LatencySummary.fromHistogram(all),
                 ops,
                 notFound,
                 errors,

@@ -65,16 +65,17 @@ final class CompareCommand implements Callable<Integer> {
             throw UserException.usage(
                     "'bench compare' needs two or more results.", "kvctl bench compare before.json after.json");
         }
-        List<SavedResult> results = files.stream().map(SavedResult::read).toList();
+        List<SavedBenchResult> results =
+                files.stream().map(SavedBenchResult::read).toList();
         Set<String> names = new LinkedHashSet<>();
         results.forEach(result -> names.addAll(result.fields().keySet()));
         List<String> metrics = names.stream()
-                .filter(name -> !isSetting(name, results))
+                .filter(name -> !isSettingField(name, results))
                 .filter(name -> results.stream()
-                        .anyMatch(result -> isWorthShowing(result.fields().get(name), name)))
+                        .anyMatch(result -> shouldShowMetric(result.fields().get(name), name)))
                 .toList();
         List<String> settings = names.stream()
-                .filter(name -> isSetting(name, results) && differsBetweenRuns(name, results))
+                .filter(name -> isSettingField(name, results) && differsBetweenRuns(name, results))
                 .toList();
         if (shell.isTableOutput()) {
             printTable("figure", metrics, results);
@@ -95,16 +96,16 @@ final class CompareCommand implements Callable<Integer> {
      * Returns true if a metric's value deserves a row in the comparison. Zero is omitted (for example, no scans),
      * except for the counts of errors and unknown outcomes.
      */
-    private static boolean isWorthShowing(Object value, String name) {
+    private static boolean shouldShowMetric(Object value, String name) {
         return value != null && (!value.equals(0L) || name.equals("errors") || name.equals("unknown"));
     }
 
-    private static boolean isSetting(String name, List<SavedResult> results) {
+    private static boolean isSettingField(String name, List<SavedBenchResult> results) {
         return NUMERIC_SETTINGS.contains(name)
                 || results.stream().anyMatch(result -> result.fields().get(name) instanceof String);
     }
 
-    private static boolean differsBetweenRuns(String name, List<SavedResult> results) {
+    private static boolean differsBetweenRuns(String name, List<SavedBenchResult> results) {
         return results.stream()
                         .filter(result -> result.fields().containsKey(name) || LEGACY_DEFAULTS.containsKey(name))
                         .map(result -> Objects.toString(fieldValue(name, result), ""))
@@ -113,20 +114,20 @@ final class CompareCommand implements Callable<Integer> {
                 > 1;
     }
 
-    private static Object fieldValue(String name, SavedResult result) {
+    private static Object fieldValue(String name, SavedBenchResult result) {
         return result.fields().getOrDefault(name, LEGACY_DEFAULTS.get(name));
     }
 
-    private void printTable(String kind, List<String> names, List<SavedResult> results) {
+    private void printTable(String kind, List<String> names, List<SavedBenchResult> results) {
         boolean showRatios = kind.equals("figure");
-        List<Column> columns = new ArrayList<>(List.of(Column.text(kind)));
+        List<Column> columns = new ArrayList<>(List.of(Column.ofText(kind)));
         for (int i = 0; i < results.size(); i++) {
-            columns.add(Column.number("run_" + (i + 1)).withHeading(columnHeading(results, i)));
+            columns.add(Column.ofInteger("run_" + (i + 1)).withHeading(columnHeading(results, i)));
             if (showRatios && i > 0) {
-                columns.add(Column.number("ratio"));
+                columns.add(Column.ofInteger("ratio"));
             }
         }
-        try (RowWriter rows = shell.openRows(OUTPUT_KIND, columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.openRowWriter(OUTPUT_KIND, columns.toArray(Column[]::new))) {
             for (String name : names) {
                 rows.writeRow(buildRow(List.of(name), results, showRatios));
             }
@@ -137,7 +138,7 @@ final class CompareCommand implements Callable<Integer> {
      * Returns the column heading for a result: its file name, or its full path if another result has the same file
      * name.
      */
-    private static String columnHeading(List<SavedResult> results, int index) {
+    private static String columnHeading(List<SavedBenchResult> results, int index) {
         List<String> names = results.stream()
                 .map(result -> String.valueOf(Path.of(result.file()).getFileName()))
                 .toList();
@@ -145,18 +146,18 @@ final class CompareCommand implements Callable<Integer> {
         return isUnique ? names.get(index) : results.get(index).file();
     }
 
-    private void printMachineReadable(List<String> metrics, List<String> settings, List<SavedResult> results) {
-        List<Column> columns = new ArrayList<>(List.of(Column.text("kind"), Column.text("name")));
+    private void printMachineReadable(List<String> metrics, List<String> settings, List<SavedBenchResult> results) {
+        List<Column> columns = new ArrayList<>(List.of(Column.ofText("kind"), Column.ofText("name")));
         List<Object> files = new ArrayList<>(List.of("file", "file"));
         for (int i = 0; i < results.size(); i++) {
-            columns.add(Column.number("run_" + (i + 1)));
+            columns.add(Column.ofInteger("run_" + (i + 1)));
             files.add(results.get(i).file());
             if (i > 0) {
-                columns.add(Column.number("ratio_" + (i + 1)));
+                columns.add(Column.ofInteger("ratio_" + (i + 1)));
                 files.add(null);
             }
         }
-        try (RowWriter rows = shell.openRows(OUTPUT_KIND, columns.toArray(Column[]::new))) {
+        try (RowWriter rows = shell.openRowWriter(OUTPUT_KIND, columns.toArray(Column[]::new))) {
             rows.writeRow(files.toArray());
             metrics.forEach(name -> rows.writeRow(buildRow(List.of("figure", name), results, true)));
             settings.forEach(name -> rows.writeRow(buildRow(List.of("setting", name), results, true)));
@@ -169,7 +170,7 @@ final class CompareCommand implements Callable<Integer> {
      *
      * @param leadingCells the first cells of the row, the last of which is the field's name
      */
-    private static Object[] buildRow(List<String> leadingCells, List<SavedResult> results, boolean showRatios) {
+    private static Object[] buildRow(List<String> leadingCells, List<SavedBenchResult> results, boolean showRatios) {
         String name = leadingCells.get(leadingCells.size() - 1);
         List<Object> cells = new ArrayList<>(leadingCells);
         for (int i = 0; i < results.size(); i++) {

@@ -24,7 +24,7 @@ final class KeySpace {
     private final List<byte[]> keys = new ArrayList<>();
 
     private final TreeSet<Integer> pendingInserts = new TreeSet<>();
-    private ZipfDistribution recencyDistribution = ZipfDistribution.of(1);
+    private ZipfDistribution recencyDistribution = ZipfDistribution.withRankCount(1);
     private long nextSuffix;
     private int count;
 
@@ -42,7 +42,7 @@ final class KeySpace {
      * @param shardCount the number of shards in the cluster
      * @throws UserException a usage error, if a selected shard does not exist or the key length allows too few keys
      */
-    static KeySpace of(BenchPlan.Dataset dataset, int shardCount) {
+    static KeySpace forDataset(BenchPlan.Dataset dataset, int shardCount) {
         KeySpace space = new KeySpace(dataset, selectShards(dataset, shardCount));
         while (space.keys.size() < dataset.keys()) {
             if (!space.generateNextKey()) {
@@ -116,7 +116,7 @@ final class KeySpace {
     }
 
     private byte[] randomKeyAt(int index) {
-        SplittableRandom random = new SplittableRandom(scramble(dataset.seed()) + index);
+        SplittableRandom random = new SplittableRandom(hash64(dataset.seed()) + index);
         byte[] key = formatKey(random.nextLong(suffixLimit));
         for (int tries = 0; !selectedShards[shardOf(key)] && tries < Shards.SLOT_COUNT; tries++) {
             key = formatKey(random.nextLong(suffixLimit));
@@ -152,7 +152,7 @@ final class KeySpace {
             case UNIFORM -> random.nextInt(keyCount);
             // Map Zipf ranks to the initial keys only; otherwise every insert would change which keys are popular.
             case ZIPF ->
-                (int) Math.floorMod(scramble(ZipfDistribution.HUGE.sampleRank(random.nextDouble())), (long)
+                (int) Math.floorMod(hash64(ZipfDistribution.HUGE.sampleRank(random.nextDouble())), (long)
                         Math.max(1, dataset.keys()));
             case LATEST ->
                 (int) Math.max(
@@ -168,7 +168,7 @@ final class KeySpace {
     }
 
     /** Hashes a number so that consecutive inputs produce unrelated outputs. */
-    private static long scramble(long value) {
+    private static long hash64(long value) {
         long hash = (value + 1) * 0x9e3779b97f4a7c15L;
         hash = (hash ^ hash >>> 32) * 0xd6e8feb86659fd93L;
         return hash ^ hash >>> 32;

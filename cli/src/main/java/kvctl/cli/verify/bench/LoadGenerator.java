@@ -134,7 +134,7 @@ public final class LoadGenerator {
                 sequence = sentCount < requestLimit ? sentCount++ : -1;
             }
             if (sequence < 0) {
-                retireClient();
+                markClientFinished();
             } else {
                 client.send((int) sequence, dueNs);
             }
@@ -158,7 +158,7 @@ public final class LoadGenerator {
         }
     }
 
-    private void retireClient() {
+    private void markClientFinished() {
         if (activeClients.decrementAndGet() == 0) {
             statistics.markEnded(time.nowNs(), 0);
             done.complete(null);
@@ -189,7 +189,7 @@ public final class LoadGenerator {
     private record RequestResult(boolean found, String node, int groupId) {
         static final RequestResult NONE = new RequestResult(false, null, Result.NO_GROUP);
 
-        static RequestResult of(Result result, boolean found) {
+        static RequestResult fromClientResult(Result result, boolean found) {
             return new RequestResult(found, result.node(), result.groupId());
         }
     }
@@ -228,13 +228,15 @@ public final class LoadGenerator {
 
         private CompletableFuture<RequestResult> execute(Workload.OperationType op, byte[] key) {
             return switch (op) {
-                case READ -> client.getAsync(key).thenApply(result -> RequestResult.of(result, result.done()));
+                case READ ->
+                    client.getAsync(key).thenApply(result -> RequestResult.fromClientResult(result, result.done()));
                 case WRITE ->
-                    client.putAsync(key, values.next(random)).thenApply(result -> RequestResult.of(result, true));
+                    client.putAsync(key, values.next(random))
+                            .thenApply(result -> RequestResult.fromClientResult(result, true));
                 case RMW ->
                     client.getAsync(key)
                             .thenCompose(read -> client.putAsync(key, values.next(random))
-                                    .thenApply(result -> RequestResult.of(result, read.done())));
+                                    .thenApply(result -> RequestResult.fromClientResult(result, read.done())));
                 case SCAN ->
                     client.scan(plan.dataset().prefixBytes(), key, 1 + random.nextInt(MAX_SCAN_ROWS))
                             .rest()

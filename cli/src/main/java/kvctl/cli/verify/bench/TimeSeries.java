@@ -181,7 +181,8 @@ final class TimeSeries {
      * @param server extracts the node or group that served a write
      * @return the last such time between {@code fromNs} and {@code toNs}, or empty if there is none
      */
-    OptionalLong findLastHandover(IntPredicate shards, Function<RequestSample, Object> server, long fromNs, long toNs) {
+    OptionalLong findLastServerChangeNs(
+            IntPredicate shards, Function<RequestSample, Object> server, long fromNs, long toNs) {
         List<RequestSample> served = slowestWritesTo(shards)
                 .filter(sample -> sample.node() != null && toNs - sample.toNs() >= 0)
                 .sorted(Comparator.comparingLong(RequestSample::toNs))

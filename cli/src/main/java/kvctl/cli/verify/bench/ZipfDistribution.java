@@ -16,7 +16,7 @@ record ZipfDistribution(long count, double totalWeight) {
 
     private static final double EXPONENT = 0.99;
 
-    static ZipfDistribution of(long count) {
+    static ZipfDistribution withRankCount(long count) {
         return new ZipfDistribution(1, 1).extendTo(count);
     }
 

@@ -13,19 +13,19 @@ import kvctl.check.MinimumLoad;
 import kvctl.check.Operation;
 import kvctl.check.TxnCheck;
 import kvctl.check.Verdict;
-import kvctl.cli.core.options.ResultFile;
+import kvctl.cli.core.options.ResultFiles;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
-import kvctl.cli.core.shell.Consistency;
+import kvctl.cli.core.shell.ConsistencyLevels;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignal;
+import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.core.syntax.CliText;
-import kvctl.cli.verify.workload.CheckWorkload;
 import kvctl.cli.verify.workload.HistoryChecker;
+import kvctl.cli.verify.workload.LinearizabilityWorkload;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.cli.verify.workload.Timeline;
 import kvctl.client.Reads;
-import kvctl.node.external.ProgramDiagnostic;
+import kvctl.node.external.ExternalProgramDiagnostic;
 import kvctl.protocol.Ack;
 import kvctl.text.Bytes;
 import kvctl.text.Durations;
@@ -126,29 +126,31 @@ public final class CheckCommand implements Callable<Integer> {
         if (files == null) {
             throw UserException.usage("'check' needs run, start, status, stop or a FILE.", "kvctl check run --for 30s");
         }
-        Reads reads = level == null ? null : Consistency.parseReadLevel(level);
-        ResultFile.checkWritable(report);
-        HistoryFiles historyFiles = new HistoryFiles(shell, files);
+        Reads reads = level == null ? null : ConsistencyLevels.parseReadLevel(level);
+        ResultFiles.checkWritable(report);
+        HistoryFileLoader historyFiles = new HistoryFileLoader(shell, files);
         History history = historyFiles.history();
         if (history.operations().isEmpty()) {
             throw new UserException(
                     ExitCode.UNDECIDED,
-                    HistoryFiles.displayName(files.get(0)) + " contains no operations, so there is nothing to check.",
+                    HistoryFileLoader.displayName(files.get(0))
+                            + " contains no operations, so there is nothing to check.",
                     null);
         }
-        if (historyFiles.txns() != null && (initial != null || reads != null)) {
+        if (historyFiles.txnHistory() != null && (initial != null || reads != null)) {
             throw UserException.usage("A history of transactions takes neither --read nor --initial.", null);
         }
         if (initial != null) {
             history = history.from(initial.equals(NO_VALUE) ? null : initial);
         }
         long fromNs = System.nanoTime();
-        TxnCheck.Finding txnFinding =
-                historyFiles.txns() == null ? null : TxnHistoryChecker.check(historyFiles.txns(), MinimumLoad.ANY);
+        TxnCheck.Finding txnFinding = historyFiles.txnHistory() == null
+                ? null
+                : TxnHistoryChecker.check(historyFiles.txnHistory(), MinimumLoad.ANY);
         Verdict verdict =
                 txnFinding == null ? HistoryChecker.check(history, MinimumLoad.ANY, reads) : txnFinding.verdict();
         verdict = initial == null && txnFinding == null
-                ? HistoryChecker.allowForUnknownInitialValue(history, verdict)
+                ? HistoryChecker.adjustVerdictForUnknownInitialValue(history, verdict)
                 : verdict;
         printVerdict(verdict, txnFinding, history, null, 0, (System.nanoTime() - fromNs) / 1_000_000);
         return exitCodeFor(verdict, writeHtmlReport(report, verdict, history, null, historyFiles.reportTitle()));
@@ -158,16 +160,16 @@ public final class CheckCommand implements Callable<Integer> {
 
     private CheckRun startCheck(
             CheckOptions options, RunSettings settings, NemesisOptions nemesis, String kinds, long forMs) {
-        CheckWorkload.Options load = options.toWorkloadOptions(settings.findings());
-        ResultFile.checkWritable(settings.history());
-        ResultFile.checkWritable(settings.report());
+        LinearizabilityWorkload.Options load = options.toWorkloadOptions(settings.findings());
+        ResultFiles.checkWritable(settings.history());
+        ResultFiles.checkWritable(settings.report());
         SystemUnderTest cluster = clusterFactory.get();
-        if (cluster.map().isOfPrograms() && settings.findings() == null) {
+        if (cluster.shardMap().isOfPrograms() && settings.findings() == null) {
             cluster.close();
             throw UserException.usage(
                     "Checking a program needs the cluster's local files, so -c needs the cluster's name,"
                             + " not an address.",
-                    "kvctl -c " + cluster.map().clusterId() + " check run");
+                    "kvctl -c " + cluster.shardMap().clusterId() + " check run");
         }
         NemesisSchedule schedule =
                 kinds == null ? null : nemesis.createSchedule(kinds, cluster, settings.seed(), forMs);
@@ -194,9 +196,9 @@ public final class CheckCommand implements Callable<Integer> {
             String workloadArgs,
             Reads reads,
             Ack ack,
-            ProgramFindings findings) {
+            ExternalProgramReporter findings) {
         /** Returns the external program's first violation of a Raft invariant, or null if there is none. */
-        ProgramDiagnostic raftViolation() {
+        ExternalProgramDiagnostic firstRaftViolation() {
             return findings == null ? null : findings.firstRaftViolation();
         }
     }
@@ -216,11 +218,11 @@ public final class CheckCommand implements Callable<Integer> {
                         ? Reads.LINEARIZABLE.from(Reads.EACH)
                         : reads, // Read from every node, because each one must return correct values.
                 options.ack.resolve(shell),
-                externalProgram ? new ProgramFindings(shell) : null);
+                externalProgram ? new ExternalProgramReporter(shell) : null);
     }
 
     private int checkAndReport(CheckRun.Recording recording, RunSettings settings) {
-        boolean written = ResultFile.write(shell, "The history", settings.history(), file -> {
+        boolean written = ResultFiles.write(shell, "The history", settings.history(), file -> {
             try (Writer out = Files.newBufferedWriter(file)) {
                 if (recording.txns() != null) {
                     recording.txns().write(out);
@@ -231,14 +233,16 @@ public final class CheckCommand implements Callable<Integer> {
             }
         });
         long fromNs = System.nanoTime();
-        MinimumLoad minimumLoad = requiredLoad(recording, settings);
+        MinimumLoad minimumLoad = computeMinimumLoad(recording, settings);
         TxnCheck.Finding txnFinding =
                 recording.txns() == null ? null : TxnHistoryChecker.check(recording.txns(), minimumLoad);
         Verdict verdict = txnFinding == null
                 ? HistoryChecker.check(recording.history(), minimumLoad, settings.reads())
                 : txnFinding.verdict();
-        ProgramDiagnostic raftViolation = settings.raftViolation();
-        verdict = settings.findings() == null ? verdict : settings.findings().adjustVerdict(verdict, raftViolation);
+        ExternalProgramDiagnostic raftViolation = settings.firstRaftViolation();
+        verdict = settings.findings() == null
+                ? verdict
+                : settings.findings().mergeDiagnosticsIntoVerdict(verdict, raftViolation);
         printVerdict(
                 verdict,
                 txnFinding,
@@ -263,14 +267,16 @@ public final class CheckCommand implements Callable<Integer> {
         if (verdict.kind() == Verdict.Kind.VIOLATED && settings.findings() == null) {
             // A reproduction script cannot replay the leader elections of a user's external program.
             writeReproScript(
-                    txnFinding == null ? verdict : TxnHistoryChecker.toVerdictWithWindow(txnFinding, recording.txns()),
+                    txnFinding == null
+                            ? verdict
+                            : TxnHistoryChecker.toVerdictWithFailingWindow(txnFinding, recording.txns()),
                     recording,
                     settings);
         }
         return exitCodeFor(verdict, written);
     }
 
-    private static MinimumLoad requiredLoad(CheckRun.Recording recording, RunSettings settings) {
+    private static MinimumLoad computeMinimumLoad(CheckRun.Recording recording, RunSettings settings) {
         // A conclusive verdict requires some operations during each fault, with three exceptions: a fault that another
         // process starts before the workload or ends after it, which may barely overlap it; a fault that is short
         // enough to pass while all clients are idle, or throughout which a client was blocked; and any fault of a
@@ -296,7 +302,8 @@ public final class CheckCommand implements Callable<Integer> {
         Path script = ReproScript.defaultPath(settings.report(), settings.seed());
         // With --keep-going, the script continues even if one of its faults cannot be injected again.
         String command = shell.commandPrefix() + " -f " + CliText.quote(script.toString()) + " --keep-going";
-        ReproScript reproScript = ReproScript.of(verdict, recording.timeline(), settings.workloadArgs(), command);
+        ReproScript reproScript =
+                ReproScript.forViolation(verdict, recording.timeline(), settings.workloadArgs(), command);
         if (reproScript == null) {
             return;
         }
@@ -312,7 +319,7 @@ public final class CheckCommand implements Callable<Integer> {
 
     private boolean writeHtmlReport(
             Path reportFile, Verdict verdict, History history, Timeline timeline, String title) {
-        return ResultFile.write(
+        return ResultFiles.write(
                 shell, "The report", reportFile, file -> ReportPage.write(file, verdict, history, timeline, title));
     }
 
@@ -344,23 +351,23 @@ public final class CheckCommand implements Callable<Integer> {
         long failed = history.operations().stream()
                 .filter(operation -> operation.outcome() == Operation.Outcome.FAILED)
                 .count();
-        ReportTimeRange span = ReportTimeRange.of(history, recording == null ? null : recording.timeline());
+        ReportTimeRange span = ReportTimeRange.fromHistory(history, recording == null ? null : recording.timeline());
         String reason = verdict.reason() == null ? null : span.formatTimestampsIn(verdict.reason());
         // The verdict's explanation is too long to fit in a table column.
         boolean reasonBelowTable = reason != null && shell.isTableOutput();
-        try (RowWriter rows = shell.openSingleRow(
+        try (RowWriter rows = shell.openSingleRowWriter(
                 "check",
-                Column.text("verdict"),
-                Column.number("operations"),
-                Column.number("failed"),
-                Column.number("unknown"),
-                Column.number("keys"),
-                Column.number("faults"),
-                Column.number("moves").asOptional(),
-                Column.number("seed"),
-                Column.durationMs("judged_ms", "JUDGED IN").asOptional(),
-                Column.text("key"),
-                Column.text("reason"))) {
+                Column.ofText("verdict"),
+                Column.ofInteger("operations"),
+                Column.ofInteger("failed"),
+                Column.ofInteger("unknown"),
+                Column.ofInteger("keys"),
+                Column.ofInteger("faults"),
+                Column.ofInteger("moves").asOptional(),
+                Column.ofInteger("seed"),
+                Column.ofDurationMs("judged_ms", "JUDGED IN").asOptional(),
+                Column.ofText("key"),
+                Column.ofText("reason"))) {
             rows.writeRow(
                     verdict.kind().name().toLowerCase(java.util.Locale.ROOT),
                     verdict.counts().operations(),
@@ -427,7 +434,7 @@ public final class CheckCommand implements Callable<Integer> {
         public Integer call() throws Exception {
             long forMs = Durations.parseMs(time);
             RunSettings settings = resolveSettings(options);
-            try (StopSignal stop = new StopSignal(shell);
+            try (StopSignalHandler stop = new StopSignalHandler(shell);
                     CheckRun check = startCheck(options, settings, nemesis, kinds, forMs)) {
                 long elapsedMs = 0;
                 while (elapsedMs < forMs
@@ -515,7 +522,8 @@ public final class CheckCommand implements Callable<Integer> {
     private static boolean shouldStopEarly(CheckRun check, RunSettings settings, long elapsedMs) {
         boolean isCheckDue =
                 elapsedMs > 0 && elapsedMs <= INTERIM_CHECKS_UNTIL_MS && elapsedMs % PROGRESS_INTERVAL_MS == 0;
-        return settings.raftViolation() != null || settings.findings() != null && isCheckDue && check.hasViolation();
+        return settings.firstRaftViolation() != null
+                || settings.findings() != null && isCheckDue && check.hasViolation();
     }
 
     private CheckRun requireBackgroundRun() {

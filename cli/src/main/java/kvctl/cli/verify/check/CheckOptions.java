@@ -4,7 +4,7 @@ import java.nio.file.Path;
 import java.util.concurrent.ThreadLocalRandom;
 import kvctl.cli.core.options.AckOption;
 import kvctl.cli.core.options.ReadOptions;
-import kvctl.cli.verify.workload.CheckWorkload;
+import kvctl.cli.verify.workload.LinearizabilityWorkload;
 import kvctl.client.Reads;
 import kvctl.protocol.Ack;
 import kvctl.protocol.Freshness;
@@ -120,7 +120,7 @@ final class CheckOptions {
      *
      * @param findings the diagnostics of the external program, or null if the cluster runs kvctl's own nodes
      */
-    CheckWorkload.Options toWorkloadOptions(ProgramFindings findings) {
+    LinearizabilityWorkload.Options toWorkloadOptions(ExternalProgramReporter findings) {
         if (clients < 1 || clients > MAX_CLIENTS) {
             throw UserException.usage("--clients must be from 1 to " + MAX_CLIENTS + ", not " + clients + ".", null);
         }
@@ -133,9 +133,9 @@ final class CheckOptions {
         long thinkMs = rate == 0 ? 0 : Math.max(1, 1000L * clients / rate);
         if (findings != null) { // Keys stay below 2^31, because some programs parse them as 32-bit integers.
             long firstKey = (1 + Math.floorMod(findings.nextRunNumber(), 20_000L)) * MAX_KEYS;
-            return new CheckWorkload.Options(clients, keys, seed(), thinkMs, Long.toString(firstKey), true);
+            return new LinearizabilityWorkload.Options(clients, keys, seed(), thinkMs, Long.toString(firstKey), true);
         }
         String runId = Long.toString(System.currentTimeMillis(), 36);
-        return new CheckWorkload.Options(clients, keys, seed(), thinkMs, "check:" + runId + ":");
+        return new LinearizabilityWorkload.Options(clients, keys, seed(), thinkMs, "check:" + runId + ":");
     }
 }

@@ -10,8 +10,8 @@ import kvctl.check.Recorder;
 import kvctl.check.TxnHistory;
 import kvctl.check.TxnWorkload;
 import kvctl.check.Verdict;
-import kvctl.cli.verify.workload.CheckWorkload;
 import kvctl.cli.verify.workload.ClusterMonitor;
+import kvctl.cli.verify.workload.LinearizabilityWorkload;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.cli.verify.workload.Timeline;
 import kvctl.client.KvClient;
@@ -37,7 +37,7 @@ final class CheckRun implements AutoCloseable {
     private final Recorder recorder = new Recorder(System::nanoTime);
     private final ClusterMonitor monitor;
     private final long startNs;
-    private final CheckWorkload workload;
+    private final LinearizabilityWorkload workload;
     private final Nemesis nemesis;
 
     /** The transactional workload, or null if this run uses no transactions. */
@@ -60,7 +60,7 @@ final class CheckRun implements AutoCloseable {
      */
     CheckRun(
             SystemUnderTest cluster,
-            CheckWorkload.Options options,
+            LinearizabilityWorkload.Options options,
             boolean transactional,
             UnaryOperator<KvClient> configureClient,
             NemesisSchedule schedule,
@@ -76,8 +76,8 @@ final class CheckRun implements AutoCloseable {
                 ? new TxnWorkload(options.prefix(), tags, TxnHistoryChecker.MAX_TTL_MS, System::nanoTime)
                 : null;
         workload = transactional
-                ? CheckWorkload.start(txns, connections, options)
-                : CheckWorkload.start(recorder, connections, options);
+                ? LinearizabilityWorkload.start(txns, connections, options)
+                : LinearizabilityWorkload.start(recorder, connections, options);
         nemesis = schedule == null ? null : new Nemesis(schedule, cluster, logger);
     }
 

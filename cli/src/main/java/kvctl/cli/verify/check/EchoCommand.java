@@ -6,7 +6,7 @@ import com.fasterxml.jackson.core.JsonToken;
 import java.io.IOException;
 import java.util.concurrent.Callable;
 import kvctl.cli.core.output.Column;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.client.Programs;
@@ -36,7 +36,7 @@ final class EchoCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        ShardMap map = shell.connection().fetchMap();
+        ShardMap map = shell.connection().fetchShardMap();
         if (!map.isOfPrograms()) {
             throw UserException.usage(
                     "'check echo' is for your own program, and this cluster runs kvctl's store.",
@@ -47,8 +47,8 @@ final class EchoCommand implements Callable<Integer> {
         for (; sent < MESSAGES_PER_NODE * map.nodes().size() && mismatch == null; sent++) {
             mismatch = verifyEcho(map.nodes().get(sent % map.nodes().size()), "Please echo " + sent);
         }
-        try (RowWriter rows = shell.openSingleRow(
-                "check-echo", Column.text("verdict"), Column.number("messages"), Column.text("reason"))) {
+        try (RowWriter rows = shell.openSingleRowWriter(
+                "check-echo", Column.ofText("verdict"), Column.ofInteger("messages"), Column.ofText("reason"))) {
             rows.writeRow(mismatch == null ? "ok" : "violated", sent, mismatch);
         }
         return (mismatch == null ? ExitCode.OK : ExitCode.VIOLATED).code();
@@ -60,15 +60,15 @@ final class EchoCommand implements Callable<Integer> {
      * @return a description of the incorrect reply, or null if the reply is correct
      */
     private String verifyEcho(ShardMap.Node node, String text) throws IOException {
-        String body = new Json()
-                .open('{')
-                .name("type")
-                .text("echo")
-                .name("echo")
-                .text(text)
-                .close('}')
+        String body = new JsonWriter()
+                .beginContainer('{')
+                .fieldName("type")
+                .stringValue("echo")
+                .fieldName("echo")
+                .stringValue(text)
+                .endContainer('}')
                 .toString();
-        String reply = shell.connection().call(client -> Programs.send(client, node.nodeId(), body));
+        String reply = shell.connection().sendAndAwait(client -> Programs.send(client, node.nodeId(), body));
         return "echo_ok".equals(readStringField(reply, "type")) && text.equals(readStringField(reply, "echo"))
                 ? null
                 : node.name() + " was sent " + body + ", and replied " + Bytes.toPrintable(Bytes.of(reply), false);

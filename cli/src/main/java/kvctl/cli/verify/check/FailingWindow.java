@@ -41,7 +41,7 @@ record FailingWindow(List<Row> rows, int totalOperations) {
         static final int NOT_LINEARIZED = 0;
     }
 
-    static FailingWindow of(Verdict verdict) {
+    static FailingWindow fromVerdict(Verdict verdict) {
         List<Operation> order = verdict.operations();
         int first = Math.max(0, order.size() - MAX_LINEARIZED_ROWS);
         Map<Call, Operation> recordedByCall = new HashMap<>();
@@ -82,7 +82,7 @@ record FailingWindow(List<Row> rows, int totalOperations) {
         return rows.isEmpty();
     }
 
-    long fromNs() {
+    long startTimeNs() {
         return rows.stream().mapToLong(row -> row.operation().startNs()).min().orElse(0);
     }
 
@@ -90,7 +90,7 @@ record FailingWindow(List<Row> rows, int totalOperations) {
      * Returns the time of the last response among the operations that demonstrate the violation. For an operation
      * without a response, its invocation time is used.
      */
-    long toNs() {
+    long endTimeNs() {
         return rows.stream()
                 .map(Row::operation)
                 .mapToLong(op -> op.endNs() == Operation.OPEN ? op.startNs() : op.endNs())

@@ -43,7 +43,7 @@ final class Nemesis implements AutoCloseable {
     private void run() {
         try {
             for (NemesisSchedule.ScheduledFault fault : schedule.faults()) {
-                if (awaitStopUntil(fault.atMs())) {
+                if (sleepUntilTimeOrStop(fault.atMs())) {
                     return;
                 }
                 injectAndHeal(fault);
@@ -69,7 +69,7 @@ final class Nemesis implements AutoCloseable {
             synchronized (this) {
                 injectedFaultCount += injected ? 1 : 0;
             }
-            awaitStopUntil(fault.healAtMs());
+            sleepUntilTimeOrStop(fault.healAtMs());
             if (fault.healCommand() != null) {
                 cluster.runCommand(fault.healCommand());
             }
@@ -91,7 +91,7 @@ final class Nemesis implements AutoCloseable {
      *
      * @return true if the nemesis was stopped or interrupted before that time
      */
-    private boolean awaitStopUntil(long ms) {
+    private boolean sleepUntilTimeOrStop(long ms) {
         try {
             long remainingNs = startNs + ms * 1_000_000 - System.nanoTime();
             return stopRequested.await(Math.max(0, remainingNs), TimeUnit.NANOSECONDS);

@@ -4,7 +4,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignal;
+import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
@@ -121,7 +121,7 @@ public final class NemesisCommand {
                 shell.console().flush();
                 return 0;
             }
-            try (StopSignal stop = new StopSignal(shell)) {
+            try (StopSignalHandler stop = new StopSignalHandler(shell)) {
                 Nemesis nemesis = startNemesis(options);
                 stop.awaitStop(options.durationMs());
                 stopNemesis(nemesis);

@@ -33,13 +33,13 @@ final class NemesisOptions {
      * @param kinds the comma-separated fault types, in the syntax of {@link NemesisSchedule#parseFaultTypes}
      */
     NemesisSchedule createSchedule(String kinds, SystemUnderTest cluster, long seed, long durationMs) {
-        ShardMap map = cluster.map();
+        ShardMap map = cluster.shardMap();
         long intervalMs = Durations.parseMs(every);
         if (intervalMs < MIN_INTERVAL_MS) {
             throw UserException.usage("--every must be 500ms or more, not " + every + ".", null);
         }
         List<String> nodes = map.nodes().stream().map(ShardMap.Node::name).toList();
-        List<String> groups = cluster.lacksRoleReporting()
+        List<String> groups = cluster.runsProgramWithoutRoleReporting()
                 ? List.of()
                 : map.dataGroups().stream().map(ShardMap.Group::name).toList();
         NemesisSchedule.ClusterLayout layout =
@@ -49,7 +49,7 @@ final class NemesisOptions {
                     seed, NemesisSchedule.parseFaultTypes(kinds), layout, durationMs, intervalMs, keepQuorum);
         }
         List<NemesisSchedule.FaultType> supportedKinds =
-                NemesisSchedule.parseFaultTypesForProgram(kinds, cluster.usesByteStreams());
+                NemesisSchedule.parseFaultTypesForProgram(kinds, cluster.runsTcpProgram());
         NemesisSchedule schedule =
                 NemesisSchedule.generate(seed, supportedKinds, layout, durationMs, intervalMs, keepQuorum);
         return nodes.size() < 3 ? schedule : schedule.withElectionStress(layout, intervalMs, seed);

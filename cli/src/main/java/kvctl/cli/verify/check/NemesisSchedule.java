@@ -184,8 +184,8 @@ record NemesisSchedule(List<ScheduledFault> faults) {
                         each.healAtMs + (long) (intervalMs * MIN_ACTIVE_FRACTION),
                         (each.atMs / intervalMs + 1) * intervalMs);
                 int first = random.nextInt(layout.nodes().size());
-                stressed.add(cutOffLeader(each.kind, layout, first, each.atMs, each.healAtMs));
-                stressed.add(cutOffLeader(each.kind, layout, first + 1, each.healAtMs, endMs));
+                stressed.add(createLeaderIsolationFault(each.kind, layout, first, each.atMs, each.healAtMs));
+                stressed.add(createLeaderIsolationFault(each.kind, layout, first + 1, each.healAtMs, endMs));
             } else if (each.kind == FaultType.PARTITION
                     && layout.nodes().size() > 4
                     && layout.nodes().size() % 2 == 1) {
@@ -202,7 +202,7 @@ record NemesisSchedule(List<ScheduledFault> faults) {
      * Creates a fault that cuts off the leader, or the node at {@code nodeIndex} if the user's external program does
      * not report its leader.
      */
-    private static ScheduledFault cutOffLeader(
+    private static ScheduledFault createLeaderIsolationFault(
             FaultType kind, ClusterLayout layout, int nodeIndex, long atMs, long healAtMs) {
         String node = layout.groups().isEmpty()
                 ? layout.nodes().get(nodeIndex % layout.nodes().size())

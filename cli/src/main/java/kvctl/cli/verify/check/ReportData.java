@@ -12,7 +12,7 @@ import kvctl.check.History;
 import kvctl.check.Operation;
 import kvctl.check.Verdict;
 import kvctl.cli.core.output.HtmlText;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.verify.workload.Timeline;
 
 /**
@@ -41,8 +41,8 @@ final class ReportData {
         this.verdict = verdict;
         this.history = history;
         this.timeline = timeline;
-        this.span = ReportTimeRange.of(history, timeline);
-        this.window = FailingWindow.of(verdict);
+        this.span = ReportTimeRange.fromHistory(history, timeline);
+        this.window = FailingWindow.fromVerdict(verdict);
         this.remainingBytes = maxBytes - 1_000;
         if (history.operations().stream()
                 .flatMap(op -> Stream.of(op.key(), op.argument(), op.value()))
@@ -55,7 +55,7 @@ final class ReportData {
      * Returns one sentence for each kind of data that {@link #toJson} had to omit to stay within the report's size
      * limit.
      */
-    List<String> omissions() {
+    List<String> omittedDataNotes() {
         return omissions;
     }
 
@@ -72,30 +72,33 @@ final class ReportData {
         remainingBytes -= rows.length();
         List<String> written = new ArrayList<>();
         if (verdictKeyOps != null) {
-            written.add(encodeVerdictKey(verdictKeyOps));
+            written.add(encodeViolatedKeyHistory(verdictKeyOps));
         }
-        encodeOtherKeys(keys, written);
+        encodeOtherKeyHistories(keys, written);
         return "{" + header + "," + rows + ",\"keys\":[" + String.join(",", written) + "]}";
     }
 
     private String encodeHeader() {
-        Json json = new Json().open('{');
-        json.name("from").number(span.toRelativeNs(span.fromNs()));
-        json.name("to").number(span.toRelativeNs(span.toNs()));
-        json.name("verdict").text(verdict.kind().name());
-        json.name("focus").bool(verdict.key() != null);
+        JsonWriter json = new JsonWriter().beginContainer('{');
+        json.fieldName("from").numberValue(span.toRelativeNs(span.fromNs()));
+        json.fieldName("to").numberValue(span.toRelativeNs(span.toNs()));
+        json.fieldName("verdict").stringValue(verdict.kind().name());
+        json.fieldName("focus").booleanValue(verdict.key() != null);
         String object = HtmlText.toEmbeddedJson(json);
         return object.substring(1);
     }
 
     private String encodeFailingWindow() {
-        Json json = new Json().open('[');
+        JsonWriter json = new JsonWriter().beginContainer('[');
         for (FailingWindow.Row row : window.rows()) {
-            json.open('[').number(row.step()).bool(row.stuck()).text(row.keyState());
+            json.beginContainer('[')
+                    .numberValue(row.step())
+                    .booleanValue(row.stuck())
+                    .stringValue(row.keyState());
             writeOperation(json, row.operation(), window.maxValueChars());
-            json.bool(row.resultIgnored()).close(']');
+            json.booleanValue(row.resultIgnored()).endContainer(']');
         }
-        return HtmlText.toEmbeddedJson(json.close(']'));
+        return HtmlText.toEmbeddedJson(json.endContainer(']'));
     }
 
     /**
@@ -114,15 +117,16 @@ final class ReportData {
             long atNs = op.endNs() == Operation.OPEN ? op.startNs() : op.endNs();
             counts[op.outcome().ordinal()][(int) ((atNs - span.fromNs()) / bucketNs)]++;
         }
-        Json json = new Json().open('{').name("bucket").number(bucketNs);
+        JsonWriter json =
+                new JsonWriter().beginContainer('{').fieldName("bucket").numberValue(bucketNs);
         for (Operation.Outcome outcome : Operation.Outcome.values()) {
-            json.name(outcome.name().toLowerCase(Locale.ROOT)).open('[');
+            json.fieldName(outcome.name().toLowerCase(Locale.ROOT)).beginContainer('[');
             for (int count : counts[outcome.ordinal()]) {
-                json.number(count);
+                json.numberValue(count);
             }
-            json.close(']');
+            json.endContainer(']');
         }
-        return HtmlText.toEmbeddedJson(json.close('}'));
+        return HtmlText.toEmbeddedJson(json.endContainer('}'));
     }
 
     private String encodeTimeline(int maxBytes) {
@@ -131,33 +135,36 @@ final class ReportData {
             return "\"faults\":[],\"leaders\":[],\"owners\":[]";
         }
         String faults = encodeRows("faults", timeline.faults(), maxBytes / 3, (json, row) -> {
-            json.text(HtmlText.formatValue(row.text(), 300));
-            json.number(span.toRelativeNs(row.fromNs())).number(span.toRelativeNs(row.toNs()));
+            json.stringValue(HtmlText.formatValue(row.text(), 300));
+            json.numberValue(span.toRelativeNs(row.fromNs())).numberValue(span.toRelativeNs(row.toNs()));
         });
         String leaders = encodeRows("leaders", timeline.leaders(), maxBytes / 3, (json, row) -> {
-            json.text(HtmlText.formatValue(row.group(), 100));
-            json.text(row.node() == null ? null : HtmlText.formatValue(row.node(), 100));
-            json.number(row.term()).number(span.toRelativeNs(row.fromNs())).number(span.toRelativeNs(row.toNs()));
+            json.stringValue(HtmlText.formatValue(row.group(), 100));
+            json.stringValue(row.node() == null ? null : HtmlText.formatValue(row.node(), 100));
+            json.numberValue(row.term())
+                    .numberValue(span.toRelativeNs(row.fromNs()))
+                    .numberValue(span.toRelativeNs(row.toNs()));
         });
         String owners = encodeRows("owners", timeline.owners(), maxBytes / 3, (json, row) -> {
-            json.number(row.shard()).text(row.group() == null ? null : HtmlText.formatValue(row.group(), 100));
-            json.number(span.toRelativeNs(row.fromNs())).number(span.toRelativeNs(row.toNs()));
+            json.numberValue(row.shard())
+                    .stringValue(row.group() == null ? null : HtmlText.formatValue(row.group(), 100));
+            json.numberValue(span.toRelativeNs(row.fromNs())).numberValue(span.toRelativeNs(row.toNs()));
         });
         return faults + "," + leaders + "," + owners;
     }
 
     /** Writes one timeline entry, such as a fault or a leader's term, as the elements of a JSON array. */
     private interface RowWriter<T> {
-        void write(Json json, T row);
+        void write(JsonWriter json, T row);
     }
 
     private <T> String encodeRows(String name, List<T> rows, int maxBytes, RowWriter<T> writer) {
         List<String> written = new ArrayList<>();
         int bytes = 0;
         for (T row : rows) {
-            Json json = new Json().open('[');
+            JsonWriter json = new JsonWriter().beginContainer('[');
             writer.write(json, row);
-            String encoded = HtmlText.toEmbeddedJson(json.close(']'));
+            String encoded = HtmlText.toEmbeddedJson(json.endContainer(']'));
             bytes += encoded.length() + 1;
             if (bytes > maxBytes) {
                 omissions.add(String.format(
@@ -177,8 +184,8 @@ final class ReportData {
      * Returns, as JSON, the operations on the key that the checker's verdict names. If they do not all fit in the
      * report, those closest in time to the violation are included.
      */
-    private String encodeVerdictKey(List<Operation> operations) {
-        long centerNs = window.isEmpty() ? span.fromNs() : window.fromNs() / 2 + window.toNs() / 2;
+    private String encodeViolatedKeyHistory(List<Operation> operations) {
+        long centerNs = window.isEmpty() ? span.fromNs() : window.startTimeNs() / 2 + window.endTimeNs() / 2;
         List<Operation> nearest = operations.stream()
                 .sorted(Comparator.comparingLong(op -> Math.abs(op.startNs() - centerNs)))
                 .toList();
@@ -200,10 +207,10 @@ final class ReportData {
                     includedCount,
                     where));
         }
-        return encodeKey(operations, sortByStartTime(nearest.subList(0, includedCount)), 1);
+        return encodeKeyHistory(operations, sortByStartTime(nearest.subList(0, includedCount)), 1);
     }
 
-    private void encodeOtherKeys(Map<String, List<Operation>> keys, List<String> written) {
+    private void encodeOtherKeyHistories(Map<String, List<Operation>> keys, List<String> written) {
         List<List<Operation>> order = new ArrayList<>(keys.values());
         order.sort(Comparator.comparing(ReportData::allSucceeded));
         int completeKeys = 0;
@@ -214,12 +221,12 @@ final class ReportData {
             }
             String encoded = operations.size() > remainingBytes / 40
                     ? null
-                    : encodeKey(operations, sortByStartTime(operations), 1);
+                    : encodeKeyHistory(operations, sortByStartTime(operations), 1);
             boolean fits = encoded != null && encoded.length() < remainingBytes;
             if (fits) {
                 completeKeys++;
             } else if (written.isEmpty()) {
-                encoded = encodeSampledKey(operations);
+                encoded = encodeSampledKeyHistory(operations);
             } else {
                 continue;
             }
@@ -242,7 +249,7 @@ final class ReportData {
     }
 
     /** Returns, as JSON, every n-th operation on a key whose operations alone exceed the size limit. */
-    private String encodeSampledKey(List<Operation> operations) {
+    private String encodeSampledKeyHistory(List<Operation> operations) {
         long bytes = operations.stream().mapToLong(this::encodedSize).sum();
         int sampleInterval = (int) (bytes / Math.max(1, remainingBytes - 2_000)) + 1;
         List<Operation> sample = new ArrayList<>();
@@ -251,7 +258,7 @@ final class ReportData {
         }
         omissions.add("Of " + HtmlText.formatCount(operations.size(), "operation") + " on '"
                 + HtmlText.formatValue(operations.get(0).key(), 100) + "', one in " + sampleInterval + " is included.");
-        return encodeKey(operations, sortByStartTime(sample), sampleInterval);
+        return encodeKeyHistory(operations, sortByStartTime(sample), sampleInterval);
     }
 
     private static List<Operation> sortByStartTime(List<Operation> operations) {
@@ -260,16 +267,16 @@ final class ReportData {
                 .toList();
     }
 
-    private String encodeKey(List<Operation> all, List<Operation> shown, int sampleInterval) {
-        Json json = new Json().open('[');
-        json.text(HtmlText.formatValue(all.get(0).key(), MAX_VALUE_CHARS));
-        json.number(all.size()).number(sampleInterval).open('[');
+    private String encodeKeyHistory(List<Operation> all, List<Operation> shown, int sampleInterval) {
+        JsonWriter json = new JsonWriter().beginContainer('[');
+        json.stringValue(HtmlText.formatValue(all.get(0).key(), MAX_VALUE_CHARS));
+        json.numberValue(all.size()).numberValue(sampleInterval).beginContainer('[');
         shown.forEach(op -> writeOperation(json, op, MAX_VALUE_CHARS));
-        return HtmlText.toEmbeddedJson(json.close(']').close(']'));
+        return HtmlText.toEmbeddedJson(json.endContainer(']').endContainer(']'));
     }
 
     private int encodedSize(Operation op) {
-        Json json = new Json();
+        JsonWriter json = new JsonWriter();
         writeOperation(json, op, MAX_VALUE_CHARS);
         return HtmlText.toEmbeddedJson(json).length() + 1;
     }
@@ -278,16 +285,16 @@ final class ReportData {
      * Writes an operation as a JSON array. The report's script reads the elements by position, so their order must not
      * change.
      */
-    private void writeOperation(Json json, Operation op, int maxChars) {
-        Consumer<String> text = value -> json.text(value == null ? null : HtmlText.formatValue(value, maxChars));
-        json.open('[').number(op.process()).number(op.kind().ordinal());
-        json.number(span.toRelativeNs(op.startNs()));
-        json.number(op.endNs() == Operation.OPEN ? -1 : op.endNs() - op.startNs());
-        json.number(op.outcome().ordinal());
+    private void writeOperation(JsonWriter json, Operation op, int maxChars) {
+        Consumer<String> text = value -> json.stringValue(value == null ? null : HtmlText.formatValue(value, maxChars));
+        json.beginContainer('[').numberValue(op.process()).numberValue(op.kind().ordinal());
+        json.numberValue(span.toRelativeNs(op.startNs()));
+        json.numberValue(op.endNs() == Operation.OPEN ? -1 : op.endNs() - op.startNs());
+        json.numberValue(op.outcome().ordinal());
         text.accept(op.argument());
-        json.text(ReportFormatter.formatCasExpectation(op, maxChars));
+        json.stringValue(ReportFormatter.formatCasExpectation(op, maxChars));
         text.accept(op.value());
-        json.number(op.version()).number(op.effective() ? 1 : 0);
-        json.number(op.groupId()).number(op.index()).close(']');
+        json.numberValue(op.version()).numberValue(op.effective() ? 1 : 0);
+        json.numberValue(op.groupId()).numberValue(op.index()).endContainer(']');
     }
 }

@@ -45,7 +45,7 @@ final class ReportPage {
                 + 20_000;
         ReportData data = new ReportData(verdict, history, timeline, MAX_BYTES - reservedBytes);
         String json = data.toJson();
-        String omissionsHtml = ReportSummary.renderList(data.omissions());
+        String omissionsHtml = ReportSummary.renderList(data.omittedDataNotes());
         Map<String, String> parts = Map.of(
                 "title", escapedTitle,
                 "verdict", verdictPart,

@@ -34,8 +34,8 @@ final class ReportSummary {
         this.verdict = verdict;
         this.history = history;
         this.timeline = timeline;
-        this.span = ReportTimeRange.of(history, timeline);
-        this.window = FailingWindow.of(verdict);
+        this.span = ReportTimeRange.fromHistory(history, timeline);
+        this.window = FailingWindow.fromVerdict(verdict);
     }
 
     String renderVerdict() {
@@ -114,8 +114,9 @@ final class ReportSummary {
         out.append(HtmlText.formatCount(window.totalOperations(), "operation")).append(" on <code>");
         out.append(HtmlText.escapeHtml(HtmlText.formatValue(verdict.key(), 200)))
                 .append("</code>, starting at ");
-        out.append(span.formatTime(window.fromNs())).append(" and lasting ");
-        out.append(HtmlText.formatDuration(window.toNs() - window.fromNs())).append(". ");
+        out.append(span.formatTime(window.startTimeNs())).append(" and lasting ");
+        out.append(HtmlText.formatDuration(window.endTimeNs() - window.startTimeNs()))
+                .append(". ");
         out.append(explanation).append("</p>\n");
         out.append("<div id=\"windowDrawing\"></div>\n");
         appendOperationTable(out);
@@ -185,8 +186,8 @@ final class ReportSummary {
         if (timeline == null) {
             return;
         }
-        long fromNs = window.fromNs() - LOOKBACK_NS;
-        long toNs = window.toNs();
+        long fromNs = window.startTimeNs() - LOOKBACK_NS;
+        long toNs = window.endTimeNs();
         List<Event> events = new ArrayList<>();
         for (Timeline.FaultInterval fault : timeline.faults()) {
             if (fault.fromNs() <= toNs && fault.toNs() >= fromNs) {
@@ -222,8 +223,9 @@ final class ReportSummary {
      */
     private void addOverlappingLeaderEvents(List<Event> events) {
         List<Timeline.LeaderInterval> nearbyLeaders = timeline.leaders().stream()
-                .filter(leader ->
-                        leader.node() != null && leader.fromNs() <= window.toNs() && leader.toNs() >= window.fromNs())
+                .filter(leader -> leader.node() != null
+                        && leader.fromNs() <= window.endTimeNs()
+                        && leader.toNs() >= window.startTimeNs())
                 .limit(100)
                 .toList();
         for (Timeline.LeaderInterval old : nearbyLeaders) {

@@ -15,7 +15,7 @@ import kvctl.cli.verify.workload.Timeline;
 record ReportTimeRange(long originNs, long fromNs, long toNs) {
     private static final Pattern TIMESTAMP_SUFFIX = Pattern.compile("\\[(-?\\d{1,18})\\.\\.(-?\\d{1,18}|)]$");
 
-    static ReportTimeRange of(History history, Timeline timeline) {
+    static ReportTimeRange fromHistory(History history, Timeline timeline) {
         long fromNs = timeline == null ? Long.MAX_VALUE : timeline.startNs();
         long toNs = timeline == null ? Long.MIN_VALUE : timeline.endNs();
         for (Operation op : history.operations()) {

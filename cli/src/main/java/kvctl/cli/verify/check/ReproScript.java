@@ -47,7 +47,7 @@ public record ReproScript(int includedFaults, int totalFaults, List<String> line
      * @param command the command line that runs the script, which is shown in the script's header
      * @return the script, or null if no fault was injected during the run
      */
-    static ReproScript of(Verdict verdict, Timeline timeline, String workloadArgs, String command) {
+    static ReproScript forViolation(Verdict verdict, Timeline timeline, String workloadArgs, String command) {
         List<Timeline.FaultInterval> all = timeline.faults();
         if (all.isEmpty()) {
             return null;

@@ -50,7 +50,7 @@ final class TxnHistoryChecker {
      * Returns the verdict of a transaction check, with the offending transactions as its failing window (the operations
      * that demonstrate the violation). {@link ReproScript} uses their times to select faults.
      */
-    static Verdict toVerdictWithWindow(TxnCheck.Finding finding, TxnHistory history) {
+    static Verdict toVerdictWithFailingWindow(TxnCheck.Finding finding, TxnHistory history) {
         List<Operation> window =
                 new TxnHistory(finding.seen(), history.clocks()).outline().operations();
         Verdict verdict = finding.verdict();

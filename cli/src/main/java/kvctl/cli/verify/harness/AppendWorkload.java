@@ -74,7 +74,7 @@ public final class AppendWorkload implements CaseWorkload {
         boolean idle = context.awaitCondition(
                 () -> workloadClients.stream().noneMatch(writer -> writer.running),
                 context.lenientTimeoutMs(DRAIN_TIMEOUT_MS));
-        context.expect(idle, "all requests of the workload to complete", "some are still pending");
+        context.assertCondition(idle, "all requests of the workload to complete", "some are still pending");
     }
 
     /** Returns the number of acknowledged appends of all clients so far. */
@@ -107,7 +107,7 @@ public final class AppendWorkload implements CaseWorkload {
                     return true;
                 },
                 context.lenientTimeoutMs(PROGRESS_TIMEOUT_MS));
-        context.expect(
+        context.assertCondition(
                 done,
                 countPerClient + " more appends by each client in "
                         + Durations.format(context.lenientTimeoutMs(PROGRESS_TIMEOUT_MS)),
@@ -137,7 +137,7 @@ public final class AppendWorkload implements CaseWorkload {
                     "every append to " + key + " exactly once, in the order that clients saw",
                     violation);
         });
-        context.expect(acknowledgedAppends() > 0, "at least one acknowledged append", "none");
+        context.assertCondition(acknowledgedAppends() > 0, "at least one acknowledged append", "none");
         context.recordMetric("appends", acknowledgedAppends());
         context.recordMetric("requests", responseCount());
         context.recordDuration("longest gap", longestGapMs());

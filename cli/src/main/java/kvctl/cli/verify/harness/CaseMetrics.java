@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import kvctl.protocol.SizeText;
+import kvctl.protocol.ByteSizeFormat;
 import kvctl.text.Durations;
 
 /**
@@ -56,6 +56,6 @@ public final class CaseMetrics {
         if (name.endsWith("_ms")) {
             return Durations.format(value);
         }
-        return name.endsWith("_bytes") ? SizeText.format(value) : Long.toString(value);
+        return name.endsWith("_bytes") ? ByteSizeFormat.format(value) : Long.toString(value);
     }
 }

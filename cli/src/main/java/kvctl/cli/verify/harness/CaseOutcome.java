@@ -10,7 +10,7 @@ import java.util.List;
  * @param skipReason why the case was skipped, or null if it was not
  */
 public record CaseOutcome(
-        Scenario scenario,
+        TestCaseDefinition scenario,
         Verdict kind,
         long durationMs,
         CaseMetrics metrics,

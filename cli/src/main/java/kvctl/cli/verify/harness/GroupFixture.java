@@ -83,7 +83,7 @@ public final class GroupFixture {
         return nodes.size();
     }
 
-    public int majority() {
+    public int majoritySize() {
         return nodes.size() / 2 + 1;
     }
 
@@ -129,7 +129,7 @@ public final class GroupFixture {
         boolean exists = context.awaitCondition(
                 () -> (found[0] = replicaStatus(context.awaitNodeStatus(List.of(node)), node)) != null,
                 context.lenientTimeoutMs(ELECTION_TIMEOUT_MS));
-        context.expect(exists, "a replica of " + group.name() + " at " + node, "none");
+        context.assertCondition(exists, "a replica of " + group.name() + " at " + node, "none");
         return found[0];
     }
 
@@ -188,7 +188,7 @@ public final class GroupFixture {
                 },
                 limitMs - context.msSince(sinceNs));
         long ms = context.msSince(sinceNs);
-        context.expect(
+        context.assertCondition(
                 elected,
                 "one leader among " + joinNames(membersExcept(context.unreachableNodes())) + " within "
                         + Durations.format(limitMs),
@@ -208,7 +208,7 @@ public final class GroupFixture {
                 () -> membersExcept(context.unreachableNodes()).stream()
                         .noneMatch(node -> isLeader(replicaStatus(node))),
                 context.lenientTimeoutMs(ELECTION_TIMEOUT_MS));
-        context.expect(none, "no leader without a majority", describeRoles());
+        context.assertCondition(none, "no leader without a majority", describeRoles());
         context.logStep("no leader among %s, as expected", joinNames(membersExcept(context.unreachableNodes())));
     }
 
@@ -241,7 +241,7 @@ public final class GroupFixture {
                     return nodes.stream().allMatch(node -> termOf(node) == term[0]);
                 },
                 context.lenientTimeoutMs(ELECTION_TIMEOUT_MS));
-        context.expect(agreed, "one term", describeRoles());
+        context.assertCondition(agreed, "one term", describeRoles());
         return term[0];
     }
 
@@ -259,7 +259,8 @@ public final class GroupFixture {
                     return false;
                 },
                 context.lenientTimeoutMs(LEADER_TRANSFER_TIMEOUT_MS));
-        context.expect(leads, node + " to lead " + group.name() + " after a leadership transfer", describeRoles());
+        context.assertCondition(
+                leads, node + " to lead " + group.name() + " after a leadership transfer", describeRoles());
     }
 
     // --- writes ---
@@ -303,7 +304,7 @@ public final class GroupFixture {
         int[] applied = {0};
         context.awaitCondition(
                 () -> (applied[0] = countReplicasThatApplied(index)) >= replicaCount, Math.max(0, remainingMs));
-        context.expect(
+        context.assertCondition(
                 applied[0] >= replicaCount,
                 replicaCount + " nodes that have applied index " + index,
                 applied[0] + ": " + describeAppliedIndexes());
@@ -404,14 +405,14 @@ public final class GroupFixture {
      */
     public FaultHandle isolate(List<String> targets, String details, FaultSpec... extraFaults) {
         List<FaultSpec> faults = new ArrayList<>(Arrays.asList(extraFaults));
-        faults.add(createCutFault(targets.stream()
+        faults.add(createLinkCutFault(targets.stream()
                 .map(node -> new FaultSpec.Links(List.of(node), membersExcept(node)))
                 .toList()));
         return context.injectFaults(
                 "isolate " + joinNames(targets), details, targets, faults.toArray(FaultSpec[]::new));
     }
 
-    private FaultSpec createCutFault(List<FaultSpec.Links> links) {
+    private FaultSpec createLinkCutFault(List<FaultSpec.Links> links) {
         return FaultSpec.of("cut", links, "", Fault.Cut::new, context::nodeId);
     }
 
@@ -425,7 +426,7 @@ public final class GroupFixture {
                 "partition " + joinNames(left) + " | " + joinNames(right),
                 "",
                 isolated,
-                createCutFault(List.of(new FaultSpec.Links(left, right))));
+                createLinkCutFault(List.of(new FaultSpec.Links(left, right))));
     }
 
     /**
@@ -440,7 +441,7 @@ public final class GroupFixture {
      * Emulates the "long reordering" mode of the original test suite. That mode delays two thirds of the RPC replies,
      * while this one delays a third of all messages.
      */
-    public FaultHandle reorderMessages() {
+    public FaultHandle injectMessageReordering() {
         return context.injectNetworkFaults(
                 "long reordering",
                 ": a third of the messages are delayed by up to 2.2 s",
@@ -522,7 +523,7 @@ public final class GroupFixture {
                     .mapToLong(node -> replicaStatus(node).logBytes())
                     .max()
                     .orElse(0);
-            context.recordBytes("log", bytes);
+            context.recordSizeMetric("log", bytes);
             context.logStep(
                     "%d puts in %s until a snapshot replaced the old entries: %d bytes of log are left",
                     sent, Durations.format(context.msSince(startNs)), bytes);

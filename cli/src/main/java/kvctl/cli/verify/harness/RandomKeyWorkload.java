@@ -5,8 +5,8 @@ import kvctl.check.History;
 import kvctl.check.MinimumLoad;
 import kvctl.check.Recorder;
 import kvctl.check.Verdict;
-import kvctl.cli.verify.workload.CheckWorkload;
 import kvctl.cli.verify.workload.HistoryChecker;
+import kvctl.cli.verify.workload.LinearizabilityWorkload;
 import kvctl.client.KvClient;
 
 /**
@@ -26,9 +26,9 @@ public final class RandomKeyWorkload implements CaseWorkload {
 
     private final TestContext context;
     private final List<KvClient> connections;
-    private final CheckWorkload.Options options;
+    private final LinearizabilityWorkload.Options options;
     private final Recorder recorder;
-    private CheckWorkload currentLoad;
+    private LinearizabilityWorkload currentLoad;
     private long previousResponses;
     private int rounds;
 
@@ -37,7 +37,7 @@ public final class RandomKeyWorkload implements CaseWorkload {
      *
      * @param options the base options, from which each start derives its own seed and key prefix
      */
-    public RandomKeyWorkload(TestContext context, List<KvClient> connections, CheckWorkload.Options options) {
+    public RandomKeyWorkload(TestContext context, List<KvClient> connections, LinearizabilityWorkload.Options options) {
         this.context = context;
         this.connections = connections;
         this.options = options;
@@ -46,22 +46,22 @@ public final class RandomKeyWorkload implements CaseWorkload {
 
     @Override
     public void start() {
-        CheckWorkload.Options roundOptions = new CheckWorkload.Options(
+        LinearizabilityWorkload.Options roundOptions = new LinearizabilityWorkload.Options(
                 options.clients(),
                 options.keys(),
                 options.seed() + rounds,
                 options.thinkMs(),
                 options.prefix() + rounds++ + "-");
-        currentLoad = CheckWorkload.start(recorder, connections, roundOptions, context.cluster());
+        currentLoad = LinearizabilityWorkload.start(recorder, connections, roundOptions, context.cluster());
         context.onCaseEnd(currentLoad::stop);
     }
 
     @Override
     public void stop() {
         context.awaitCondition(
-                () -> responseCount() >= minResponses(), context.lenientTimeoutMs(MIN_RESPONSES_TIMEOUT_MS));
+                () -> responseCount() >= minResponseCount(), context.lenientTimeoutMs(MIN_RESPONSES_TIMEOUT_MS));
         currentLoad.stop();
-        context.expect(
+        context.assertCondition(
                 context.awaitCondition(this::isIdle, context.lenientTimeoutMs(DRAIN_TIMEOUT_MS)),
                 "all requests of the workload to complete",
                 "some are still pending");
@@ -69,7 +69,7 @@ public final class RandomKeyWorkload implements CaseWorkload {
         currentLoad = null;
     }
 
-    private long minResponses() {
+    private long minResponseCount() {
         return (long) MIN_RESPONSES_PER_CLIENT * options.clients();
     }
 
@@ -89,14 +89,14 @@ public final class RandomKeyWorkload implements CaseWorkload {
 
     @Override
     public void checkHistory() {
-        context.expect(
-                previousResponses >= minResponses(),
-                "at least " + minResponses() + " answered requests",
+        context.assertCondition(
+                previousResponses >= minResponseCount(),
+                "at least " + minResponseCount() + " answered requests",
                 previousResponses + " of them");
         History history = recorder.history();
         Verdict verdict = HistoryChecker.check(history, new MinimumLoad(1, 1, 0, List.of(), 0));
         context.recordMetric("operations", history.operations().size());
-        context.expect(
+        context.assertCondition(
                 verdict.kind() != Verdict.Kind.UNKNOWN, "a history that the checker can decide", verdict.reason());
         context.assertSafety(verdict.kind() == Verdict.Kind.OK, "a linearizable history", verdict.toString());
         context.logStep("%d operations, linearizable", history.operations().size());

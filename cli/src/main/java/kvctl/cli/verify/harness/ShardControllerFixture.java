@@ -45,7 +45,7 @@ public final class ShardControllerFixture {
             try {
                 return context.awaitResponse(client().configurationAsync(number), "query");
             } catch (KvException e) {
-                context.expect(
+                context.assertCondition(
                         e.code().retryable() && context.nowNs() < deadlineNs,
                         "a response from the controller",
                         e.getMessage());
@@ -102,7 +102,7 @@ public final class ShardControllerFixture {
                     // it responded.
                     return current;
                 }
-                context.expect(
+                context.assertCondition(
                         e.code().retryable() && context.nowNs() < deadlineNs,
                         "'" + description + "' to succeed",
                         e.getMessage());
@@ -134,7 +134,7 @@ public final class ShardControllerFixture {
         long startNs = context.nowNs();
         boolean finished =
                 context.awaitCondition(() -> pendingMigrationCount() == 0, context.lenientTimeoutMs(CHANGE_TIMEOUT_MS));
-        context.expect(
+        context.assertCondition(
                 finished,
                 "all shard migrations to finish",
                 "some are still moving after " + Durations.format(context.msSince(startNs)));

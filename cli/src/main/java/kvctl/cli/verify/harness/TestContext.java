@@ -99,7 +99,7 @@ public final class TestContext {
      * Prepares this context for a new test case. The random generator is seeded from the run's seed and the case name,
      * so a case makes the same choices regardless of which cases ran before it.
      */
-    public void startCase(Scenario scenario) {
+    public void startCase(TestCaseDefinition scenario) {
         caseName = scenario.name();
         random = new SplittableRandom(
                 options.seed() ^ ((long) scenario.fullName().hashCode() << 32));
@@ -116,7 +116,7 @@ public final class TestContext {
         caseLog.metrics().add(metric.replace(' ', '_'), value);
     }
 
-    public void recordBytes(String metric, long value) {
+    public void recordSizeMetric(String metric, long value) {
         recordMetric(metric + "_bytes", value);
     }
 
@@ -131,7 +131,7 @@ public final class TestContext {
         caseLog.metrics().setLimit(key, limitMs);
         recordMetric(key, ms);
         if (ms > limitMs) {
-            throw expectationFailure(metric + " within " + Durations.format(limitMs), Durations.format(ms));
+            throw createExpectationFailure(metric + " within " + Durations.format(limitMs), Durations.format(ms));
         }
     }
 
@@ -145,9 +145,9 @@ public final class TestContext {
      *
      * @throws CaseFailedException if the condition is false
      */
-    public void expect(boolean condition, String expected, String actual) {
+    public void assertCondition(boolean condition, String expected, String actual) {
         if (!condition) {
-            throw expectationFailure(expected, actual);
+            throw createExpectationFailure(expected, actual);
         }
     }
 
@@ -161,7 +161,7 @@ public final class TestContext {
         }
     }
 
-    private static CaseFailedException expectationFailure(String expected, String actual) {
+    private static CaseFailedException createExpectationFailure(String expected, String actual) {
         return new CaseFailedException(expected, actual, "kvctl status; kvctl cluster logs NODE", false);
     }
 
@@ -171,7 +171,7 @@ public final class TestContext {
      * Returns {@code fullValue} if the run uses the durations of the original test suites ({@code --full}), and
      * {@code quickValue} otherwise.
      */
-    public int quickOrFull(int quickValue, int fullValue) {
+    public int selectByRunLength(int quickValue, int fullValue) {
         return options.full() ? fullValue : quickValue;
     }
 
@@ -229,7 +229,7 @@ public final class TestContext {
         try {
             return awaitResponse(future, description);
         } catch (KvException e) {
-            throw expectationFailure("a response to " + description, e.getMessage());
+            throw createExpectationFailure("a response to " + description, e.getMessage());
         }
     }
 
@@ -243,7 +243,7 @@ public final class TestContext {
         long deadlineNs = nowNs() + 2 * lenientTimeoutMs(REQUEST_TIMEOUT_MS) * 1_000_000;
         while (!await(future, POLL_INTERVAL_MS)) {
             throwIfStopRequested();
-            expect(nowNs() < deadlineNs, "a response to " + description, "none");
+            assertCondition(nowNs() < deadlineNs, "a response to " + description, "none");
         }
         try {
             return future.join();
@@ -335,7 +335,7 @@ public final class TestContext {
                     return survey[0].answers().keySet().containsAll(names);
                 },
                 lenientTimeoutMs(NODE_RESPONSE_TIMEOUT_MS));
-        expect(
+        assertCondition(
                 answered,
                 "a response from " + GroupFixture.joinNames(names),
                 "responses only from "
@@ -352,7 +352,7 @@ public final class TestContext {
         ShardMap[] map = {null};
         boolean known = awaitCondition(
                 () -> (map[0] = pollAllNodes().map()) != null, lenientTimeoutMs(NODE_RESPONSE_TIMEOUT_MS));
-        expect(known, "a response from a node", "none");
+        assertCondition(known, "a response from a node", "none");
         return map[0];
     }
 
@@ -388,7 +388,7 @@ public final class TestContext {
         GroupFixture fixture;
         if (candidates.isEmpty()) {
             if (fetchShardMap().steering().paused()) {
-                throw new CaseSkippedException(Requirements.MIGRATIONS_PAUSED_REASON);
+                throw new CaseSkippedException(ClusterRequirements.MIGRATIONS_PAUSED_REASON);
             }
             String groupName = GROUP_NAME_PREFIX + size;
             sharedGroups.add(groupName);
@@ -404,7 +404,7 @@ public final class TestContext {
     }
 
     /** Returns the names of the added groups that test cases share and that are removed only at the end of the run. */
-    Set<String> sharedGroups() {
+    Set<String> sharedGroupNames() {
         return sharedGroups;
     }
 
@@ -448,7 +448,7 @@ public final class TestContext {
      * Returns the mutable set of keys that do not have the run's key prefix. A test case adds such keys so that the
      * teardown deletes them too.
      */
-    public Set<String> extraKeys() {
+    public Set<String> unprefixedKeys() {
         return extraKeys;
     }
 
@@ -506,7 +506,7 @@ public final class TestContext {
      * @param isolatedNodes the nodes that the faults cut off
      */
     FaultHandle injectFaults(String description, String details, List<String> isolatedNodes, FaultSpec... faults) {
-        return activateFaults(
+        return registerAndApplyFaults(
                 new FaultHandle(this, description, isolatedNodes, List.of(), all -> List.of(faults)), details);
     }
 
@@ -518,10 +518,10 @@ public final class TestContext {
      */
     FaultHandle injectNetworkFaults(
             String description, String details, List<String> nodes, Function<List<String>, List<FaultSpec>> faults) {
-        return activateFaults(new FaultHandle(this, description, List.of(), nodes, faults), details);
+        return registerAndApplyFaults(new FaultHandle(this, description, List.of(), nodes, faults), details);
     }
 
-    private FaultHandle activateFaults(FaultHandle handle, String details) {
+    private FaultHandle registerAndApplyFaults(FaultHandle handle, String details) {
         faultHandles.add(handle);
         applyFaults(handle);
         logStep("%s%s", handle.description(), details);
@@ -556,7 +556,7 @@ public final class TestContext {
             String[] problem = {""};
             boolean healed = awaitCondition(
                     () -> (problem[0] = runCatchingError(fault::heal)) == null, lenientTimeoutMs(HEAL_TIMEOUT_MS));
-            expect(healed, "'kvctl heal " + fault.id() + "' to succeed", problem[0]);
+            assertCondition(healed, "'kvctl heal " + fault.id() + "' to succeed", problem[0]);
             handle.activeFaults().remove(0);
         }
     }
@@ -581,7 +581,7 @@ public final class TestContext {
     private void expectSuccess(String description, Runnable action) {
         throwIfStopRequested();
         String problem = runCatchingError(action);
-        expect(problem == null, description + " to succeed", problem);
+        assertCondition(problem == null, description + " to succeed", problem);
     }
 
     /**
@@ -625,7 +625,7 @@ public final class TestContext {
         expectSuccess("'start " + String.join(" ", nodes) + "'", () -> cluster.start(nodes));
         boolean up = awaitCondition(
                 () -> pollAllNodes().answers().keySet().containsAll(nodes), lenientTimeoutMs(NODE_START_TIMEOUT_MS));
-        expect(
+        assertCondition(
                 up,
                 GroupFixture.joinNames(nodes) + " to respond after the start",
                 "no response in " + Durations.format(lenientTimeoutMs(NODE_START_TIMEOUT_MS)));
@@ -648,7 +648,7 @@ public final class TestContext {
                     return nodes().stream().allMatch(survey::joined);
                 },
                 lenientTimeoutMs(NODE_START_TIMEOUT_MS));
-        expect(
+        assertCondition(
                 known,
                 "a leader for every replica",
                 "not within " + Durations.format(lenientTimeoutMs(NODE_START_TIMEOUT_MS)));

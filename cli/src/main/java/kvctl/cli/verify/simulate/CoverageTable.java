@@ -7,7 +7,7 @@ import java.util.Locale;
 import kvctl.cli.core.output.Color;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Console;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.node.sim.FaultCoverage;
@@ -39,8 +39,8 @@ final class CoverageTable {
 
     /** Writes one output row for each pair of an operation and a fault. */
     void writeRows(Shell shell) {
-        try (RowWriter rows = shell.openRows(
-                "simulate-coverage", Column.text("operation"), Column.text("fault"), Column.number("seeds"))) {
+        try (RowWriter rows = shell.openRowWriter(
+                "simulate-coverage", Column.ofText("operation"), Column.ofText("fault"), Column.ofInteger("seeds"))) {
             for (Operation operation : Operation.values()) {
                 for (Fault.Kind fault : FaultCoverage.FAULT_KINDS) {
                     rows.writeRow(operation.label(), fault.cliName(), coverage.overlapCount(operation, fault));
@@ -50,18 +50,18 @@ final class CoverageTable {
     }
 
     /** Writes a JSON array with one object for each pair of an operation and a fault. */
-    void writeJson(Json json) {
-        json.open('[');
+    void writeJson(JsonWriter json) {
+        json.beginContainer('[');
         for (Operation operation : Operation.values()) {
             for (Fault.Kind fault : FaultCoverage.FAULT_KINDS) {
-                json.open('{').name("operation").text(operation.label());
-                json.name("fault").text(fault.cliName());
-                json.name("seeds")
-                        .number(coverage.overlapCount(operation, fault))
-                        .close('}');
+                json.beginContainer('{').fieldName("operation").stringValue(operation.label());
+                json.fieldName("fault").stringValue(fault.cliName());
+                json.fieldName("seeds")
+                        .numberValue(coverage.overlapCount(operation, fault))
+                        .endContainer('}');
             }
         }
-        json.close(']');
+        json.endContainer(']');
     }
 
     /**

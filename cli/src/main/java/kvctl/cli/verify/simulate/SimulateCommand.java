@@ -6,8 +6,8 @@ import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignal;
-import kvctl.node.sim.ClusterRun;
+import kvctl.cli.core.shell.StopSignalHandler;
+import kvctl.node.sim.ClusterSimulationRun;
 import kvctl.node.sim.ClusterSize;
 import kvctl.node.sim.ScheduleShrinker;
 import kvctl.sim.SeedResult;
@@ -127,8 +127,9 @@ public final class SimulateCommand implements Callable<Integer> {
         return runSeeds(first, last);
     }
 
-    private ClusterRun.Options optionsForSeed(long runSeed) {
-        ClusterRun.Options base = ClusterRun.Options.of(runSeed, clusterSize()).withTxn(txn);
+    private ClusterSimulationRun.Options optionsForSeed(long runSeed) {
+        ClusterSimulationRun.Options base =
+                ClusterSimulationRun.Options.of(runSeed, clusterSize()).withTxnWorkload(txn);
         return only == null ? base : base.withOnlyFaults(parseFaultNumbers());
     }
 
@@ -143,8 +144,8 @@ public final class SimulateCommand implements Callable<Integer> {
             throw UserException.usage(
                     "'" + only + "' is not a list of fault numbers.", "write for example --only 2,17, or --only none");
         }
-        int faultCount = ClusterRun.recordFaultSchedule(
-                        ClusterRun.Options.of(seed, clusterSize()).withTxn(txn))
+        int faultCount = ClusterSimulationRun.recordFaultSchedule(
+                        ClusterSimulationRun.Options.of(seed, clusterSize()).withTxnWorkload(txn))
                 .injectedFaults()
                 .size();
         List<Integer> numbers =
@@ -188,12 +189,12 @@ public final class SimulateCommand implements Callable<Integer> {
                     seed == null ? "--trace needs --seed N." : "--rows must be 1 or more.",
                     "kvctl simulate --seed 7 --trace");
         }
-        ClusterRun.Options options = optionsForSeed(seed);
-        ClusterRun.recordFaultSchedule(options)
+        ClusterSimulationRun.Options options = optionsForSeed(seed);
+        ClusterSimulationRun.recordFaultSchedule(options)
                 .injectedFaults()
                 .forEach(row -> shell.console().println(row.toString()));
         shell.console().println("");
-        SeedResult outcome = ClusterRun.runWithTrace(options, rows);
+        SeedResult outcome = ClusterSimulationRun.runWithTrace(options, rows);
         shell.console().print(outcome.trace());
         shell.console().flush();
         shell.printInfo(outcome.formatVerdict());
@@ -205,10 +206,10 @@ public final class SimulateCommand implements Callable<Integer> {
         SimulationProgress progress = new SimulationProgress(shell);
         long startNs = System.nanoTime();
         long shrinkingNs = 0;
-        try (StopSignal stop = new StopSignal(shell)) {
+        try (StopSignalHandler stop = new StopSignalHandler(shell)) {
             for (long n = 0; n <= last - first && !stop.isStopRequested(); n++) {
-                ClusterRun.Options options = optionsForSeed(first + n);
-                SeedResult outcome = ClusterRun.run(options, result.coverage);
+                ClusterSimulationRun.Options options = optionsForSeed(first + n);
+                SeedResult outcome = ClusterSimulationRun.run(options, result.coverage);
                 result.add(outcome);
                 if (outcome.violation() != null) {
                     progress.printMessage(outcome.formatReport());

@@ -4,7 +4,7 @@ import java.util.Arrays;
 import java.util.Locale;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.Format;
-import kvctl.cli.core.output.Json;
+import kvctl.cli.core.output.JsonWriter;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.node.sim.FaultCoverage;
@@ -90,20 +90,20 @@ final class SimulateResult {
 
     private void writeSummaryRow(Shell shell, long realMs, boolean includePairCounts) {
         Column[] baseColumns = {
-            Column.number("seeds"),
-            Column.number("failed"),
-            Column.number("events"),
-            Column.durationMs("simulated_ms", "SIMULATED"),
-            Column.durationMs("real_ms", "REAL"),
-            Column.number("ratio"),
-            Column.number("first_failed")
+            Column.ofInteger("seeds"),
+            Column.ofInteger("failed"),
+            Column.ofInteger("events"),
+            Column.ofDurationMs("simulated_ms", "SIMULATED"),
+            Column.ofDurationMs("real_ms", "REAL"),
+            Column.ofInteger("ratio"),
+            Column.ofInteger("first_failed")
         };
         Column[] columns = Arrays.copyOf(baseColumns, baseColumns.length + (includePairCounts ? 2 : 0));
         if (includePairCounts) {
-            columns[baseColumns.length] = Column.number("pairs_covered");
-            columns[baseColumns.length + 1] = Column.number("pairs");
+            columns[baseColumns.length] = Column.ofInteger("pairs_covered");
+            columns[baseColumns.length + 1] = Column.ofInteger("pairs");
         }
-        try (RowWriter result = shell.openSingleRow("simulate", columns)) {
+        try (RowWriter result = shell.openSingleRowWriter("simulate", columns)) {
             result.writeRow(
                     seedCount,
                     failedCount,
@@ -118,47 +118,62 @@ final class SimulateResult {
     }
 
     private String toJson(long realMs, CoverageTable coverageTable) {
-        Json json = new Json().open('{').name("schema").text("kvctl/simulate/1");
-        json.name("seeds")
-                .number(seedCount)
-                .name("failed")
-                .number(failedCount)
-                .name("events")
-                .number(events);
-        json.name("simulated_ms").number(simulatedMs).name("real_ms").number(realMs);
-        json.name("ratio").number(speedupOverRealTime(realMs)).name("first_failed");
+        JsonWriter json =
+                new JsonWriter().beginContainer('{').fieldName("schema").stringValue("kvctl/simulate/1");
+        json.fieldName("seeds")
+                .numberValue(seedCount)
+                .fieldName("failed")
+                .numberValue(failedCount)
+                .fieldName("events")
+                .numberValue(events);
+        json.fieldName("simulated_ms")
+                .numberValue(simulatedMs)
+                .fieldName("real_ms")
+                .numberValue(realMs);
+        json.fieldName("ratio").numberValue(speedupOverRealTime(realMs)).fieldName("first_failed");
         if (firstFailedSeed < 0) {
-            json.text(null);
+            json.stringValue(null);
         } else {
-            json.number(firstFailedSeed);
+            json.numberValue(firstFailedSeed);
         }
-        json.name("pairs_covered").number(coverage.coveredPairs()).name("pairs").number(FaultCoverage.totalPairs());
-        json.name("coverage");
+        json.fieldName("pairs_covered")
+                .numberValue(coverage.coveredPairs())
+                .fieldName("pairs")
+                .numberValue(FaultCoverage.totalPairs());
+        json.fieldName("coverage");
         coverageTable.writeJson(json);
         if (shrunkFailure != null) {
-            writeShrunkFailure(json.name("shortest"));
+            writeShrunkFailure(json.fieldName("shortest"));
         }
-        return json.close('}').toString();
+        return json.endContainer('}').toString();
     }
 
-    private void writeShrunkFailure(Json json) {
-        json.open('{').name("seed").number(shrunkFailure.outcome().seed());
-        json.name("of").number(shrunkFailure.originalFaultCount()).name("runs").number(shrunkFailure.runs());
-        json.name("minimal").bool(shrunkFailure.isMinimal());
-        json.name("broken").text(shrunkFailure.outcome().violation().getMessage());
-        json.name("again")
-                .text(shrunkFailure.outcome().rerunCommand()
+    private void writeShrunkFailure(JsonWriter json) {
+        json.beginContainer('{')
+                .fieldName("seed")
+                .numberValue(shrunkFailure.outcome().seed());
+        json.fieldName("of")
+                .numberValue(shrunkFailure.originalFaultCount())
+                .fieldName("runs")
+                .numberValue(shrunkFailure.runs());
+        json.fieldName("minimal").booleanValue(shrunkFailure.isMinimal());
+        json.fieldName("broken").stringValue(shrunkFailure.outcome().violation().getMessage());
+        json.fieldName("again")
+                .stringValue(shrunkFailure.outcome().rerunCommand()
                         + shrunkFailure.outcome().seed());
-        json.name("faults").open('[');
+        json.fieldName("faults").beginContainer('[');
         for (FaultSchedule.InjectedFault row : shrunkFailure.faults()) {
-            json.open('{').name("number").number(row.number());
-            json.name("fault").text(row.kind().cliName()).name("text").text(row.description());
+            json.beginContainer('{').fieldName("number").numberValue(row.number());
+            json.fieldName("fault")
+                    .stringValue(row.kind().cliName())
+                    .fieldName("text")
+                    .stringValue(row.description());
             if (row.atUs() != FaultSchedule.ALWAYS) {
-                json.name("at_ms").number(row.atUs() / 1000.0);
-                json.name("for_ms").number(row.durationUs() / 1000.0);
+                json.fieldName("at_ms").numberValue(row.atUs() / 1000.0);
+                json.fieldName("for_ms").numberValue(row.durationUs() / 1000.0);
             }
-            json.close('}');
+            json.endContainer('}');
         }
-        json.close(']').close('}');
+        json.endContainer(']').endContainer('}');
     }
 }

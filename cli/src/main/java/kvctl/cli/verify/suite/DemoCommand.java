@@ -7,10 +7,10 @@ import java.util.function.Supplier;
 import kvctl.cli.core.output.Column;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignal;
+import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.verify.harness.CaseLog;
-import kvctl.cli.verify.harness.Requirements;
+import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.TestContext;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.ExitCode;
@@ -61,7 +61,7 @@ public final class DemoCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         if (name == null) {
-            try (RowWriter rows = shell.openRows("demo-list", Column.text("name"), Column.text("what"))) {
+            try (RowWriter rows = shell.openRowWriter("demo-list", Column.ofText("name"), Column.ofText("what"))) {
                 Demos.all()
                         .forEach(demo -> rows.writeRow(
                                 demo.scenario().name(), demo.scenario().description()));
@@ -72,7 +72,7 @@ public final class DemoCommand implements Callable<Integer> {
                 .filter(each -> each.scenario().name().equals(name))
                 .findFirst()
                 .orElseThrow(this::unknownDemoError);
-        try (StopSignal stop = new StopSignal(shell);
+        try (StopSignalHandler stop = new StopSignalHandler(shell);
                 SystemUnderTest cluster = clusterOpener.get()) {
             VerifyCommand.requireHealthyCluster(shell, "A demo");
             try (DemoReport report = new DemoReport(shell)) {
@@ -81,7 +81,7 @@ public final class DemoCommand implements Callable<Integer> {
         }
     }
 
-    private int run(Demos.Demo demo, SystemUnderTest cluster, DemoReport report, StopSignal stop) {
+    private int run(Demos.Demo demo, SystemUnderTest cluster, DemoReport report, StopSignalHandler stop) {
         CaseLog caseLog = new CaseLog(report::onStep, System::nanoTime);
         TestContext context = new TestContext(
                 cluster.runningCluster(),
@@ -89,8 +89,8 @@ public final class DemoCommand implements Callable<Integer> {
                 new TestContext.Options(System.currentTimeMillis(), 0, false, TIMEOUT_FACTOR),
                 stop::isStopRequested);
         try {
-            Requirements.ClusterCapabilities capabilities = VerifyCommand.detectCapabilities(cluster, context);
-            CatalogueRun run = VerifyCommand.startRun(shell, context, caseLog, report, stop);
+            ClusterRequirements.ClusterCapabilities capabilities = VerifyCommand.detectCapabilities(cluster, context);
+            TestCaseRunner run = VerifyCommand.startRun(shell, context, caseLog, report, stop);
             run.run(List.of(demo.scenario()), capabilities);
             int code = run.exitCode();
             if (code == ExitCode.OK.code()) {

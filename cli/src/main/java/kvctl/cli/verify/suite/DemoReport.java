@@ -9,7 +9,7 @@ import kvctl.cli.core.output.Format;
 import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.verify.harness.CaseOutcome;
-import kvctl.cli.verify.harness.Scenario;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 
 /**
  * Prints the progress and result of a demo. On a terminal, each step is printed as it happens. If the output is piped
@@ -28,16 +28,19 @@ final class DemoReport implements RunListener, AutoCloseable {
         Format format = shell.settings().format();
         this.includeSteps = format == Format.JSON || format == Format.NDJSON;
         List<Column> columns = new ArrayList<>(List.of(
-                Column.text("name"), Column.flag("shown"), Column.durationMs("ms", "TIME"), Column.text("reason")));
+                Column.ofText("name"),
+                Column.ofBoolean("shown"),
+                Column.ofDurationMs("ms", "TIME"),
+                Column.ofText("reason")));
         if (includeSteps) {
-            columns.add(Column.text("steps"));
+            columns.add(Column.ofText("steps"));
         }
         boolean asText = format == Format.AUTO && console.outIsTty();
-        this.rows = asText ? null : shell.openSingleRow("demo", columns.toArray(Column[]::new));
+        this.rows = asText ? null : shell.openSingleRowWriter("demo", columns.toArray(Column[]::new));
     }
 
     @Override
-    public void onCaseStarted(Scenario scenario) {
+    public void onCaseStarted(TestCaseDefinition scenario) {
         printMessage(console.colorize(Color.BOLD, scenario.name()) + ": " + scenario.description());
     }
 

@@ -7,11 +7,11 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import kvctl.cli.core.output.TextWidth;
 import kvctl.cli.verify.harness.CaseSkippedException;
+import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.FaultHandle;
 import kvctl.cli.verify.harness.GroupFixture;
-import kvctl.cli.verify.harness.Requirements;
-import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.KvClient;
 import kvctl.client.Reads;
@@ -53,7 +53,7 @@ public final class Demos {
      *
      * @param conclusion the text that is printed after the demo has succeeded
      */
-    public record Demo(Scenario scenario, String conclusion) {}
+    public record Demo(TestCaseDefinition scenario, String conclusion) {}
 
     public static List<Demo> all() {
         return List.of(
@@ -77,9 +77,11 @@ public final class Demos {
     }
 
     private static Demo createDemo(String name, String description, Consumer<Demos> body, String conclusion) {
-        Requirements requirements = Requirements.of(Requirements.MIN_NODES, Requirements.Capability.FAULTS);
+        ClusterRequirements requirements =
+                ClusterRequirements.of(ClusterRequirements.MIN_NODES, ClusterRequirements.Capability.FAULTS);
         return new Demo(
-                Scenario.runnable(Suite.DEMO, name, requirements, description, context -> body.accept(setUp(context))),
+                TestCaseDefinition.createRunnable(
+                        Suite.DEMO, name, requirements, description, context -> body.accept(setUp(context))),
                 conclusion);
     }
 
@@ -97,13 +99,13 @@ public final class Demos {
             Configuration.Group group = current.group(
                     current.shardGroups()[Shards.forKey(TestContext.toBytes(name), context.shardCount())]);
             if (group != null
-                    && group.nodeIds().size() >= Requirements.MIN_NODES
+                    && group.nodeIds().size() >= ClusterRequirements.MIN_NODES
                     && context.get(TestContext.toBytes(name)) == null) {
-                context.extraKeys().add(name);
+                context.unprefixedKeys().add(name);
                 return new Demos(context, name, new GroupFixture(context, group));
             }
         }
-        throw new CaseSkippedException("needs a group of " + Requirements.MIN_NODES + " nodes");
+        throw new CaseSkippedException("needs a group of " + ClusterRequirements.MIN_NODES + " nodes");
     }
 
     // --- demos ---
@@ -125,7 +127,7 @@ public final class Demos {
         Result staleResult = get(reader, reads);
         String maxStaleness = Durations.format(staleResult.relaxed().heardMs());
         logResult("get " + key + " --read stale --from " + follower, staleResult, "up to " + maxStaleness + " old");
-        context.expect(
+        context.assertCondition(
                 OLD_VALUE.equals(valueText(staleResult)), OLD_VALUE + " from " + follower, valueText(staleResult));
         readAndAssert(Reads.LINEARIZABLE, "get " + key, NEW_VALUE, "asked a majority");
         cut.heal();
@@ -133,7 +135,7 @@ public final class Demos {
                 () -> NEW_VALUE.equals(valueText(get(reader, reads))), context.lenientTimeoutMs(SHORT_TIMEOUT_MS));
         Result freshResult = get(reader, reads);
         logResult("get " + key + " --read stale --from " + follower, freshResult, "up to date again");
-        context.expect(
+        context.assertCondition(
                 NEW_VALUE.equals(valueText(freshResult)), NEW_VALUE + " from " + follower, valueText(freshResult));
     }
 
@@ -149,7 +151,7 @@ public final class Demos {
             KvClient client = context.newClientAt(leader, context.lenientTimeoutMs(LONG_TIMEOUT_MS));
             get(client, Reads.LINEARIZABLE);
             client.setRequestTimeoutMs(SHORT_TIMEOUT_MS);
-            CompletableFuture<Result> put = sendOnceIsolated(
+            CompletableFuture<Result> put = sendWhenIsolated(
                     client,
                     context.nodeId(leader),
                     () -> client.with(Ack.LEADER).putAsync(TestContext.toBytes(key), TestContext.toBytes(NEW_VALUE)));
@@ -158,7 +160,7 @@ public final class Demos {
             // Retry if the response came from a new leader instead of the isolated one.
             accepted = response != null && response.node().equals(leader) ? response : null;
         }
-        context.expect(
+        context.assertCondition(
                 accepted != null, "a response from a leader that is cut off", "none in " + MAX_ATTEMPTS + " tries");
         logResult("put " + key + " " + NEW_VALUE + " --ack leader", accepted, "only on " + accepted.node());
         fixture.awaitLeader(cut.injectedAtNs());
@@ -193,11 +195,11 @@ public final class Demos {
                     && response.relaxed().level() == Freshness.Level.LEASE;
             staleResult = leased ? response : null;
         }
-        context.expect(staleResult != null, "a response under the lease of a former leader", "none");
+        context.assertCondition(staleResult != null, "a response under the lease of a former leader", "none");
         logResult("get " + key + " --read lease --from " + leader, staleResult, "wrong: it is old");
         Result currentResult = get(context.client(), Reads.LINEARIZABLE);
         logResult("get " + key, currentResult, "asked a majority");
-        context.expect(
+        context.assertCondition(
                 !valueText(currentResult).equals(valueText(staleResult)),
                 "a value other than " + valueText(currentResult),
                 valueText(staleResult));
@@ -221,13 +223,13 @@ public final class Demos {
      * Sends a request as soon as the node reports an active fault. Waiting until the network cut is confirmed could
      * take so long that the node has already stepped down as leader.
      */
-    private static CompletableFuture<Result> sendOnceIsolated(
+    private static CompletableFuture<Result> sendWhenIsolated(
             KvClient client, int nodeId, Supplier<CompletableFuture<Result>> request) {
         return client.faultsAsync(nodeId, new Request.ListFaults(), SHORT_TIMEOUT_MS)
                 .thenCompose(response -> {
                     boolean isCut = response instanceof Response.FaultsReply reply
                             && !reply.faults().isEmpty();
-                    return isCut ? request.get() : sendOnceIsolated(client, nodeId, request);
+                    return isCut ? request.get() : sendWhenIsolated(client, nodeId, request);
                 });
     }
 

@@ -1,7 +1,7 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Requirements.Capability.FAULTS;
-import static kvctl.cli.verify.harness.Requirements.Capability.KILLS;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.FAULTS;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.KILLS;
 
 import java.util.EnumSet;
 import java.util.List;
@@ -11,14 +11,14 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.cli.verify.harness.AppendWorkload;
 import kvctl.cli.verify.harness.CaseWorkload;
+import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.FaultHandle;
 import kvctl.cli.verify.harness.GroupFixture;
 import kvctl.cli.verify.harness.RandomKeyWorkload;
-import kvctl.cli.verify.harness.Requirements;
-import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
-import kvctl.cli.verify.workload.CheckWorkload;
+import kvctl.cli.verify.workload.LinearizabilityWorkload;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 
@@ -45,7 +45,7 @@ public final class KvRaftCases {
      * A fault or variation, such as partitions or restarts, under which the common workload of the {@code kvraft} cases
      * runs.
      */
-    private enum Condition {
+    private enum WorkloadVariation {
         /** Messages are delayed and dropped, including those of the clients. */
         UNRELIABLE,
         /** All members of the group are killed and restarted after each round of the workload. */
@@ -58,132 +58,145 @@ public final class KvRaftCases {
         RANDOM_KEYS
     }
 
-    static List<Scenario> all() {
+    static List<TestCaseDefinition> all() {
         return Stream.of(
-                        Scenario.assignToPart("4B", casesWithoutSnapshots()),
-                        Scenario.assignToPart("4C", casesWithSnapshots()))
+                        TestCaseDefinition.withLabPart("4B", casesWithoutSnapshots()),
+                        TestCaseDefinition.withLabPart("4C", casesWithSnapshots()))
                 .flatMap(List::stream)
                 .toList();
     }
 
-    private static List<Scenario> casesWithoutSnapshots() {
+    private static List<TestCaseDefinition> casesWithoutSnapshots() {
         return List.of(
                 createCase("Basic", 1, 5),
-                createCase("Speed", Requirements.of(3), "1,000 writes, one after the other", KvRaftCases::testSpeed),
+                createCase(
+                        "Speed",
+                        ClusterRequirements.of(3),
+                        "1,000 writes, one after the other",
+                        KvRaftCases::testSpeed),
                 createCase("Concurrent", 5, 5),
-                createCase("Unreliable", 5, 5, Condition.UNRELIABLE),
+                createCase("Unreliable", 5, 5, WorkloadVariation.UNRELIABLE),
                 createCase(
                         "UnreliableOneKey",
-                        Requirements.of(3, FAULTS),
+                        ClusterRequirements.of(3, FAULTS),
                         "five clients append to one key",
                         KvRaftCases::testUnreliableOneKey),
                 createCase(
                         "OnePartition",
-                        Requirements.of(5, FAULTS),
+                        ClusterRequirements.of(5, FAULTS),
                         "a minority accepts no writes until reconnected",
                         KvRaftCases::testOnePartition),
-                createCase("ManyPartitionsOneClient", 1, 5, Condition.PARTITION),
-                createCase("ManyPartitionsManyClients", 5, 5, Condition.PARTITION),
-                createCase("PersistOneClient", 1, 5, Condition.RESTART),
-                createCase("PersistConcurrent", 5, 5, Condition.RESTART),
-                createCase("PersistConcurrentUnreliable", 5, 5, Condition.UNRELIABLE, Condition.RESTART),
-                createCase("PersistPartition", 5, 5, Condition.RESTART, Condition.PARTITION),
+                createCase("ManyPartitionsOneClient", 1, 5, WorkloadVariation.PARTITION),
+                createCase("ManyPartitionsManyClients", 5, 5, WorkloadVariation.PARTITION),
+                createCase("PersistOneClient", 1, 5, WorkloadVariation.RESTART),
+                createCase("PersistConcurrent", 5, 5, WorkloadVariation.RESTART),
+                createCase(
+                        "PersistConcurrentUnreliable", 5, 5, WorkloadVariation.UNRELIABLE, WorkloadVariation.RESTART),
+                createCase("PersistPartition", 5, 5, WorkloadVariation.RESTART, WorkloadVariation.PARTITION),
                 createCase(
                         "PersistPartitionUnreliable",
                         5,
                         5,
-                        Condition.UNRELIABLE,
-                        Condition.RESTART,
-                        Condition.PARTITION),
+                        WorkloadVariation.UNRELIABLE,
+                        WorkloadVariation.RESTART,
+                        WorkloadVariation.PARTITION),
                 createCase(
                         "PersistPartitionUnreliableLinearizable",
                         15,
                         7,
-                        Condition.UNRELIABLE,
-                        Condition.RESTART,
-                        Condition.PARTITION,
-                        Condition.RANDOM_KEYS));
+                        WorkloadVariation.UNRELIABLE,
+                        WorkloadVariation.RESTART,
+                        WorkloadVariation.PARTITION,
+                        WorkloadVariation.RANDOM_KEYS));
     }
 
-    private static List<Scenario> casesWithSnapshots() {
+    private static List<TestCaseDefinition> casesWithSnapshots() {
         return List.of(
                 createCase(
                         "SnapshotRPC",
-                        Requirements.of(3, FAULTS),
+                        ClusterRequirements.of(3, FAULTS),
                         "a follower that was far behind joins a majority",
                         KvRaftCases::testSnapshotRpc),
-                Scenario.simulatorOnly(
+                TestCaseDefinition.createSimulatorOnly(
                         Suite.KVRAFT, "SnapshotSize", "logs stay short", "KvRaftScenariosTest#SnapshotSize"),
-                createCase("SnapshotRecover", 1, 5, Condition.RESTART, Condition.SNAPSHOT),
-                createCase("SnapshotRecoverManyClients", 20, 5, Condition.RESTART, Condition.SNAPSHOT),
-                createCase("SnapshotUnreliable", 5, 5, Condition.UNRELIABLE, Condition.SNAPSHOT),
+                createCase("SnapshotRecover", 1, 5, WorkloadVariation.RESTART, WorkloadVariation.SNAPSHOT),
+                createCase("SnapshotRecoverManyClients", 20, 5, WorkloadVariation.RESTART, WorkloadVariation.SNAPSHOT),
+                createCase("SnapshotUnreliable", 5, 5, WorkloadVariation.UNRELIABLE, WorkloadVariation.SNAPSHOT),
                 createCase(
-                        "SnapshotUnreliableRecover", 5, 5, Condition.UNRELIABLE, Condition.RESTART, Condition.SNAPSHOT),
+                        "SnapshotUnreliableRecover",
+                        5,
+                        5,
+                        WorkloadVariation.UNRELIABLE,
+                        WorkloadVariation.RESTART,
+                        WorkloadVariation.SNAPSHOT),
                 createCase(
                         "SnapshotUnreliableRecoverConcurrentPartition",
                         5,
                         5,
-                        Condition.UNRELIABLE,
-                        Condition.RESTART,
-                        Condition.PARTITION,
-                        Condition.SNAPSHOT),
+                        WorkloadVariation.UNRELIABLE,
+                        WorkloadVariation.RESTART,
+                        WorkloadVariation.PARTITION,
+                        WorkloadVariation.SNAPSHOT),
                 createCase(
                         "SnapshotUnreliableRecoverConcurrentPartitionLinearizable",
                         15,
                         7,
-                        Condition.UNRELIABLE,
-                        Condition.RESTART,
-                        Condition.PARTITION,
-                        Condition.SNAPSHOT,
-                        Condition.RANDOM_KEYS));
+                        WorkloadVariation.UNRELIABLE,
+                        WorkloadVariation.RESTART,
+                        WorkloadVariation.PARTITION,
+                        WorkloadVariation.SNAPSHOT,
+                        WorkloadVariation.RANDOM_KEYS));
     }
 
-    private static Scenario createCase(String name, Requirements requirements, String description, Scenario.Body body) {
-        return Scenario.runnable(Suite.KVRAFT, name, requirements, description, body);
+    private static TestCaseDefinition createCase(
+            String name, ClusterRequirements requirements, String description, TestCaseDefinition.Body body) {
+        return TestCaseDefinition.createRunnable(Suite.KVRAFT, name, requirements, description, body);
     }
 
-    private static Scenario createCase(String name, int clients, int servers, Condition... conditions) {
-        Set<Condition> conditionSet = EnumSet.noneOf(Condition.class);
+    private static TestCaseDefinition createCase(
+            String name, int clients, int servers, WorkloadVariation... conditions) {
+        Set<WorkloadVariation> conditionSet = EnumSet.noneOf(WorkloadVariation.class);
         conditionSet.addAll(List.of(conditions));
-        Set<Requirements.Capability> capabilities = EnumSet.noneOf(Requirements.Capability.class);
-        if (conditionSet.contains(Condition.UNRELIABLE) || conditionSet.contains(Condition.PARTITION)) {
+        Set<ClusterRequirements.Capability> capabilities = EnumSet.noneOf(ClusterRequirements.Capability.class);
+        if (conditionSet.contains(WorkloadVariation.UNRELIABLE) || conditionSet.contains(WorkloadVariation.PARTITION)) {
             capabilities.add(FAULTS);
         }
-        if (conditionSet.contains(Condition.RESTART)) {
+        if (conditionSet.contains(WorkloadVariation.RESTART)) {
             capabilities.add(KILLS);
         }
         String description = (clients == 1 ? "one client" : clients + " clients")
-                + (conditionSet.contains(Condition.RANDOM_KEYS) ? " on " + RANDOM_KEY_COUNT + " keys" : "")
-                + (conditionSet.contains(Condition.UNRELIABLE) ? ", unreliable network" : "")
-                + (conditionSet.contains(Condition.PARTITION) ? ", partitions" : "")
-                + (conditionSet.contains(Condition.SNAPSHOT) ? ", snapshots" : "")
-                + (conditionSet.contains(Condition.RESTART) ? ", restarts" : "");
+                + (conditionSet.contains(WorkloadVariation.RANDOM_KEYS) ? " on " + RANDOM_KEY_COUNT + " keys" : "")
+                + (conditionSet.contains(WorkloadVariation.UNRELIABLE) ? ", unreliable network" : "")
+                + (conditionSet.contains(WorkloadVariation.PARTITION) ? ", partitions" : "")
+                + (conditionSet.contains(WorkloadVariation.SNAPSHOT) ? ", snapshots" : "")
+                + (conditionSet.contains(WorkloadVariation.RESTART) ? ", restarts" : "");
         return createCase(
                 name,
-                new Requirements(servers, capabilities),
+                new ClusterRequirements(servers, capabilities),
                 description,
                 context -> runWorkloadCase(context, clients, servers, conditionSet));
     }
 
-    private static void runWorkloadCase(TestContext context, int clients, int servers, Set<Condition> conditions) {
+    private static void runWorkloadCase(
+            TestContext context, int clients, int servers, Set<WorkloadVariation> conditions) {
         GroupFixture group = context.selectGroup(servers);
-        if (conditions.contains(Condition.SNAPSHOT)) {
+        if (conditions.contains(WorkloadVariation.SNAPSHOT)) {
             RaftSnapshotCases.ensureSnapshots(group);
         }
-        List<KvClient> connections = group.workloadClients(clients, conditions.contains(Condition.UNRELIABLE));
-        CaseWorkload workload = conditions.contains(Condition.RANDOM_KEYS)
+        List<KvClient> connections = group.workloadClients(clients, conditions.contains(WorkloadVariation.UNRELIABLE));
+        CaseWorkload workload = conditions.contains(WorkloadVariation.RANDOM_KEYS)
                 ? createRandomKeyWorkload(context, group, clients, connections)
                 : createAppendWorkload(context, group, clients, connections);
-        int rounds = context.quickOrFull(1, 3);
+        int rounds = context.selectByRunLength(1, 3);
         for (int round = 0; round < rounds; round++) {
             FaultHandle networkFaults =
-                    conditions.contains(Condition.UNRELIABLE) ? group.makeNetworkUnreliable() : null;
+                    conditions.contains(WorkloadVariation.UNRELIABLE) ? group.makeNetworkUnreliable() : null;
             long before = workload.responseCount();
             workload.start();
-            if (conditions.contains(Condition.PARTITION)) {
-                injectRandomPartitions(context, group, context.quickOrFull(2, 4));
+            if (conditions.contains(WorkloadVariation.PARTITION)) {
+                injectRandomPartitions(context, group, context.selectByRunLength(2, 4));
             } else {
-                context.sleep(context.quickOrFull(1_500, 5_000));
+                context.sleep(context.selectByRunLength(1_500, 5_000));
             }
             context.awaitCondition(
                     () -> workload.responseCount() - before >= (long) MIN_RESPONSES_PER_CLIENT * clients,
@@ -194,11 +207,11 @@ public final class KvRaftCases {
             workload.stop();
             long responses = workload.responseCount() - before;
             context.logStep("%d requests answered", responses);
-            context.expect(
+            context.assertCondition(
                     responses >= (long) MIN_RESPONSES_PER_CLIENT * clients,
                     MIN_RESPONSES_PER_CLIENT + " responses per client",
                     responses + " in total");
-            if (conditions.contains(Condition.RESTART)) {
+            if (conditions.contains(WorkloadVariation.RESTART)) {
                 RaftCases.killAndRestart(context, group.nodes());
             }
         }
@@ -208,11 +221,12 @@ public final class KvRaftCases {
 
     /** Splits the group into two random partitions {@code count} times, for about a second each time. */
     private static void injectRandomPartitions(TestContext context, GroupFixture group, int count) {
-        context.sleep(context.quickOrFull(300, 1_000));
+        context.sleep(context.selectByRunLength(300, 1_000));
         for (int i = 0; i < count; i++) {
             List<String> left = group.randomMembers(1 + context.random().nextInt(group.size() - 1));
             FaultHandle partition = group.partition(left, group.membersExcept(left));
-            context.sleep(context.quickOrFull(600, 1_000) + context.random().nextInt(200));
+            context.sleep(
+                    context.selectByRunLength(600, 1_000) + context.random().nextInt(200));
             partition.heal();
         }
     }
@@ -230,7 +244,7 @@ public final class KvRaftCases {
         return new RandomKeyWorkload(
                 context,
                 connections,
-                new CheckWorkload.Options(
+                new LinearizabilityWorkload.Options(
                         clients,
                         RANDOM_KEY_COUNT,
                         context.random().nextLong(),
@@ -269,7 +283,7 @@ public final class KvRaftCases {
         byte[] key = group.keyInGroup("a0");
         context.put(key, "13");
         String leader = group.awaitLeader();
-        List<String> minority = IntStream.range(0, group.size() - group.majority())
+        List<String> minority = IntStream.range(0, group.size() - group.majoritySize())
                 .mapToObj(i -> group.memberAfter(leader, i))
                 .toList();
         FaultHandle partition = group.partition(minority, group.membersExcept(minority));
@@ -307,7 +321,7 @@ public final class KvRaftCases {
         context.put(key, "B");
         group.forceLogCompaction(others, group.writeAndAwaitApplied(others.size()));
         cut.heal();
-        List<String> excluded = others.subList(0, group.size() - group.majority());
+        List<String> excluded = others.subList(0, group.size() - group.majoritySize());
         FaultHandle partition = group.isolate(excluded);
         group.awaitLeader();
         context.put(group.keyInGroup("c"), "C");

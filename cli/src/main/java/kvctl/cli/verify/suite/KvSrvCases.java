@@ -1,18 +1,18 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Requirements.Capability.FAULTS;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.FAULTS;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.FaultHandle;
 import kvctl.cli.verify.harness.GroupFixture;
 import kvctl.cli.verify.harness.RandomKeyWorkload;
-import kvctl.cli.verify.harness.Requirements;
-import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
-import kvctl.cli.verify.workload.CheckWorkload;
+import kvctl.cli.verify.workload.LinearizabilityWorkload;
 import kvctl.client.KvClient;
 import kvctl.client.RequestId;
 import kvctl.client.Result;
@@ -29,48 +29,49 @@ public final class KvSrvCases {
 
     private KvSrvCases() {}
 
-    static List<Scenario> all() {
+    static List<TestCaseDefinition> all() {
         return List.of(
                 createCase(
                         "ReliablePut",
-                        Requirements.of(3),
+                        ClusterRequirements.of(3),
                         "a put must specify the current version of the key",
                         KvSrvCases::testReliablePut),
                 createCase(
                         "PutConcurrentReliable",
-                        Requirements.of(3),
+                        ClusterRequirements.of(3),
                         "ten clients write one key at the same time",
                         KvSrvCases::testConcurrentPuts),
-                Scenario.simulatorOnly(
+                TestCaseDefinition.createSimulatorOnly(
                         Suite.KVSRV,
                         "MemPutManyClientsReliable",
                         "many clients use little memory",
-                        "KvMachineTest#E4*"),
+                        "KvStateMachineTest#E4*"),
                 createCase(
                         "UnreliableNet",
-                        Requirements.of(3, FAULTS),
+                        ClusterRequirements.of(3, FAULTS),
                         "each put is applied once, even if it is sent again",
                         KvSrvCases::testUnreliableNet));
     }
 
-    private static Scenario createCase(String name, Requirements requirements, String description, Scenario.Body body) {
-        return Scenario.runnable(Suite.KVSRV, name, requirements, description, body);
+    private static TestCaseDefinition createCase(
+            String name, ClusterRequirements requirements, String description, TestCaseDefinition.Body body) {
+        return TestCaseDefinition.createRunnable(Suite.KVSRV, name, requirements, description, body);
     }
 
     private static void testReliablePut(TestContext context) {
         GroupFixture group = context.selectGroup(3);
         byte[] key = group.keyInGroup("k");
-        Result absent = versionedPut(context, key, 7, "no");
+        Result absent = putWithExpectedVersion(context, key, 7, "no");
         context.assertSafety(
                 !absent.done() && context.get(key) == null, "version 7 of a new key to be refused", "it was accepted");
-        Result first = versionedPut(context, key, 0, "one");
+        Result first = putWithExpectedVersion(context, key, 0, "one");
         context.assertSafety(
                 first.done() && first.version() > 0, "version 0 of a new key to be accepted", "it was refused");
-        Result duplicate = versionedPut(context, key, 0, "no");
+        Result duplicate = putWithExpectedVersion(context, key, 0, "no");
         context.assertSafety(!duplicate.done(), "version 0 of an existing key to be refused", "it was accepted");
-        Result second = versionedPut(context, key, first.version(), "two");
+        Result second = putWithExpectedVersion(context, key, first.version(), "two");
         context.assertSafety(second.version() > first.version(), "a higher version", "version " + second.version());
-        Result outdated = versionedPut(context, key, first.version(), "no");
+        Result outdated = putWithExpectedVersion(context, key, first.version(), "no");
         context.assertSafety(
                 !outdated.done() && outdated.version() == second.version(),
                 "a rejection that reports the latest version",
@@ -79,7 +80,7 @@ public final class KvSrvCases {
         context.logStep("versions %d and %d; three puts at other versions refused", first.version(), second.version());
     }
 
-    private static Result versionedPut(TestContext context, byte[] key, long version, String value) {
+    private static Result putWithExpectedVersion(TestContext context, byte[] key, long version, String value) {
         return context.await(context.client().casAsync(key, version, TestContext.toBytes(value)), "cas");
     }
 
@@ -88,7 +89,7 @@ public final class KvSrvCases {
         RandomKeyWorkload workload = new RandomKeyWorkload(
                 context,
                 group.workloadClients(CLIENT_COUNT, false),
-                new CheckWorkload.Options(
+                new LinearizabilityWorkload.Options(
                         CLIENT_COUNT, 1, context.random().nextLong(), 2, TestContext.toText(group.keyInGroup("k"))));
         workload.start();
         context.logStep("%d clients on one key", CLIENT_COUNT);
@@ -103,7 +104,7 @@ public final class KvSrvCases {
         List<KvClient> clients = group.workloadClients(group.size(), true);
         byte[] key = group.keyInGroup("k");
         long version = 0;
-        int puts = context.quickOrFull(40, 300);
+        int puts = context.selectByRunLength(40, 300);
         int completed = 0;
         int[] retries = {0};
         while (completed < puts || retries[0] == 0 && completed < MAX_PUTS) {
@@ -116,7 +117,7 @@ public final class KvSrvCases {
         networkFaults.heal();
         context.recordMetric("puts", completed);
         context.recordMetric("repeated", retries[0]);
-        context.expect(retries[0] > 0, "a put whose response is lost", "none of " + completed);
+        context.assertCondition(retries[0] > 0, "a put whose response is lost", "none of " + completed);
         String last = "v" + (completed - 1);
         String value = context.get(key);
         context.assertSafety(last.equals(value), last, value);
@@ -138,7 +139,7 @@ public final class KvSrvCases {
                 retries[0]++;
             }
         }
-        context.expect(false, "a response to a put within " + MAX_ATTEMPTS + " attempts", "none");
+        context.assertCondition(false, "a response to a put within " + MAX_ATTEMPTS + " attempts", "none");
         return null;
     }
 }

@@ -1,16 +1,16 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Requirements.Capability.FAULTS;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.FAULTS;
 
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.FaultHandle;
 import kvctl.cli.verify.harness.GroupFixture;
-import kvctl.cli.verify.harness.Requirements;
-import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
@@ -44,7 +44,7 @@ public final class LockCases {
         this.lockKey = lockKey;
     }
 
-    static List<Scenario> all() {
+    static List<TestCaseDefinition> all() {
         return List.of(
                 createCase("OneClientReliable", 1, false),
                 createCase("ManyClientsReliable", 10, false),
@@ -52,13 +52,13 @@ public final class LockCases {
                 createCase("ManyClientsUnreliable", 10, true));
     }
 
-    private static Scenario createCase(String name, int clients, boolean unreliable) {
+    private static TestCaseDefinition createCase(String name, int clients, boolean unreliable) {
         String description = (clients == 1 ? "one client takes a lock" : clients + " clients compete for a lock")
                 + (unreliable ? ", on an unreliable network" : "");
-        return Scenario.runnable(
+        return TestCaseDefinition.createRunnable(
                 Suite.LOCK,
                 name,
-                unreliable ? Requirements.of(3, FAULTS) : Requirements.of(3),
+                unreliable ? ClusterRequirements.of(3, FAULTS) : ClusterRequirements.of(3),
                 description,
                 context -> runLockCase(context, clients, unreliable));
     }
@@ -74,7 +74,7 @@ public final class LockCases {
             lockClients.add(cases.new LockClient(connections.get(i % connections.size()), "c" + i));
         }
         lockClients.forEach(LockClient::tryAcquire);
-        context.sleep(unreliable ? context.quickOrFull(2_500, 6_000) : context.quickOrFull(1_000, 2_000));
+        context.sleep(unreliable ? context.selectByRunLength(2_500, 6_000) : context.selectByRunLength(1_000, 2_000));
         context.awaitCondition(
                 () -> cases.acquisitions.get() > ACQUISITION_THRESHOLD,
                 context.lenientTimeoutMs(COMPLETION_TIMEOUT_MS));
@@ -89,11 +89,11 @@ public final class LockCases {
         boolean finished = context.awaitCondition(
                 () -> lockClients.stream().noneMatch(holder -> holder.running),
                 context.lenientTimeoutMs(COMPLETION_TIMEOUT_MS));
-        context.expect(finished, "all clients to finish", "some have not");
+        context.assertCondition(finished, "all clients to finish", "some have not");
         context.recordMetric("taken", acquisitions.get());
         context.assertSafety(
                 maxConcurrentHolders.get() <= 1, "one holder at a time", maxConcurrentHolders.get() + " at once");
-        context.expect(
+        context.assertCondition(
                 acquisitions.get() > ACQUISITION_THRESHOLD,
                 "the lock to be taken more than " + ACQUISITION_THRESHOLD + " times",
                 acquisitions + " times");

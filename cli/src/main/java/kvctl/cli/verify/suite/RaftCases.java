@@ -1,7 +1,7 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Requirements.Capability.FAULTS;
-import static kvctl.cli.verify.harness.Requirements.Capability.KILLS;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.FAULTS;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.KILLS;
 
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -11,11 +11,11 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.cli.verify.harness.AppendWorkload;
 import kvctl.cli.verify.harness.CaseSkippedException;
+import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.FaultHandle;
 import kvctl.cli.verify.harness.GroupFixture;
-import kvctl.cli.verify.harness.Requirements;
-import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.Result;
 
@@ -33,133 +33,134 @@ public final class RaftCases {
 
     private static final int FULL_QUIET_PERIOD_MS = 2_000;
     private static final long SUBMIT_TIMEOUT_MS = 3_000;
-    private static final String SIMULATED_TEST_CLASS = "MitRaftScenariosTest$Logs";
+    private static final String SIMULATED_TEST_CLASS = "MitRaftScenariosTest$LogReplication";
 
     private RaftCases() {}
 
-    static List<Scenario> all() {
+    static List<TestCaseDefinition> all() {
         return Stream.of(
-                        Scenario.assignToPart("3A", electionCases()),
-                        Scenario.assignToPart("3B", agreementCases()),
-                        Scenario.assignToPart("3C", persistenceCases()),
-                        Scenario.assignToPart("3D", RaftSnapshotCases.all()))
+                        TestCaseDefinition.withLabPart("3A", electionCases()),
+                        TestCaseDefinition.withLabPart("3B", agreementCases()),
+                        TestCaseDefinition.withLabPart("3C", persistenceCases()),
+                        TestCaseDefinition.withLabPart("3D", RaftSnapshotCases.all()))
                 .flatMap(List::stream)
                 .toList();
     }
 
-    private static Scenario createCase(String name, Requirements requirements, String description, Scenario.Body body) {
-        return Scenario.runnable(Suite.RAFT, name, requirements, description, body);
+    private static TestCaseDefinition createCase(
+            String name, ClusterRequirements requirements, String description, TestCaseDefinition.Body body) {
+        return TestCaseDefinition.createRunnable(Suite.RAFT, name, requirements, description, body);
     }
 
-    private static Scenario createSimulatedCase(String name, String description) {
-        return Scenario.simulatorOnly(Suite.RAFT, name, description, SIMULATED_TEST_CLASS + "#" + name);
+    private static TestCaseDefinition createSimulatedCase(String name, String description) {
+        return TestCaseDefinition.createSimulatorOnly(Suite.RAFT, name, description, SIMULATED_TEST_CLASS + "#" + name);
     }
 
-    private static List<Scenario> electionCases() {
+    private static List<TestCaseDefinition> electionCases() {
         return List.of(
                 createCase(
                         "InitialElection",
-                        Requirements.of(3),
+                        ClusterRequirements.of(3),
                         "one leader, and all nodes stay in its term",
                         RaftCases::testInitialElection),
                 createCase(
                         "ReElection",
-                        Requirements.of(3, FAULTS),
+                        ClusterRequirements.of(3, FAULTS),
                         "cut off the leader, then the majority; reconnect them",
                         RaftCases::testReElection),
                 createCase(
                         "ManyElections",
-                        Requirements.of(7, FAULTS),
+                        ClusterRequirements.of(7, FAULTS),
                         "cut off random nodes, again and again",
                         RaftCases::testManyElections));
     }
 
-    private static List<Scenario> agreementCases() {
+    private static List<TestCaseDefinition> agreementCases() {
         return List.of(
                 createCase(
                         "BasicAgree",
-                        Requirements.of(3),
+                        ClusterRequirements.of(3),
                         "three writes get consecutive log indexes",
                         RaftCases::testBasicAgree),
                 createSimulatedCase("RPCBytes", "a write is sent only once to each node"),
                 createCase(
                         "FollowerFailure",
-                        Requirements.of(3, FAULTS),
+                        ClusterRequirements.of(3, FAULTS),
                         "writes work without one follower, not without both",
                         RaftCases::testFollowerFailure),
                 createCase(
                         "LeaderFailure",
-                        Requirements.of(3, FAULTS),
+                        ClusterRequirements.of(3, FAULTS),
                         "writes work without the leader, not without the next one",
                         RaftCases::testLeaderFailure),
                 createCase(
                         "FailAgree",
-                        Requirements.of(3, FAULTS),
+                        ClusterRequirements.of(3, FAULTS),
                         "a follower misses four writes and catches up",
                         RaftCases::testFailAgree),
                 createCase(
                         "FailNoAgree",
-                        Requirements.of(5, FAULTS),
+                        ClusterRequirements.of(5, FAULTS),
                         "no commit while the majority is cut off",
                         RaftCases::testFailNoAgree),
                 createCase(
                         "ConcurrentStarts",
-                        Requirements.of(3),
+                        ClusterRequirements.of(3),
                         "five writes at once, each at its own log index",
                         RaftCases::testConcurrentStarts),
                 createCase(
                         "Rejoin",
-                        Requirements.of(3, FAULTS),
+                        ClusterRequirements.of(3, FAULTS),
                         "an old leader rejoins with uncommitted writes",
                         RaftCases::testRejoin),
                 createCase(
                         "Backup",
-                        Requirements.of(5, FAULTS),
+                        ClusterRequirements.of(5, FAULTS),
                         "logs that differ by many entries are repaired quickly",
                         RaftCases::testBackup),
                 createSimulatedCase("Count", "elections and writes need few messages"));
     }
 
-    private static List<Scenario> persistenceCases() {
+    private static List<TestCaseDefinition> persistenceCases() {
         return List.of(
                 createCase(
                         "Persist1",
-                        Requirements.of(3, KILLS),
+                        ClusterRequirements.of(3, KILLS),
                         "kill -9 all nodes, then the leader, then a follower",
                         RaftCases::testPersist1),
                 createCase(
                         "Persist2",
-                        Requirements.of(5, KILLS),
+                        ClusterRequirements.of(5, KILLS),
                         "restart nodes in turn, always with a majority",
                         RaftCases::testPersist2),
                 createCase(
                         "Persist3",
-                        Requirements.of(3, KILLS),
+                        ClusterRequirements.of(3, KILLS),
                         "leader and follower die while the third node is behind",
                         RaftCases::testPersist3),
                 createCase(
                         "Figure8",
-                        Requirements.of(5, KILLS),
+                        ClusterRequirements.of(5, KILLS),
                         "the leader dies right after a write, again and again",
                         RaftCases::testFigure8),
                 createCase(
                         "UnreliableAgree",
-                        Requirements.of(5, FAULTS),
+                        ClusterRequirements.of(5, FAULTS),
                         "writes on an unreliable network",
                         RaftCases::testUnreliableAgree),
                 createCase(
                         "Figure8Unreliable",
-                        Requirements.of(5, FAULTS),
+                        ClusterRequirements.of(5, FAULTS),
                         "like Figure8, with cut links and late messages",
                         RaftCases::testFigure8Unreliable),
                 createCase(
                         "ReliableChurn",
-                        Requirements.of(5, FAULTS, KILLS),
+                        ClusterRequirements.of(5, FAULTS, KILLS),
                         "clients write while nodes are cut off, killed and started",
                         context -> testChurn(context, false)),
                 createCase(
                         "UnreliableChurn",
-                        Requirements.of(5, FAULTS, KILLS),
+                        ClusterRequirements.of(5, FAULTS, KILLS),
                         "like ReliableChurn, on an unreliable network",
                         context -> testChurn(context, true)));
     }
@@ -171,9 +172,9 @@ public final class RaftCases {
         group.awaitLeader();
         context.sleep(50);
         long term = group.awaitCommonTerm();
-        context.expect(term >= 1, "term 1 or later", "term " + term);
+        context.assertCondition(term >= 1, "term 1 or later", "term " + term);
         context.logStep("all %d nodes are in term %d", group.size(), term);
-        long quietMs = context.quickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS);
+        long quietMs = context.selectByRunLength(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS);
         context.sleep(quietMs);
         long finalTerm = group.termOf(group.awaitLeader());
         context.recordMetric("term", finalTerm);
@@ -187,9 +188,9 @@ public final class RaftCases {
         group.awaitLeader(first.injectedAtNs());
         first.heal();
         String leader = group.awaitLeader();
-        FaultHandle followers = group.isolate(group.membersExcept(leader).subList(0, group.majority() - 1));
+        FaultHandle followers = group.isolate(group.membersExcept(leader).subList(0, group.majoritySize() - 1));
         FaultHandle last = group.isolate(leader);
-        context.sleep(context.quickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS));
+        context.sleep(context.selectByRunLength(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS));
         group.assertNoLeader();
         followers.heal();
         group.awaitLeader();
@@ -200,8 +201,8 @@ public final class RaftCases {
     private static void testManyElections(TestContext context) {
         GroupFixture group = context.selectGroup(7);
         group.awaitLeader();
-        for (int round = 0; round < context.quickOrFull(3, 9); round++) {
-            FaultHandle cut = group.isolate(group.randomMembers(group.size() - group.majority()));
+        for (int round = 0; round < context.selectByRunLength(3, 9); round++) {
+            FaultHandle cut = group.isolate(group.randomMembers(group.size() - group.majoritySize()));
             group.awaitLeader(cut.injectedAtNs());
             cut.heal();
         }
@@ -222,7 +223,8 @@ public final class RaftCases {
                 throw new CaseSkippedException("another client is writing to " + group.name());
             }
             long next = group.writeAndAwaitApplied(group.size());
-            context.expect(next == index + 1 || group.termOf(leader) != term, "index " + (index + 1), "index " + next);
+            context.assertCondition(
+                    next == index + 1 || group.termOf(leader) != term, "index " + (index + 1), "index " + next);
             index = next;
         }
     }
@@ -233,13 +235,16 @@ public final class RaftCases {
         String leader = group.awaitLeader();
         FaultHandle firstCut = group.isolate(group.memberAfter(leader, 1));
         group.writeAndAwaitApplied(group.size() - 1);
-        context.sleep(context.quickOrFull(500, 1_000));
+        context.sleep(context.selectByRunLength(500, 1_000));
         group.writeAndAwaitApplied(group.size() - 1);
         firstCut.heal();
         leader = group.awaitLeader();
         group.isolate(group.membersExcept(leader));
         group.assertWritesDoNotCommit(
-                List.of(leader), 1, context.quickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS), SUBMIT_TIMEOUT_MS);
+                List.of(leader),
+                1,
+                context.selectByRunLength(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS),
+                SUBMIT_TIMEOUT_MS);
     }
 
     private static void testLeaderFailure(TestContext context) {
@@ -247,15 +252,15 @@ public final class RaftCases {
         group.writeAndAwaitApplied(group.size());
         String first = group.awaitLeader();
         group.isolate(first);
-        group.writeAndAwaitApplied(group.majority());
-        context.sleep(context.quickOrFull(500, 1_000));
-        group.writeAndAwaitApplied(group.majority());
+        group.writeAndAwaitApplied(group.majoritySize());
+        context.sleep(context.selectByRunLength(500, 1_000));
+        group.writeAndAwaitApplied(group.majoritySize());
         String second = group.awaitLeader();
         group.isolate(Stream.concat(Stream.of(second), group.membersExcept(first, second).stream())
-                .limit(group.size() - group.majority())
+                .limit(group.size() - group.majoritySize())
                 .toList());
         group.assertWritesDoNotCommit(
-                group.nodes(), 1, context.quickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS), SUBMIT_TIMEOUT_MS);
+                group.nodes(), 1, context.selectByRunLength(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS), SUBMIT_TIMEOUT_MS);
     }
 
     private static void testFailAgree(TestContext context) {
@@ -264,12 +269,12 @@ public final class RaftCases {
         FaultHandle isolation = group.isolate(group.memberAfter(group.awaitLeader(), 1));
         group.writeAndAwaitApplied(group.size() - 1);
         group.writeAndAwaitApplied(group.size() - 1);
-        context.sleep(context.quickOrFull(300, 1_000));
+        context.sleep(context.selectByRunLength(300, 1_000));
         group.writeAndAwaitApplied(group.size() - 1);
         group.writeAndAwaitApplied(group.size() - 1);
         isolation.heal();
         group.writeAndAwaitApplied(group.size());
-        context.sleep(context.quickOrFull(300, 1_000));
+        context.sleep(context.selectByRunLength(300, 1_000));
         group.writeAndAwaitApplied(group.size());
     }
 
@@ -277,13 +282,16 @@ public final class RaftCases {
         GroupFixture group = context.selectGroup(5);
         long index = group.writeAndAwaitApplied(group.size());
         String leader = group.awaitLeader();
-        List<String> cut = IntStream.range(1, group.majority() + 1)
+        List<String> cut = IntStream.range(1, group.majoritySize() + 1)
                 .mapToObj(i -> group.memberAfter(leader, i))
                 .filter(node -> !node.equals(leader))
                 .toList();
         FaultHandle isolation = group.isolate(cut);
         group.assertWritesDoNotCommit(
-                List.of(leader), 1, context.quickOrFull(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS), SUBMIT_TIMEOUT_MS);
+                List.of(leader),
+                1,
+                context.selectByRunLength(QUIET_PERIOD_MS, FULL_QUIET_PERIOD_MS),
+                SUBMIT_TIMEOUT_MS);
         isolation.heal();
         group.awaitLeader();
         long next = group.writeAndAwaitApplied(group.size());
@@ -306,7 +314,7 @@ public final class RaftCases {
                 return;
             }
         }
-        context.expect(false, "a term that lasts for five writes", "a new term in each of five tries");
+        context.assertCondition(false, "a term that lasts for five writes", "a new term in each of five tries");
     }
 
     private static void testRejoin(TestContext context) {
@@ -318,7 +326,7 @@ public final class RaftCases {
         group.writeAndAwaitApplied(group.size() - 1);
         FaultHandle secondCut = group.isolate(group.awaitLeader());
         firstCut.heal();
-        group.writeAndAwaitApplied(group.majority());
+        group.writeAndAwaitApplied(group.majoritySize());
         secondCut.heal();
         group.writeAndAwaitApplied(group.size());
     }
@@ -332,7 +340,7 @@ public final class RaftCases {
         long before = group.lastLogIndex(leader);
         group.assertWritesDoNotCommit(List.of(leader), entries, durationMs, SUBMIT_TIMEOUT_MS);
         long appended = group.lastLogIndex(leader) - before;
-        context.expect(appended >= entries, entries + " more entries in the log of " + leader, "" + appended);
+        context.assertCondition(appended >= entries, entries + " more entries in the log of " + leader, "" + appended);
     }
 
     /**
@@ -395,21 +403,21 @@ public final class RaftCases {
 
     private static void testPersist2(TestContext context) {
         GroupFixture group = context.selectGroup(5);
-        for (int round = 0; round < context.quickOrFull(1, 5); round++) {
+        for (int round = 0; round < context.selectByRunLength(1, 5); round++) {
             group.writeAndAwaitApplied(group.size());
             String leader = group.awaitLeader();
-            int minoritySize = group.size() - group.majority();
+            int minoritySize = group.size() - group.majoritySize();
             List<String> followers = IntStream.rangeClosed(1, minoritySize)
                     .mapToObj(i -> group.memberAfter(leader, i))
                     .toList();
             context.killNodes(followers);
-            group.writeAndAwaitApplied(group.majority());
+            group.writeAndAwaitApplied(group.majoritySize());
             List<String> rest = group.membersExcept(followers);
             context.killNodes(rest);
             context.startNodes(followers);
-            context.sleep(context.quickOrFull(200, 1_000));
+            context.sleep(context.selectByRunLength(200, 1_000));
             context.startNodes(rest.subList(rest.size() - 1, rest.size()));
-            group.writeAndAwaitApplied(group.majority());
+            group.writeAndAwaitApplied(group.majoritySize());
             context.startNodes(rest.subList(0, rest.size() - 1));
         }
         group.writeAndAwaitApplied(group.size());
@@ -419,17 +427,17 @@ public final class RaftCases {
         GroupFixture group = context.selectGroup(3);
         group.writeAndAwaitApplied(group.size());
         String leader = group.awaitLeader();
-        List<String> stale = IntStream.range(0, group.size() - group.majority())
+        List<String> stale = IntStream.range(0, group.size() - group.majoritySize())
                 .mapToObj(i -> group.memberAfter(leader, 2 + i))
                 .toList();
         context.killNodes(stale);
-        group.writeAndAwaitApplied(group.majority());
+        group.writeAndAwaitApplied(group.majoritySize());
         List<String> rest = group.membersExcept(stale);
         context.killNodes(rest);
         List<String> returning = new ArrayList<>(stale);
         returning.add(leader);
         context.startNodes(returning);
-        group.writeAndAwaitApplied(group.majority());
+        group.writeAndAwaitApplied(group.majoritySize());
         context.startNodes(rest.stream().filter(node -> !node.equals(leader)).toList());
         group.writeAndAwaitApplied(group.size());
     }
@@ -441,12 +449,12 @@ public final class RaftCases {
         workload.start();
         List<String> down = new ArrayList<>();
         long sinceNs = context.nowNs();
-        for (int round = 0; round < context.quickOrFull(4, 40); round++) {
+        for (int round = 0; round < context.selectByRunLength(4, 40); round++) {
             String leader = group.awaitLeader(sinceNs);
             context.sleep(context.random().nextInt(context.random().nextInt(10) == 0 ? 500 : 13));
             sinceNs = context.killNodes(List.of(leader));
             down.add(leader);
-            if (group.size() - down.size() < group.majority()) {
+            if (group.size() - down.size() < group.majoritySize()) {
                 context.startNodes(List.of(down.remove(context.random().nextInt(down.size()))));
                 sinceNs = context.nowNs();
             }
@@ -467,7 +475,7 @@ public final class RaftCases {
     private static void testUnreliableAgree(TestContext context) {
         GroupFixture group = context.selectGroup(5);
         FaultHandle networkFaults = group.makeNetworkUnreliable();
-        int rounds = context.quickOrFull(10, 49);
+        int rounds = context.selectByRunLength(10, 49);
         List<CompletableFuture<Result>> parallel = new ArrayList<>();
         long startNs = context.nowNs();
         for (int round = 0; round < rounds; round++) {
@@ -490,15 +498,15 @@ public final class RaftCases {
         AppendWorkload workload = createWorkload(context, group, true);
         workload.start();
         List<FaultHandle> cuts = new ArrayList<>();
-        int rounds = context.quickOrFull(8, 60);
+        int rounds = context.selectByRunLength(8, 60);
         for (int round = 0; round < rounds; round++) {
             if (round == rounds / 5) {
-                networkFaults.add(group.reorderMessages());
+                networkFaults.add(group.injectMessageReordering());
             }
             cuts.add(group.isolate(group.membersExcept(context.unreachableNodes())
                     .get(context.random().nextInt(group.size() - cuts.size()))));
             context.sleep(context.random().nextInt(500));
-            if (group.size() - cuts.size() < group.majority()) {
+            if (group.size() - cuts.size() < group.majoritySize()) {
                 cuts.remove(context.random().nextInt(cuts.size())).heal();
             }
         }
@@ -515,7 +523,7 @@ public final class RaftCases {
         AppendWorkload workload = createWorkload(context, group, unreliable);
         workload.start();
         List<FaultHandle> cuts = new ArrayList<>();
-        for (int round = 0; round < context.quickOrFull(6, 20); round++) {
+        for (int round = 0; round < context.selectByRunLength(6, 20); round++) {
             List<String> reachable = group.membersExcept(context.unreachableNodes());
             if (context.random().nextInt(10) < 2 && reachable.size() > 1) {
                 cuts.add(group.isolate(reachable.get(context.random().nextInt(reachable.size()))));

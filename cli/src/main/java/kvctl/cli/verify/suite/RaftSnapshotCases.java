@@ -1,16 +1,16 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Requirements.Capability.FAULTS;
-import static kvctl.cli.verify.harness.Requirements.Capability.KILLS;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.FAULTS;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.KILLS;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
+import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.FaultHandle;
 import kvctl.cli.verify.harness.GroupFixture;
-import kvctl.cli.verify.harness.Requirements;
-import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.Result;
 
@@ -23,47 +23,48 @@ final class RaftSnapshotCases {
 
     private RaftSnapshotCases() {}
 
-    static List<Scenario> all() {
+    static List<TestCaseDefinition> all() {
         return List.of(
                 createCase(
                         "SnapshotBasic",
-                        Requirements.of(3),
+                        ClusterRequirements.of(3),
                         "snapshots replace log entries, and no write is lost",
                         context -> testSnapshotInstall(context, false, false, false)),
                 createCase(
                         "SnapshotInstall",
-                        Requirements.of(3, FAULTS),
+                        ClusterRequirements.of(3, FAULTS),
                         "a follower that is far behind gets a snapshot",
                         context -> testSnapshotInstall(context, true, false, false)),
                 createCase(
                         "SnapshotInstallUnreliable",
-                        Requirements.of(3, FAULTS),
+                        ClusterRequirements.of(3, FAULTS),
                         "like SnapshotInstall, on an unreliable network",
                         context -> testSnapshotInstall(context, true, false, true)),
                 createCase(
                         "SnapshotInstallCrash",
-                        Requirements.of(3, KILLS),
+                        ClusterRequirements.of(3, KILLS),
                         "like SnapshotInstall, with the follower killed",
                         context -> testSnapshotInstall(context, false, true, false)),
                 createCase(
                         "SnapshotInstallUnCrash",
-                        Requirements.of(3, FAULTS, KILLS),
+                        ClusterRequirements.of(3, FAULTS, KILLS),
                         "like SnapshotInstallCrash, on an unreliable network",
                         context -> testSnapshotInstall(context, false, true, true)),
                 createCase(
                         "SnapshotAllCrash",
-                        Requirements.of(3, KILLS),
+                        ClusterRequirements.of(3, KILLS),
                         "kill -9 all nodes after a snapshot: nothing is lost",
                         RaftSnapshotCases::testSnapshotAllCrash),
                 createCase(
                         "SnapshotInit",
-                        Requirements.of(3, KILLS),
+                        ClusterRequirements.of(3, KILLS),
                         "kill -9 all nodes twice, with one write in between",
                         RaftSnapshotCases::testSnapshotInit));
     }
 
-    private static Scenario createCase(String name, Requirements requirements, String description, Scenario.Body body) {
-        return Scenario.runnable(Suite.RAFT, name, requirements, description, body);
+    private static TestCaseDefinition createCase(
+            String name, ClusterRequirements requirements, String description, TestCaseDefinition.Body body) {
+        return TestCaseDefinition.createRunnable(Suite.RAFT, name, requirements, description, body);
     }
 
     /**
@@ -72,7 +73,7 @@ final class RaftSnapshotCases {
      */
     private static void testSnapshotInstall(TestContext context, boolean cut, boolean crash, boolean unreliable) {
         GroupFixture group = context.selectGroup(3);
-        for (int round = 0; round < context.quickOrFull(1, 3); round++) {
+        for (int round = 0; round < context.selectByRunLength(1, 3); round++) {
             group.writeAndAwaitApplied(group.size());
             FaultHandle networkFaults = unreliable ? group.makeNetworkUnreliable() : null;
             String leader = group.awaitLeader();
@@ -83,7 +84,7 @@ final class RaftSnapshotCases {
                 context.killNodes(List.of(victim));
             }
             writeKeys(context, group, "meanwhile-" + round, KEY_COUNT / 2);
-            long lastWriteIndex = group.writeAndAwaitApplied(cut || crash ? group.majority() : group.size());
+            long lastWriteIndex = group.writeAndAwaitApplied(cut || crash ? group.majoritySize() : group.size());
             group.forceLogCompaction(cut || crash ? group.membersExcept(victim) : group.nodes(), lastWriteIndex);
             if (cut) {
                 isolation.heal();
@@ -92,7 +93,7 @@ final class RaftSnapshotCases {
             }
             group.writeAndAwaitApplied(group.size());
             long firstLogIndex = group.firstLogIndex(victim);
-            context.expect(
+            context.assertCondition(
                     firstLogIndex > lastWriteIndex, "a snapshot for " + victim, "its log begins at " + firstLogIndex);
             context.logStep("%s has a snapshot: its log begins at index %d", victim, firstLogIndex);
             if (networkFaults != null) {
@@ -137,7 +138,7 @@ final class RaftSnapshotCases {
         GroupFixture group = context.selectGroup(3);
         writeKeys(context, group, "known", 0);
         group.forceLogCompaction(group.nodes(), group.writeAndAwaitApplied(group.size()));
-        for (int round = 0; round < context.quickOrFull(1, 5); round++) {
+        for (int round = 0; round < context.selectByRunLength(1, 5); round++) {
             group.writeAndAwaitApplied(group.size(), 5 + context.random().nextInt(10));
             long before = group.writeAndAwaitApplied(group.size());
             RaftCases.killAndRestart(context, group.nodes());

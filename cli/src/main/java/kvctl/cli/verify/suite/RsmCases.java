@@ -1,18 +1,18 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Requirements.Capability.FAULTS;
-import static kvctl.cli.verify.harness.Requirements.Capability.KILLS;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.FAULTS;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.KILLS;
 
 import java.util.HashSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import kvctl.cli.verify.harness.AppendWorkload;
+import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.FaultHandle;
 import kvctl.cli.verify.harness.GroupFixture;
-import kvctl.cli.verify.harness.Requirements;
-import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
@@ -29,48 +29,50 @@ public final class RsmCases {
 
     private RsmCases() {}
 
-    static List<Scenario> all() {
-        return Scenario.assignToPart("4A", cases());
+    static List<TestCaseDefinition> all() {
+        return TestCaseDefinition.withLabPart("4A", cases());
     }
 
-    private static List<Scenario> cases() {
+    private static List<TestCaseDefinition> cases() {
         return List.of(
-                createCase("Basic", Requirements.of(3), "ten increments, one after the other", RsmCases::testBasic),
-                createCase("Concurrent", Requirements.of(3), "50 increments at once", RsmCases::testConcurrent),
+                createCase(
+                        "Basic", ClusterRequirements.of(3), "ten increments, one after the other", RsmCases::testBasic),
+                createCase("Concurrent", ClusterRequirements.of(3), "50 increments at once", RsmCases::testConcurrent),
                 createCase(
                         "LeaderFailure",
-                        Requirements.of(3, FAULTS),
+                        ClusterRequirements.of(3, FAULTS),
                         "the next leader runs the next command",
                         RsmCases::testLeaderFailure),
                 createCase(
                         "LeaderPartition",
-                        Requirements.of(3, FAULTS),
+                        ClusterRequirements.of(3, FAULTS),
                         "a leader that is cut off answers only when reconnected",
                         RsmCases::testLeaderPartition),
                 createCase(
                         "RestartReplay",
-                        Requirements.of(3, KILLS),
+                        ClusterRequirements.of(3, KILLS),
                         "100 increments, kill -9 all nodes: the next gives 101",
                         RsmCases::testRestartReplay),
                 createCase(
                         "Shutdown",
-                        Requirements.of(3, KILLS),
+                        ClusterRequirements.of(3, KILLS),
                         "100 commands return when all nodes are killed",
                         RsmCases::testShutdown),
                 createCase(
                         "RestartSubmit",
-                        Requirements.of(3, KILLS),
+                        ClusterRequirements.of(3, KILLS),
                         "kill -9 all nodes: old and new commands are not mixed up",
                         RsmCases::testRestartSubmit),
                 createCase(
                         "Snapshot",
-                        Requirements.of(3, KILLS),
+                        ClusterRequirements.of(3, KILLS),
                         "like RestartReplay, with a snapshot",
                         RsmCases::testSnapshot));
     }
 
-    private static Scenario createCase(String name, Requirements requirements, String description, Scenario.Body body) {
-        return Scenario.runnable(Suite.RSM, name, requirements, description, body);
+    private static TestCaseDefinition createCase(
+            String name, ClusterRequirements requirements, String description, TestCaseDefinition.Body body) {
+        return TestCaseDefinition.createRunnable(Suite.RSM, name, requirements, description, body);
     }
 
     private static void testBasic(TestContext context) {
@@ -138,7 +140,7 @@ public final class RsmCases {
         List<CompletableFuture<Result>> commands =
                 group.assertWritesDoNotCommit(List.of(leader), COMMAND_COUNT, PARTITION_DURATION_MS, 20_000);
         long completed = commands.stream().filter(CompletableFuture::isDone).count();
-        context.expect(
+        context.assertCondition(
                 completed == 0,
                 "no response within " + PARTITION_DURATION_MS + " ms",
                 completed + " of " + COMMAND_COUNT + " answered");
@@ -148,7 +150,7 @@ public final class RsmCases {
                 () -> commands.stream().allMatch(CompletableFuture::isDone),
                 context.lenientTimeoutMs(COMPLETION_TIMEOUT_MS));
         long pending = commands.stream().filter(each -> !each.isDone()).count();
-        context.expect(
+        context.assertCondition(
                 pending == 0,
                 "all commands to return soon after the cut is healed",
                 pending + " of " + COMMAND_COUNT + " have not");
@@ -184,7 +186,7 @@ public final class RsmCases {
         context.awaitCondition(
                 () -> commands.stream().allMatch(CompletableFuture::isDone), context.scaledLimitMs(SHUTDOWN_LIMIT_MS));
         long pending = commands.stream().filter(each -> !each.isDone()).count();
-        context.expect(
+        context.assertCondition(
                 pending == 0, "all commands to return after the kill", pending + " of " + COMMAND_COUNT + " have not");
         context.assertWithinLimit("end", context.msSince(startNs), context.scaledLimitMs(SHUTDOWN_LIMIT_MS));
         long succeeded = TestContext.countSucceeded(commands);
@@ -202,7 +204,8 @@ public final class RsmCases {
 
     private static void testRestartSubmit(TestContext context) {
         GroupFixture group = context.selectGroup(3);
-        AppendWorkload workload = new AppendWorkload(context, 5, List.of(context.client()), clientKeys(group), 0, 0);
+        AppendWorkload workload =
+                new AppendWorkload(context, 5, List.of(context.client()), createPerClientKeys(group), 0, 0);
         workload.start();
         workload.awaitMoreAppends(COMMAND_COUNT / 5);
         context.killNodes(group.nodes());
@@ -212,7 +215,7 @@ public final class RsmCases {
         workload.checkHistory();
     }
 
-    private static List<byte[]> clientKeys(GroupFixture group) {
+    private static List<byte[]> createPerClientKeys(GroupFixture group) {
         return IntStream.range(0, 5)
                 .mapToObj(i -> group.keyInGroup("client-" + i))
                 .toList();

@@ -2,14 +2,14 @@ package kvctl.cli.verify.suite;
 
 import kvctl.cli.verify.harness.CaseLog;
 import kvctl.cli.verify.harness.CaseOutcome;
-import kvctl.cli.verify.harness.Scenario;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 
 /**
  * Receives the start and the outcome of each test case in a run. The individual steps of a case are reported
  * separately, through {@link CaseLog}.
  */
 interface RunListener {
-    void onCaseStarted(Scenario scenario);
+    void onCaseStarted(TestCaseDefinition scenario);
 
     void onCaseFinished(CaseOutcome outcome);
 

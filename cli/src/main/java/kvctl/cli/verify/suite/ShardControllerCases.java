@@ -1,7 +1,7 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Requirements.Capability.KILLS;
-import static kvctl.cli.verify.harness.Requirements.Capability.MOVES;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.KILLS;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.MOVES;
 
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -12,10 +12,10 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.GroupFixture;
-import kvctl.cli.verify.harness.Requirements;
-import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.Suite;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
 import kvctl.client.KvClient;
 import kvctl.protocol.Change;
@@ -45,18 +45,18 @@ public final class ShardControllerCases {
         context.logStep("configuration %d: groups %s", current.number(), GroupFixture.joinNames(expectedGroups));
     }
 
-    static List<Scenario> all() {
-        Requirements requirements = Requirements.of(3, KILLS, MOVES);
-        return Scenario.assignToPart(
+    static List<TestCaseDefinition> all() {
+        ClusterRequirements requirements = ClusterRequirements.of(3, KILLS, MOVES);
+        return TestCaseDefinition.withLabPart(
                 "5A",
                 List.of(
-                        Scenario.runnable(
+                        TestCaseDefinition.createRunnable(
                                 Suite.SHARDCTRLER,
                                 "TestBasic",
                                 requirements,
                                 "groups join and leave one by one; shards stay balanced",
                                 context -> new ShardControllerCases(context).testBasic()),
-                        Scenario.runnable(
+                        TestCaseDefinition.createRunnable(
                                 Suite.SHARDCTRLER,
                                 "TestMulti",
                                 requirements,
@@ -80,7 +80,7 @@ public final class ShardControllerCases {
         joinGroups("a", "b");
         joinGroups("c");
         leaveGroups("a", "c");
-        String[] suffixes = IntStream.range(0, context.quickOrFull(3, 5))
+        String[] suffixes = IntStream.range(0, context.selectByRunLength(3, 5))
                 .mapToObj(i -> "m" + i)
                 .toArray(String[]::new);
         assertMinimalMigrations(joinGroups(suffixes));
@@ -122,19 +122,20 @@ public final class ShardControllerCases {
     private Configuration applyAndCheckChange(String description, Change change) {
         Configuration before = history.get(history.size() - 1);
         Configuration updated = context.controller().applyChange(description, change);
-        context.expect(
+        context.assertCondition(
                 updated.number() == before.number() + 1,
                 "configuration " + (before.number() + 1),
                 "" + updated.number());
         context.logStep(
-                "%s: configuration %d, shards per group %s", description, updated.number(), shardsPerGroup(updated));
+                "%s: configuration %d, shards per group %s",
+                description, updated.number(), shardCountsPerGroup(updated));
         history.add(updated);
         assertValidConfiguration(updated);
         context.controller().awaitAndTimeMigrations();
         return updated;
     }
 
-    private static List<Integer> shardsPerGroup(Configuration updated) {
+    private static List<Integer> shardCountsPerGroup(Configuration updated) {
         List<Integer> owners = Arrays.stream(updated.shardGroups()).boxed().toList();
         return updated.groups().stream()
                 .map(group -> Collections.frequency(owners, group.groupId()))
@@ -152,13 +153,13 @@ public final class ShardControllerCases {
                 names.equals(expectedGroups),
                 "the groups " + GroupFixture.joinNames(expectedGroups),
                 GroupFixture.joinNames(names));
-        List<Integer> shardCounts = shardsPerGroup(updated);
+        List<Integer> shardCounts = shardCountsPerGroup(updated);
         int sum = shardCounts.stream().mapToInt(each -> each).sum();
         context.assertSafety(sum == updated.shardGroups().length, "every shard in an existing group", sum + " of them");
         int imbalance = Collections.max(shardCounts) - Collections.min(shardCounts);
         if (equalWeights) { // Shard counts are only expected to be even if all groups have the same weight.
             context.recordMetric("most shares apart", imbalance);
-            context.expect(
+            context.assertCondition(
                     imbalance <= 1, "groups whose numbers of shards differ by one at most", shardCounts.toString());
         }
     }
@@ -169,7 +170,7 @@ public final class ShardControllerCases {
         for (Configuration.Move move : before.movesTo(after)) {
             boolean bothGroupsRemain =
                     after.group(move.fromGroupId()) != null && before.group(move.toGroupId()) != null;
-            context.expect(!bothGroupsRemain, "no shard moves between the remaining groups", move.toString());
+            context.assertCondition(!bothGroupsRemain, "no shard moves between the remaining groups", move.toString());
         }
         context.logStep("no shard moved between the remaining groups");
     }
@@ -203,7 +204,7 @@ public final class ShardControllerCases {
 
     private void testShardMoves() {
         String target = groupName("a");
-        for (int i = 0; i < context.quickOrFull(3, 10); i++) {
+        for (int i = 0; i < context.selectByRunLength(3, 10); i++) {
             Configuration before = context.controller().configuration(0);
             int id = before.group(target).groupId();
             int[] elsewhere = IntStream.range(0, before.shardGroups().length)
@@ -216,11 +217,12 @@ public final class ShardControllerCases {
             int shard = elsewhere[context.random().nextInt(elsewhere.length)];
             Configuration after = context.controller().moveShard(shard, target);
             List<Configuration.Move> moves = before.movesTo(after);
-            context.expect(
+            context.assertCondition(
                     moves.size() == 1 && moves.get(0).shardId() == shard,
                     "one move, of shard " + shard,
                     moves.toString());
-            context.expect(after.number() == before.number() + 1, "the next configuration number", "" + after.number());
+            context.assertCondition(
+                    after.number() == before.number() + 1, "the next configuration number", "" + after.number());
             context.controller().awaitAndTimeMigrations();
         }
         history.add(context.controller().configuration(0));
@@ -229,7 +231,7 @@ public final class ShardControllerCases {
     /** Runs several administrator clients concurrently. Each one adds two groups and then removes the first of them. */
     private void testConcurrentChanges() {
         long before = context.controller().configuration(0).number();
-        int adminCount = context.quickOrFull(2, 10);
+        int adminCount = context.selectByRunLength(2, 10);
         List<CompletableFuture<Void>> completions = new ArrayList<>();
         context.onCaseEnd(() -> completions.forEach(completion -> completion.complete(null)));
         for (int i = 0; i < adminCount; i++) {
@@ -245,9 +247,9 @@ public final class ShardControllerCases {
         }
         boolean finished = context.awaitCondition(
                 () -> completions.stream().allMatch(CompletableFuture::isDone), CONCURRENT_CHANGES_TIMEOUT_MS);
-        context.expect(finished, adminCount + " concurrent administrators to finish", "some have not");
+        context.assertCondition(finished, adminCount + " concurrent administrators to finish", "some have not");
         Configuration after = context.controller().configuration(0);
-        context.expect(
+        context.assertCondition(
                 after.number() == before + 3L * adminCount,
                 3 * adminCount + " more configurations",
                 "" + (after.number() - before));
@@ -276,7 +278,7 @@ public final class ShardControllerCases {
     }
 
     private void testMinimalMigrations() {
-        int count = context.quickOrFull(2, 5);
+        int count = context.selectByRunLength(2, 5);
         for (int i = 0; i < count; i++) {
             assertMinimalMigrations(joinGroups("new" + i));
         }
@@ -294,13 +296,13 @@ public final class ShardControllerCases {
         boolean known = context.awaitCondition(
                 () -> (leader[0] = context.pollAllNodes().leader(controller)) != null,
                 context.lenientTimeoutMs(NEW_LEADER_LIMIT_MS));
-        context.expect(known, "a leader of the controller", "none");
+        context.assertCondition(known, "a leader of the controller", "none");
         String oldLeader = leader[0];
         long startNs = context.nowNs();
         context.killNodes(List.of(oldLeader));
         boolean elected = context.awaitCondition(
                 () -> context.pollAllNodes().leader(controller) != null, context.scaledLimitMs(NEW_LEADER_LIMIT_MS));
-        context.expect(elected, "another leader of the controller", "none");
+        context.assertCondition(elected, "another leader of the controller", "none");
         long ms = context.msSince(startNs);
         assertHistoryUnchanged();
         context.assertWithinLimit("leader", ms, context.scaledLimitMs(NEW_LEADER_LIMIT_MS));

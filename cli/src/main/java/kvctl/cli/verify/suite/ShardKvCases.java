@@ -1,8 +1,8 @@
 package kvctl.cli.verify.suite;
 
-import static kvctl.cli.verify.harness.Requirements.Capability.FAULTS;
-import static kvctl.cli.verify.harness.Requirements.Capability.KILLS;
-import static kvctl.cli.verify.harness.Requirements.Capability.MOVES;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.FAULTS;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.KILLS;
+import static kvctl.cli.verify.harness.ClusterRequirements.Capability.MOVES;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -12,14 +12,14 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import kvctl.cli.verify.harness.AppendWorkload;
 import kvctl.cli.verify.harness.CaseSkippedException;
+import kvctl.cli.verify.harness.ClusterRequirements;
 import kvctl.cli.verify.harness.FaultHandle;
 import kvctl.cli.verify.harness.RandomKeyWorkload;
-import kvctl.cli.verify.harness.Requirements;
-import kvctl.cli.verify.harness.Scenario;
 import kvctl.cli.verify.harness.ShardKvFixture;
 import kvctl.cli.verify.harness.Suite;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
-import kvctl.cli.verify.workload.CheckWorkload;
+import kvctl.cli.verify.workload.LinearizabilityWorkload;
 import kvctl.client.KvClient;
 import kvctl.client.Result;
 import kvctl.protocol.ShardStatus;
@@ -47,16 +47,16 @@ public final class ShardKvCases {
         this.fixture = fixture;
     }
 
-    static List<Scenario> all() {
-        return Scenario.assignToPart(
+    static List<TestCaseDefinition> all() {
+        return TestCaseDefinition.withLabPart(
                 "5B",
                 Stream.of(reliableCases(), unreliableCases(), challengeCases())
                         .flatMap(List::stream)
                         .toList());
     }
 
-    private static List<Scenario> reliableCases() {
-        Requirements requirements = Requirements.of(3, KILLS, MOVES);
+    private static List<TestCaseDefinition> reliableCases() {
+        ClusterRequirements requirements = ClusterRequirements.of(3, KILLS, MOVES);
         return List.of(
                 createDisjointGroupsCase(
                         "StaticShards",
@@ -68,7 +68,7 @@ public final class ShardKvCases {
                         requirements,
                         "a group leaves and is killed: no key is lost",
                         cases -> cases.testJoinLeave(HANDOVER_LIMIT_MS)),
-                Scenario.simulatorOnly(
+                TestCaseDefinition.createSimulatorOnly(
                         Suite.SHARDKV,
                         "Snapshot",
                         "logs stay short while shards move",
@@ -96,8 +96,8 @@ public final class ShardKvCases {
                         cases -> cases.testConcurrent3()));
     }
 
-    private static List<Scenario> unreliableCases() {
-        Requirements withFaults = Requirements.of(3, FAULTS, KILLS, MOVES);
+    private static List<TestCaseDefinition> unreliableCases() {
+        ClusterRequirements withFaults = ClusterRequirements.of(3, FAULTS, KILLS, MOVES);
         return List.of(
                 createDisjointGroupsCase(
                         "Unreliable1",
@@ -116,9 +116,9 @@ public final class ShardKvCases {
                         cases -> cases.testUnreliable3()));
     }
 
-    private static List<Scenario> challengeCases() {
-        Requirements requirements = Requirements.of(3, KILLS, MOVES);
-        Requirements withFaults = Requirements.of(3, FAULTS, KILLS, MOVES);
+    private static List<TestCaseDefinition> challengeCases() {
+        ClusterRequirements requirements = ClusterRequirements.of(3, KILLS, MOVES);
+        ClusterRequirements withFaults = ClusterRequirements.of(3, FAULTS, KILLS, MOVES);
         return List.of(
                 createDisjointGroupsCase(
                         "Challenge1Delete",
@@ -137,16 +137,17 @@ public final class ShardKvCases {
                         cases -> cases.testChallenge2Partial()));
     }
 
-    private static Scenario createCase(String name, Requirements requirements, String description, Scenario.Body body) {
-        return Scenario.runnable(Suite.SHARDKV, name, requirements, description, body);
+    private static TestCaseDefinition createCase(
+            String name, ClusterRequirements requirements, String description, TestCaseDefinition.Body body) {
+        return TestCaseDefinition.createRunnable(Suite.SHARDKV, name, requirements, description, body);
     }
 
     /**
      * Creates a test case that uses groups without common nodes, so that one group can be killed without taking down
      * the others.
      */
-    private static Scenario createDisjointGroupsCase(
-            String name, Requirements requirements, String description, Consumer<ShardKvCases> body) {
+    private static TestCaseDefinition createDisjointGroupsCase(
+            String name, ClusterRequirements requirements, String description, Consumer<ShardKvCases> body) {
         return createCase(
                 name,
                 requirements,
@@ -167,7 +168,7 @@ public final class ShardKvCases {
                 .toList();
         context.awaitCondition(
                 () -> TestContext.countSucceeded(gets) >= KEY_COUNT / 2, context.lenientTimeoutMs(GET_TIMEOUT_MS));
-        context.sleep(context.quickOrFull(1_000, 2_000));
+        context.sleep(context.selectByRunLength(1_000, 2_000));
         long succeeded = TestContext.countSucceeded(gets);
         context.assertSafety(
                 succeeded == KEY_COUNT / 2,
@@ -250,7 +251,7 @@ public final class ShardKvCases {
         fixture.leaveGroups(1);
         workload.awaitMoreAppends(5);
         fixture.joinGroups(1);
-        workload.awaitMoreAppends(context.quickOrFull(20, 300));
+        workload.awaitMoreAppends(context.selectByRunLength(20, 300));
         workload.stop();
         workload.checkHistory();
     }
@@ -258,7 +259,7 @@ public final class ShardKvCases {
     private void testConcurrent2() {
         fixture.joinGroups(0, 1, 2);
         AppendWorkload workload = startWorkload(0, 50);
-        int appendsPerPhase = context.quickOrFull(8, 50);
+        int appendsPerPhase = context.selectByRunLength(8, 50);
         fixture.leaveGroups(0, 2);
         workload.awaitMoreAppends(appendsPerPhase);
         fixture.joinGroups(0, 2);
@@ -276,7 +277,7 @@ public final class ShardKvCases {
     private void testConcurrent3() {
         fixture.joinGroups(0);
         AppendWorkload workload = startWorkload(0, 10);
-        for (int round = 0; round < context.quickOrFull(1, 4); round++) {
+        for (int round = 0; round < context.selectByRunLength(1, 4); round++) {
             fixture.joinGroups(2, 1);
             context.sleep(context.random().nextInt(900));
             fixture.killGroups(0, 1, 2);
@@ -302,13 +303,14 @@ public final class ShardKvCases {
         RandomKeyWorkload workload = new RandomKeyWorkload(
                 context,
                 fixture.clients(),
-                new CheckWorkload.Options(10, 10, context.random().nextLong(), 10, context.keyPrefix() + "random-"));
+                new LinearizabilityWorkload.Options(
+                        10, 10, context.random().nextLong(), 10, context.keyPrefix() + "random-"));
         workload.start();
         fixture.joinGroups(1);
         fixture.joinGroups(2);
         fixture.leaveGroups(0);
         fixture.leaveGroups(1);
-        context.sleep(context.quickOrFull(500, 3_000));
+        context.sleep(context.selectByRunLength(500, 3_000));
         fixture.joinGroups(1, 0);
         context.controller().awaitAndTimeMigrations();
         networkFaults.heal();
@@ -320,7 +322,7 @@ public final class ShardKvCases {
         fixture.joinGroups(0);
         int minBytes = 30 * 1_000;
         fixture.putRandomValues(fixture.shardsOfGroup(0), 30, 1_000);
-        for (int cycle = 0; cycle < context.quickOrFull(1, 2); cycle++) {
+        for (int cycle = 0; cycle < context.selectByRunLength(1, 2); cycle++) {
             fixture.joinGroups(1);
             fixture.leaveGroups(0);
             fixture.joinGroups(0);
@@ -337,9 +339,9 @@ public final class ShardKvCases {
                     return bytes[1] == 0;
                 },
                 context.scaledLimitMs(10_000));
-        context.recordBytes("rows", bytes[0]);
-        context.expect(bytes[0] >= minBytes, "at least " + minBytes + " bytes of rows", bytes[0] + " bytes");
-        context.expect(deleted, "no rows left in the groups that handed the shards over", bytes[1] + " bytes");
+        context.recordSizeMetric("rows", bytes[0]);
+        context.assertCondition(bytes[0] >= minBytes, "at least " + minBytes + " bytes of rows", bytes[0] + " bytes");
+        context.assertCondition(deleted, "no rows left in the groups that handed the shards over", bytes[1] + " bytes");
         context.logStep("%d bytes of rows in total, none left in groups that handed the shard over", bytes[0]);
         fixture.checkValues();
     }
@@ -377,10 +379,10 @@ public final class ShardKvCases {
         FaultHandle networkFaults = fixture.makeNetworkUnreliable();
         fixture.killGroups(0);
         fixture.leaveGroups(0);
-        context.sleep(context.quickOrFull(300, 1_000));
+        context.sleep(context.selectByRunLength(300, 1_000));
         fixture.checkValuesAndAppend();
         int pending = context.controller().pendingMigrationCount();
-        context.expect(pending > 0, "shards that wait for the group that was killed", "none");
+        context.assertCondition(pending > 0, "shards that wait for the group that was killed", "none");
         context.logStep("%d shards wait for the group that was killed", pending);
         fixture.startGroups(0);
         context.controller().awaitAndTimeMigrations();
@@ -404,7 +406,7 @@ public final class ShardKvCases {
                     return migrating.stream().allMatch(shard -> owners[shard] != sourceGroupId);
                 },
                 context.lenientTimeoutMs(10_000));
-        context.expect(
+        context.assertCondition(
                 migrated, "the shards of a running group to arrive although another group is down", "some have not");
         // Record the migration time without asserting a limit: the MIT 6.5840 test allows one second, but with fewer
         // shards and on one machine.

@@ -8,12 +8,12 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
 import kvctl.cli.core.shell.Connection;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignal;
+import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.core.syntax.CliText;
 import kvctl.cli.verify.harness.CaseFailedException;
 import kvctl.cli.verify.harness.CaseLog;
-import kvctl.cli.verify.harness.Requirements;
-import kvctl.cli.verify.harness.Scenario;
+import kvctl.cli.verify.harness.ClusterRequirements;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.cluster.FaultSpec;
@@ -61,7 +61,7 @@ public final class VerifyCommand implements Callable<Integer> {
     @Parameters(
             arity = "0..*",
             paramLabel = "CASE",
-            completionCandidates = Catalogue.CompletionCandidates.class,
+            completionCandidates = TestCaseCatalogue.CompletionCandidates.class,
             description =
                     "A name from --list, SUITE/NAME, a name that 'go test' prints, a part such as 3A, or a suite.")
     private List<String> selectors = List.of();
@@ -94,7 +94,8 @@ public final class VerifyCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        List<Scenario> scenarios = selectors.isEmpty() ? Catalogue.all() : Catalogue.find(selectors);
+        List<TestCaseDefinition> scenarios =
+                selectors.isEmpty() ? TestCaseCatalogue.all() : TestCaseCatalogue.find(selectors);
         if (list) {
             VerifyReport.printCaseList(shell, scenarios);
             return 0;
@@ -102,17 +103,18 @@ public final class VerifyCommand implements Callable<Integer> {
         if (!(patience > 0 && patience <= 1_000)) {
             throw UserException.usage("--patience must be more than 0 and at most 1000, not " + patience + ".", null);
         }
-        try (StopSignal stop = new StopSignal(shell);
+        try (StopSignalHandler stop = new StopSignalHandler(shell);
                 SystemUnderTest cluster = clusterOpener.get()) {
             requireHealthyCluster(shell, "'verify'");
-            requireNoLeftoverGroups(cluster.map());
+            requireNoLeftoverGroups(cluster.shardMap());
             try (VerifyReport report = new VerifyReport(shell)) {
                 return run(scenarios, cluster, report, stop);
             }
         }
     }
 
-    private int run(List<Scenario> scenarios, SystemUnderTest cluster, VerifyReport report, StopSignal stop) {
+    private int run(
+            List<TestCaseDefinition> scenarios, SystemUnderTest cluster, VerifyReport report, StopSignalHandler stop) {
         long effectiveSeed = seed == null ? ThreadLocalRandom.current().nextInt(RANDOM_SEED_BOUND) : seed;
         CaseLog caseLog = new CaseLog(report::onStep, System::nanoTime);
         TestContext context = new TestContext(
@@ -121,9 +123,9 @@ public final class VerifyCommand implements Callable<Integer> {
                 new TestContext.Options(System.currentTimeMillis(), effectiveSeed, full, patience),
                 stop::isStopRequested);
         try {
-            Requirements.ClusterCapabilities capabilities = detectCapabilities(cluster, context);
-            report.printMessage(formatHeader(cluster.map(), effectiveSeed));
-            CatalogueRun run = startRun(shell, context, caseLog, report, stop);
+            ClusterRequirements.ClusterCapabilities capabilities = detectCapabilities(cluster, context);
+            report.printMessage(formatHeader(cluster.shardMap(), effectiveSeed));
+            TestCaseRunner run = startRun(shell, context, caseLog, report, stop);
             run.run(scenarios, capabilities);
             report.printSummary(effectiveSeed);
             return run.exitCode();
@@ -133,10 +135,10 @@ public final class VerifyCommand implements Callable<Integer> {
     }
 
     /** Locks the cluster and creates a run, converting a failure into an error for the user. */
-    static CatalogueRun startRun(
-            Shell shell, TestContext context, CaseLog caseLog, RunListener report, StopSignal stop) {
+    static TestCaseRunner startRun(
+            Shell shell, TestContext context, CaseLog caseLog, RunListener report, StopSignalHandler stop) {
         try {
-            return new CatalogueRun(shell, context, caseLog, report, stop);
+            return new TestCaseRunner(shell, context, caseLog, report, stop);
         } catch (CaseFailedException e) {
             throw new UserException(
                     ExitCode.EXPECTATION,
@@ -161,10 +163,10 @@ public final class VerifyCommand implements Callable<Integer> {
      */
     static void requireHealthyCluster(Shell shell, String commandName) {
         Connection connection = shell.connection();
-        ClusterView view = shell.poll(
+        ClusterView view = shell.pollUntil(
                 HEALTH_TIMEOUT_MS,
                 POLL_INTERVAL_MS,
-                () -> connection.fetchView(connection.map()),
+                () -> connection.fetchClusterView(connection.shardMap()),
                 ClusterView::isHealthy);
         String problem = view.unhealthyReason();
         if (problem == null && connection.awaitReplicas(HEALTH_TIMEOUT_MS, remaining -> remaining == 0) > 0) {
@@ -198,8 +200,8 @@ public final class VerifyCommand implements Callable<Integer> {
         }
     }
 
-    static Requirements.ClusterCapabilities detectCapabilities(SystemUnderTest cluster, TestContext context) {
-        Set<Requirements.Capability> capabilities = EnumSet.noneOf(Requirements.Capability.class);
+    static ClusterRequirements.ClusterCapabilities detectCapabilities(SystemUnderTest cluster, TestContext context) {
+        Set<ClusterRequirements.Capability> capabilities = EnumSet.noneOf(ClusterRequirements.Capability.class);
         List<String> nodes = context.nodes();
         if (nodes.size() > 1) {
             Fault probe = new Fault.Delay(context.nodeId(nodes.get(0)), context.nodeId(nodes.get(1)), 1, 0);
@@ -207,17 +209,17 @@ public final class VerifyCommand implements Callable<Integer> {
                 context.cluster()
                         .make(new FaultSpec("delay " + nodes.get(0) + ">" + nodes.get(1) + " 1ms", List.of(probe)), 0)
                         .heal();
-                capabilities.add(Requirements.Capability.FAULTS);
+                capabilities.add(ClusterRequirements.Capability.FAULTS);
             } catch (UserException e) {
                 // The nodes do not accept fault injection, so that capability is omitted.
             }
         }
         if (cluster.isLocal()) {
-            capabilities.add(Requirements.Capability.KILLS);
+            capabilities.add(ClusterRequirements.Capability.KILLS);
         }
-        if (!cluster.map().steering().paused()) {
-            capabilities.add(Requirements.Capability.MOVES);
+        if (!cluster.shardMap().steering().paused()) {
+            capabilities.add(ClusterRequirements.Capability.MOVES);
         }
-        return new Requirements.ClusterCapabilities(nodes.size(), capabilities);
+        return new ClusterRequirements.ClusterCapabilities(nodes.size(), capabilities);
     }
 }

@@ -15,7 +15,7 @@ import kvctl.cli.core.output.RowWriter;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.verify.harness.CaseFailedException;
 import kvctl.cli.verify.harness.CaseOutcome;
-import kvctl.cli.verify.harness.Scenario;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.text.Durations;
 
 /**
@@ -42,25 +42,25 @@ public final class VerifyReport implements RunListener, AutoCloseable {
         Format format = shell.settings().format();
         this.includeSteps = format == Format.JSON || format == Format.NDJSON;
         List<Column> columns = new ArrayList<>(List.of(
-                Column.text("name"),
-                Column.text("suite"),
-                Column.text("verdict"),
-                Column.durationMs("ms", "TIME"),
-                Column.text("figures"),
-                Column.text("bounds"),
-                Column.text("expected"),
-                Column.text("seen"),
-                Column.text("reason")));
+                Column.ofText("name"),
+                Column.ofText("suite"),
+                Column.ofText("verdict"),
+                Column.ofDurationMs("ms", "TIME"),
+                Column.ofText("figures"),
+                Column.ofText("bounds"),
+                Column.ofText("expected"),
+                Column.ofText("seen"),
+                Column.ofText("reason")));
         if (includeSteps) {
-            columns.add(Column.text("steps"));
+            columns.add(Column.ofText("steps"));
         }
         boolean asText = format == Format.AUTO && console.outIsTty();
-        this.rows = asText ? null : shell.openRows("verify", columns.toArray(Column[]::new));
+        this.rows = asText ? null : shell.openRowWriter("verify", columns.toArray(Column[]::new));
     }
 
     @Override
-    public void onCaseStarted(Scenario scenario) {
-        if (rows == null && !shell.settings().quiet()) {
+    public void onCaseStarted(TestCaseDefinition scenario) {
+        if (rows == null && !shell.settings().isQuiet()) {
             printLine("");
             printLine(console.colorize(Color.BOLD, scenario.fullName()) + "  " + scenario.description());
         } else {
@@ -71,7 +71,7 @@ public final class VerifyReport implements RunListener, AutoCloseable {
     void onStep(String step) {
         if (rows != null) {
             shell.printInfo(step);
-        } else if (!shell.settings().quiet()) {
+        } else if (!shell.settings().isQuiet()) {
             int timestampEnd = step.indexOf(" s  ") + 4;
             printLine(console.colorize(Color.DIM, step.substring(0, timestampEnd)) + step.substring(timestampEnd));
         }
@@ -144,7 +144,7 @@ public final class VerifyReport implements RunListener, AutoCloseable {
      * failed cases.
      */
     void printSummary(long seed) {
-        if (rows == null && !shell.settings().quiet()) {
+        if (rows == null && !shell.settings().isQuiet()) {
             printLine("");
         }
         long ms = (System.nanoTime() - startNs) / 1_000_000;
@@ -189,14 +189,18 @@ public final class VerifyReport implements RunListener, AutoCloseable {
      * Prints the list of test cases. A terminal gets free-form text, because the longest names would make a table too
      * wide, and any other output gets rows.
      */
-    static void printCaseList(Shell shell, List<Scenario> scenarios) {
+    static void printCaseList(Shell shell, List<TestCaseDefinition> scenarios) {
         if (shell.settings().format() == Format.AUTO && shell.console().outIsTty()) {
             formatCaseList(scenarios, shell.console().widthOrDefault()).forEach(shell.console()::println);
             return;
         }
-        try (RowWriter rows = shell.openRows(
-                "verify-list", Column.text("name"), Column.text("suite"), Column.text("needs"), Column.text("what"))) {
-            for (Scenario each : scenarios) {
+        try (RowWriter rows = shell.openRowWriter(
+                "verify-list",
+                Column.ofText("name"),
+                Column.ofText("suite"),
+                Column.ofText("needs"),
+                Column.ofText("what"))) {
+            for (TestCaseDefinition each : scenarios) {
                 rows.writeRow(
                         each.name(),
                         each.suite().label(),
@@ -214,9 +218,9 @@ public final class VerifyReport implements RunListener, AutoCloseable {
      * Formats the list of test cases, grouped by suite and lab part. Each description follows the case name, or is
      * printed on the next line if it does not fit.
      */
-    public static List<String> formatCaseList(List<Scenario> scenarios, int columns) {
-        Map<String, List<Scenario>> sections = new LinkedHashMap<>();
-        for (Scenario each : scenarios) {
+    public static List<String> formatCaseList(List<TestCaseDefinition> scenarios, int columns) {
+        Map<String, List<TestCaseDefinition>> sections = new LinkedHashMap<>();
+        for (TestCaseDefinition each : scenarios) {
             String part = each.part() == null ? "" : " (" + each.part() + ")";
             sections.computeIfAbsent(each.suite().label() + part, heading -> new ArrayList<>())
                     .add(each);
@@ -229,7 +233,7 @@ public final class VerifyReport implements RunListener, AutoCloseable {
                     .filter(length -> length <= MAX_NAME_WIDTH)
                     .max()
                     .orElse(0);
-            for (Scenario each : cases) {
+            for (TestCaseDefinition each : cases) {
                 String description = each.description() + (each.isRunnable() ? "" : " (simulated)");
                 String name = "  " + each.name();
                 String gap = " ".repeat(Math.max(0, width - each.name().length()) + 2);

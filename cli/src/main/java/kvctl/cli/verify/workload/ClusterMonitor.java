@@ -19,7 +19,7 @@ public final class ClusterMonitor implements AutoCloseable {
     }
 
     private void poll() {
-        timelineBuilder.addSnapshot(cluster.pollState());
+        timelineBuilder.addSnapshot(cluster.pollClusterSnapshot());
     }
 
     /** Stops polling and returns the timeline of events since {@code startNs}. */

@@ -50,7 +50,7 @@ public final class HistoryChecker {
      * the verdict depends on such a value, the result is undecided and its reason tells the user how to specify the
      * value.
      */
-    public static Verdict allowForUnknownInitialValue(History history, Verdict verdict) {
+    public static Verdict adjustVerdictForUnknownInitialValue(History history, Verdict verdict) {
         return FirstValue.explaining(history, verdict, Budget.USUAL)
                 .map(initialValue -> {
                     String value = initialValue.isEmpty() ? "\"\"" : CliText.quote(initialValue);

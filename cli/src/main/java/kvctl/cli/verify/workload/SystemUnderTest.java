@@ -30,7 +30,7 @@ import kvctl.protocol.ShardMap;
 
 /**
  * A handle to the cluster that a workload runs against, with methods to connect clients, run commands and poll the
- * cluster's state. Any thread may call its methods, but {@link #runCommand} and {@link #pollState} must each be called by one
+ * cluster's state. Any thread may call its methods, but {@link #runCommand} and {@link #pollClusterSnapshot} must each be called by one
  * thread at a time.
  */
 public final class SystemUnderTest implements AutoCloseable {
@@ -96,17 +96,17 @@ public final class SystemUnderTest implements AutoCloseable {
         this.processes = processes;
         this.faultLog = faultLog;
         this.settings = shell.settings();
-        this.map = shell.connection().fetchMap();
+        this.map = shell.connection().fetchShardMap();
         this.latestMap = map;
         this.pollClient = connect(0, ClusterView.NODE_TIMEOUT_MS);
         OutputStream discard = OutputStream.nullOutputStream();
-        this.quietShell =
-                new Shell(Console.capturing(discard, discard, shell.console().env()), settings.withFormat(Format.TSV));
+        this.quietShell = new Shell(
+                Console.withCapturedOutput(discard, discard, shell.console().env()), settings.withFormat(Format.TSV));
         this.commands = commands.withShell(quietShell);
         quietShell.enterRepl(); // Leave signal handling to the outer command.
     }
 
-    public ShardMap map() {
+    public ShardMap shardMap() {
         return map;
     }
 
@@ -114,10 +114,10 @@ public final class SystemUnderTest implements AutoCloseable {
      * Returns true if the cluster runs an external program that does not report Raft roles, so that commands cannot
      * refer to its leader.
      */
-    public boolean lacksRoleReporting() {
+    public boolean runsProgramWithoutRoleReporting() {
         return map.isOfPrograms()
                 && shell.connection()
-                        .fetchView(map)
+                        .fetchClusterView(map)
                         .quorumHealth(map.groups().get(0))
                         .rolesUnknown();
     }
@@ -126,8 +126,9 @@ public final class SystemUnderTest implements AutoCloseable {
      * Returns true if the cluster runs external programs that listen on their own ports, so that their links carry raw
      * byte streams.
      */
-    public boolean usesByteStreams() {
-        return ProgramHostDir.programHasPorts(shell.connection().target().dir());
+    public boolean runsTcpProgram() {
+        return ProgramHostDir.programListensOnPort(
+                shell.connection().targetCluster().dir());
     }
 
     /** Opens a new client connection, which the caller must close. */
@@ -143,14 +144,14 @@ public final class SystemUnderTest implements AutoCloseable {
      * @param timeoutMs the request timeout
      */
     public KvClient connect(int nodeId, long timeoutMs) {
-        return shell.connect(shell.connection().target(), timeoutMs, nodeId);
+        return shell.connect(shell.connection().targetCluster(), timeoutMs, nodeId);
     }
 
     /** Returns a {@link RunningCluster} for controlling the cluster directly rather than through shell commands. */
     public RunningCluster runningCluster() {
         if (runningCluster == null) {
             runningCluster = new RunningCluster(
-                    map, shell.connection().target().credentials(), this::connect, processes.apply(quietShell));
+                    map, shell.connection().targetCluster().credentials(), this::connect, processes.apply(quietShell));
         }
         return runningCluster;
     }
@@ -165,16 +166,16 @@ public final class SystemUnderTest implements AutoCloseable {
      * restarted.
      */
     public boolean isLocal() {
-        return shell.connection().target().dir() != null;
+        return shell.connection().targetCluster().dir() != null;
     }
 
     /** Polls the cluster for its leaders, shard owners and active faults. Returns null if no node responds. */
-    ClusterSnapshot pollState() {
+    ClusterSnapshot pollClusterSnapshot() {
         // Read the recorded kills, stops and pauses first, because a pause may end while the poll is waiting for the
         // paused node.
         Map<String, ActiveFault> recordedFaults = new HashMap<>();
         for (ShardMap.Node node : latestMap.nodes()) {
-            ActiveFault recorded = readRecordedFault(node.name());
+            ActiveFault recorded = readProcessFault(node.name());
             if (recorded != null) {
                 recordedFaults.put(node.name(), recorded);
             }
@@ -236,7 +237,7 @@ public final class SystemUnderTest implements AutoCloseable {
                 }
                 continue;
             }
-            ActiveFault recorded = recordedFaults.getOrDefault(name, readRecordedFault(name));
+            ActiveFault recorded = recordedFaults.getOrDefault(name, readProcessFault(name));
             ActiveFault known = recorded != null ? recorded : unresponsiveNodes.get(name);
             if (known != null) {
                 commands.put(known.command(), known.sinceNs());
@@ -254,8 +255,8 @@ public final class SystemUnderTest implements AutoCloseable {
     }
 
     /** Returns the kill, stop or pause that was recorded for a local node, or null if there is none. */
-    private ActiveFault readRecordedFault(String node) {
-        ClusterDir dir = shell.connection().target().dir();
+    private ActiveFault readProcessFault(String node) {
+        ClusterDir dir = shell.connection().targetCluster().dir();
         try {
             NodeRun run = dir == null ? null : dir.run(node).orElse(null);
             String verb = run == null
@@ -268,13 +269,13 @@ public final class SystemUnderTest implements AutoCloseable {
                     };
             return verb == null
                     ? null
-                    : new ActiveFault(verb + node, nanoTimeAgo(System.currentTimeMillis() - run.sinceMs()));
+                    : new ActiveFault(verb + node, nanoTimeAtMillisAgo(System.currentTimeMillis() - run.sinceMs()));
         } catch (UncheckedIOException e) { // The poll can proceed without the process state from the node's state file.
             return null;
         }
     }
 
-    private static long nanoTimeAgo(long ms) {
+    private static long nanoTimeAtMillisAgo(long ms) {
         return System.nanoTime() - Math.max(0, ms) * 1_000_000;
     }
 
@@ -286,7 +287,7 @@ public final class SystemUnderTest implements AutoCloseable {
             if (response instanceof Response.FaultsReply reply) {
                 reply.faults()
                         .forEach(fault -> activeFaults.putIfAbsent(
-                                fault.id(), new ActiveFault(fault.description(), nanoTimeAgo(fault.ageMs()))));
+                                fault.id(), new ActiveFault(fault.description(), nanoTimeAtMillisAgo(fault.ageMs()))));
             }
         } catch (ExecutionException | TimeoutException e) {
             // The next poll retries the request.

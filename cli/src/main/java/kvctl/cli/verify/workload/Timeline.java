@@ -52,12 +52,12 @@ public record Timeline(
      * @param fromNs when the previous leader or owner was last observed
      * @param atNs when the new leader or owner was first observed
      */
-    public record Change(String text, String group, int shard, long fromNs, long atNs) {}
+    public record LeaderOrOwnerChange(String text, String group, int shard, long fromNs, long atNs) {}
 
     /** Returns the leader elections in chronological order. */
-    public List<Change> elections() {
+    public List<LeaderOrOwnerChange> elections() {
         Map<String, LeaderInterval> last = new HashMap<>();
-        List<Change> changes = new ArrayList<>();
+        List<LeaderOrOwnerChange> changes = new ArrayList<>();
         for (LeaderInterval leader : leaders.stream()
                 .filter(leader -> leader.node() != null)
                 .sorted(Comparator.comparingLong(LeaderInterval::fromNs))
@@ -68,16 +68,16 @@ public record Timeline(
                         previous.node().equals(leader.node()) ? leader.node() : previous.node() + " → " + leader.node();
                 String text = "leader of " + leader.group() + ": " + transition + ", term " + leader.term();
                 long fromNs = Math.min(previous.toNs(), leader.fromNs());
-                changes.add(new Change(text, leader.group(), -1, fromNs, leader.fromNs()));
+                changes.add(new LeaderOrOwnerChange(text, leader.group(), -1, fromNs, leader.fromNs()));
             }
         }
         return changes;
     }
 
     /** Returns the shard migrations in chronological order. */
-    public List<Change> migrations() {
+    public List<LeaderOrOwnerChange> migrations() {
         Map<Integer, OwnerInterval> last = new HashMap<>();
-        List<Change> changes = new ArrayList<>();
+        List<LeaderOrOwnerChange> changes = new ArrayList<>();
         for (OwnerInterval owner : owners.stream()
                 .filter(owner -> owner.group() != null)
                 .sorted(Comparator.comparingLong(OwnerInterval::fromNs))
@@ -85,7 +85,8 @@ public record Timeline(
             OwnerInterval previous = last.put(owner.shard(), owner);
             if (previous != null && !previous.group().equals(owner.group())) {
                 String text = "shard " + owner.shard() + ": " + previous.group() + " → " + owner.group();
-                changes.add(new Change(text, owner.group(), owner.shard(), previous.toNs(), owner.fromNs()));
+                changes.add(
+                        new LeaderOrOwnerChange(text, owner.group(), owner.shard(), previous.toNs(), owner.fromNs()));
             }
         }
         return changes;

@@ -62,7 +62,7 @@ final class BackupCommandTest {
     }
 
     @Test
-    void fromNodeIsUsedOnlyForLeaderlessOrDivergedGroups() {
+    void fromOptionAppliesOnlyToLeaderlessOrDivergedGroups() {
         ClusterView view = createClusterView(
                 nodeState(9, "leader", "leader", "wiped"),
                 nodeState(7, "follower", "diverged", "candidate"),
@@ -81,7 +81,7 @@ final class BackupCommandTest {
     }
 
     @Test
-    void backupFailsIfFromNodeIsUnreachable() {
+    void backupFailsIfSourceNodeIsUnreachable() {
         ClusterView view = createClusterView(nodeState(9, "leader", "leader", "leader"), nodeState(0));
         assertThatThrownBy(() -> BackupCommand.selectSourceNodes(view, List.of(2)))
                 .isInstanceOf(KvException.class);

@@ -9,18 +9,18 @@ import org.junit.jupiter.api.Test;
 /** Tests how {@link CheckpointRestorer} splits nodes into batches that can start together. */
 final class CheckpointRestorerTest {
     @Test
-    void partitionedNodesStartInSeparateWaves() {
+    void partitionedNodesStartInSeparateBatches() {
         List<Integer> nodes = List.of(1, 2, 3, 4, 5);
-        assertThat(CheckpointRestorer.groupIntoStartWaves(nodes, (a, b) -> false))
+        assertThat(CheckpointRestorer.groupIntoStartupBatches(nodes, (a, b) -> false))
                 .containsExactly(nodes);
-        assertThat(CheckpointRestorer.groupIntoStartWaves(nodes, (a, b) -> a == 1 || b == 1))
+        assertThat(CheckpointRestorer.groupIntoStartupBatches(nodes, (a, b) -> a == 1 || b == 1))
                 .containsExactly(List.of(1), List.of(2, 3, 4, 5));
         Set<Integer> side = Set.of(2, 4);
-        assertThat(CheckpointRestorer.groupIntoStartWaves(nodes, (a, b) -> side.contains(a) != side.contains(b)))
+        assertThat(CheckpointRestorer.groupIntoStartupBatches(nodes, (a, b) -> side.contains(a) != side.contains(b)))
                 .containsExactly(List.of(1, 3, 5), List.of(2, 4));
-        assertThat(CheckpointRestorer.groupIntoStartWaves(nodes, (a, b) -> true))
+        assertThat(CheckpointRestorer.groupIntoStartupBatches(nodes, (a, b) -> true))
                 .hasSize(5);
-        assertThat(CheckpointRestorer.groupIntoStartWaves(List.<Integer>of(), (a, b) -> true))
+        assertThat(CheckpointRestorer.groupIntoStartupBatches(List.<Integer>of(), (a, b) -> true))
                 .isEmpty();
     }
 }

@@ -35,7 +35,7 @@ final class WatchOutageTest {
     void deadClusterIsReportedOnceAndFailsTheWatch() {
         cluster.later(1000, () -> cluster.kill(ALL_NODES));
         SimulatedShell.CommandResult result =
-                kvctl.run("watch --timeout 2s --prefix '' --for 20s").exitsWith(4);
+                kvctl.run("watch --timeout 2s --prefix '' --for 20s").assertExitCode(4);
         assertThat(result.err()).containsOnlyOnce("No node responds").contains("watch --from 0.0.");
     }
 
@@ -43,7 +43,7 @@ final class WatchOutageTest {
     void outageJustBeforeDeadlineFailsTheWatchAndLeavesValidJson() {
         cluster.later(4900, () -> cluster.kill(ALL_NODES));
         assertThat(kvctl.run("watch --timeout 2s city --for 5s -o json")
-                        .exitsWith(4)
+                        .assertExitCode(4)
                         .out())
                 .endsWith("\"position\":\"0\"}\n");
     }
@@ -51,7 +51,9 @@ final class WatchOutageTest {
     @Test
     void lostQuorumFailsTheWatch() {
         cluster.later(1000, () -> cluster.kill(List.of("n1", "n2")));
-        assertThat(kvctl.run("watch --timeout 2s city --for 10s").exitsWith(5).err())
+        assertThat(kvctl.run("watch --timeout 2s city --for 10s")
+                        .assertExitCode(5)
+                        .err())
                 .contains("no quorum");
     }
 
@@ -61,7 +63,7 @@ final class WatchOutageTest {
         cluster.later(1000, () -> cluster.kill(List.of(leader)));
         schedulePut(5000);
         SimulatedShell.CommandResult result =
-                kvctl.run("watch --timeout 2s city --for 10s").succeeds();
+                kvctl.run("watch --timeout 2s city --for 10s").assertSuccess();
         assertThat(result.out()).contains("Delhi");
         assertThat(result.err().lines()).hasSize(2);
     }
@@ -72,7 +74,7 @@ final class WatchOutageTest {
         cluster.later(10_000, () -> cluster.start(ALL_NODES));
         schedulePut(15_000);
         SimulatedShell.CommandResult result =
-                kvctl.run("watch --timeout 2s city --count 1").succeeds();
+                kvctl.run("watch --timeout 2s city --count 1").assertSuccess();
         assertThat(result.out()).contains("Delhi");
         assertThat(result.err()).containsSubsequence("No node responds", "The watch has resumed.");
     }

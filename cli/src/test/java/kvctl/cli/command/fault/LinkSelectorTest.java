@@ -78,22 +78,23 @@ class LinkSelectorTest {
     @Test
     void partitionCutsAllLinksBetweenSides() {
         LinkSelector links = selectorFor("n1", "n2", "n3", "n4");
-        assertThat(formatEachLink(links.partitionCuts(List.of(List.of("n1", "n2"), List.of("n3", "n4")), false)))
+        assertThat(formatEachLink(
+                        links.linksToCutForPartition(List.of(List.of("n1", "n2"), List.of("n3", "n4")), false)))
                 .hasSize(8)
                 .doesNotContain("n1>n2", "n4>n3")
                 .contains("n1>n3", "n3>n1", "n4>n2");
-        assertThat(formatEachLink(links.partitionCuts(List.of(List.of("n1")), false)))
+        assertThat(formatEachLink(links.linksToCutForPartition(List.of(List.of("n1")), false)))
                 .as("against the rest")
                 .hasSize(6);
-        assertThat(formatEachLink(links.partitionCuts(List.of(List.of("n1"), List.of("n2")), false)))
+        assertThat(formatEachLink(links.linksToCutForPartition(List.of(List.of("n1"), List.of("n2")), false)))
                 .as("the unlisted nodes form a side too")
                 .hasSize(10)
                 .doesNotContain("n3>n4");
-        assertThat(formatEachLink(links.partitionCuts(List.of(List.of("n1"), List.of("n2")), true)))
+        assertThat(formatEachLink(links.linksToCutForPartition(List.of(List.of("n1"), List.of("n2")), true)))
                 .containsExactlyInAnyOrder("n1>n2", "n1>n3", "n1>n4");
-        assertThatThrownBy(() -> links.partitionCuts(List.of(List.of("n1"), List.of("n2", "n1")), false))
+        assertThatThrownBy(() -> links.linksToCutForPartition(List.of(List.of("n1"), List.of("n2", "n1")), false))
                 .hasMessage("A node is on two sides of the partition.");
-        assertThatThrownBy(() -> links.partitionCuts(List.of(List.of("n1", "n2", "n3", "n4")), false))
+        assertThatThrownBy(() -> links.linksToCutForPartition(List.of(List.of("n1", "n2", "n3", "n4")), false))
                 .hasMessage("All nodes are on the same side of the partition.");
     }
 
@@ -102,7 +103,7 @@ class LinkSelectorTest {
     void ringPartitionGivesEachNodeADifferentMajority(int count) {
         List<String> names =
                 IntStream.rangeClosed(1, count).mapToObj(i -> "n" + i).toList();
-        Set<LinkSelector.Link> cut = selectorFor(names.toArray(String[]::new)).ringCuts(7);
+        Set<LinkSelector.Link> cut = selectorFor(names.toArray(String[]::new)).linksToCutForRing(7);
         List<Set<String>> reached = names.stream()
                 .map(from -> names.stream()
                         .filter(to -> !cut.contains(new LinkSelector.Link(from, to)))
@@ -116,7 +117,7 @@ class LinkSelectorTest {
     @Test
     void bridgePartitionLeavesOneNodeConnectingBothHalves() {
         List<String> names = List.of("n1", "n2", "n3", "n4", "n5");
-        Set<LinkSelector.Link> cut = selectorFor(names.toArray(String[]::new)).bridgeCuts(7);
+        Set<LinkSelector.Link> cut = selectorFor(names.toArray(String[]::new)).linksToCutForBridge(7);
         assertThat(cut).hasSize(8);
         assertThat(names.stream()
                         .filter(node -> cut.stream()
@@ -151,7 +152,7 @@ class LinkSelectorTest {
             }
 
             @Override
-            public ShardMap map() {
+            public ShardMap shardMap() {
                 throw new AssertionError("plain node names must not query the cluster");
             }
 

@@ -18,7 +18,7 @@ import kvctl.text.UserException;
 import org.junit.jupiter.api.Test;
 
 /** Tests the import of {@code .env} and {@code .properties} files. */
-final class ConfigFileImportTest extends ImportFixture {
+final class ConfigFileImportTest extends ImportTestBase {
     private static final String ENV = """
             # key value pairs
             export HOST=db.local
@@ -52,15 +52,15 @@ final class ConfigFileImportTest extends ImportFixture {
 
     @Test
     void trailingBackslashDoesNotSwallowAnAssignmentWithAColonInItsName() throws IOException {
-        assertThat(importAndDrain(".env", "DIR=C:\\temp\\\nuser:1=Ann\n"))
+        assertThat(importAndTakeEntries(".env", "DIR=C:\\temp\\\nuser:1=Ann\n"))
                 .isEqualTo(Map.of("DIR", "C:\\temp\\", "user:1", "Ann"));
     }
 
     @Test
     void noteExplainsThatThePropertiesFormatOverridesTheSeparator() throws IOException {
-        importAndDrain("users.properties", "user:1=Ann\n", "--separator", "=");
+        importAndTakeEntries("users.properties", "user:1=Ann\n", "--separator", "=");
         assertThat(importStderr).contains("properties format", "--format csv");
-        assertThat(importAndDrain("users.properties", "user:1=Ann\n", "--separator", "=", "--format", "csv"))
+        assertThat(importAndTakeEntries("users.properties", "user:1=Ann\n", "--separator", "=", "--format", "csv"))
                 .isEqualTo(Map.of("user:1", "Ann"));
     }
 
@@ -80,18 +80,21 @@ final class ConfigFileImportTest extends ImportFixture {
                 entry("DIR", "C:\\temp\\"),
                 entry("APP_KEY", "base64:YQ=="));
         for (String name : List.of(".env", ".env.local", "prod.ENV", "settings.txt", "-")) {
-            assertThat(importAndDrain(name, ENV)).as(name).isEqualTo(expected);
-            assertThat(importAndDrain(name, ENV, "--separator", "=")).as(name).isEqualTo(expected);
+            assertThat(importAndTakeEntries(name, ENV)).as(name).isEqualTo(expected);
+            assertThat(importAndTakeEntries(name, ENV, "--separator", "="))
+                    .as(name)
+                    .isEqualTo(expected);
         }
-        assertThat(importAndDrain("-", ENV.replace("\n", "\r"), "--format", "env"))
+        assertThat(importAndTakeEntries("-", ENV.replace("\n", "\r"), "--format", "env"))
                 .isEqualTo(expected);
-        assertThat(importAndDrain(".env", ("\ufeff" + ENV.replace("\n", "\r\n")).getBytes(UTF_16LE)))
+        assertThat(importAndTakeEntries(".env", ("\ufeff" + ENV.replace("\n", "\r\n")).getBytes(UTF_16LE)))
                 .isEqualTo(expected);
     }
 
     @Test
     void variablesAreNotExpandedAndAWarningIsPrinted() throws IOException {
-        assertThat(importAndDrain(".env", "A='$B'\nURL=http://${HOST}/\n")).containsEntry("URL", "http://${HOST}/");
+        assertThat(importAndTakeEntries(".env", "A='$B'\nURL=http://${HOST}/\n"))
+                .containsEntry("URL", "http://${HOST}/");
         assertThat(importStderr).contains("line 2", "not expanded");
     }
 
@@ -116,13 +119,13 @@ final class ConfigFileImportTest extends ImportFixture {
                 "a b", "\"quoted\"",
                 "list", "one, two",
                 "empty", "");
-        assertThat(importAndDrain("app.properties", PROPERTIES)).isEqualTo(expected);
-        assertThat(importAndDrain("app.properties", PROPERTIES, "--separator", "="))
+        assertThat(importAndTakeEntries("app.properties", PROPERTIES)).isEqualTo(expected);
+        assertThat(importAndTakeEntries("app.properties", PROPERTIES, "--separator", "="))
                 .isEqualTo(expected);
-        assertThat(importAndDrain("-", PROPERTIES.replace("\n", "\r\n"), "--format", "properties"))
+        assertThat(importAndTakeEntries("-", PROPERTIES.replace("\n", "\r\n"), "--format", "properties"))
                 .isEqualTo(expected);
         for (var charset : List.of(UTF_8, UTF_16LE, ISO_8859_1)) {
-            assertThat(importAndDrain(
+            assertThat(importAndTakeEntries(
                             "app.properties", PROPERTIES.replace("\\u00fc", "ü").getBytes(charset)))
                     .isEqualTo(expected);
         }
@@ -148,8 +151,8 @@ final class ConfigFileImportTest extends ImportFixture {
             // End with blank lines, because {@code Properties} returns a spurious empty key for a lone backslash at the
             // end of the file.
             text.append("\n\n");
-            Map<?, ?> expected = readWithJava(text.toString());
-            assertThat(readWithImport(text.toString()))
+            Map<?, ?> expected = parseWithJdkProperties(text.toString());
+            assertThat(parseWithImportReader(text.toString()))
                     .as("seed %d: %s", seed, text)
                     .isEqualTo(expected);
             compared += expected == null ? 0 : expected.size();
@@ -161,7 +164,7 @@ final class ConfigFileImportTest extends ImportFixture {
      * Parses the text with {@code java.util.Properties}. Returns null if the text is malformed or has an empty key,
      * which cannot be stored.
      */
-    private static Map<?, ?> readWithJava(String text) throws IOException {
+    private static Map<?, ?> parseWithJdkProperties(String text) throws IOException {
         Properties properties = new Properties();
         try {
             properties.load(new StringReader(text));
@@ -172,8 +175,8 @@ final class ConfigFileImportTest extends ImportFixture {
     }
 
     /** Parses the text with the import command's properties reader. Returns null if the text is rejected. */
-    private static Map<?, ?> readWithImport(String text) throws IOException {
-        FormatDetector.FormatOptions options = FormatDetector.FormatOptions.of("properties", null, "x");
+    private static Map<?, ?> parseWithImportReader(String text) throws IOException {
+        FormatDetector.FormatOptions options = FormatDetector.FormatOptions.parse("properties", null, "x");
         Map<String, String> read = new HashMap<>();
         try {
             EntryReader entries =
@@ -189,11 +192,11 @@ final class ConfigFileImportTest extends ImportFixture {
 
     @Test
     void assignmentsAreDetectedWithoutAFileName() throws IOException {
-        assertThat(importAndDrain("-", "db.host = localhost\n! note\ndb.port=5432\n"))
+        assertThat(importAndTakeEntries("-", "db.host = localhost\n! note\ndb.port=5432\n"))
                 .isEqualTo(Map.of("db.host", "localhost", "db.port", "5432"));
-        assertThat(importAndDrain("-", "NAME='shop'\npath=a\\b # note\n"))
+        assertThat(importAndTakeEntries("-", "NAME='shop'\npath=a\\b # note\n"))
                 .isEqualTo(Map.of("NAME", "shop", "path", "a\\b"));
-        assertThat(importAndDrain("-", "HOSTS=a,b\nPORT=80\n")).isEqualTo(Map.of("HOSTS", "a,b", "PORT", "80"));
+        assertThat(importAndTakeEntries("-", "HOSTS=a,b\nPORT=80\n")).isEqualTo(Map.of("HOSTS", "a,b", "PORT", "80"));
     }
 
     @Test
@@ -215,16 +218,16 @@ final class ConfigFileImportTest extends ImportFixture {
     void otherFormatsAreNotMistakenForAssignments() throws IOException {
         for (String name : List.of("x.env", "x.properties")) {
             for (String text : List.of("key\tversion\tvalue\na\t7\t1\n", "a 1\n", "{\"key\":\"a\",\"value\":1}")) {
-                assertThat(importAndDrain(name, text)).isEqualTo(Map.of("a", "1"));
+                assertThat(importAndTakeEntries(name, text)).isEqualTo(Map.of("a", "1"));
             }
         }
-        assertThat(importAndDrain("x.csv", "id=5,Ann\n")).isEqualTo(Map.of("id=5", "Ann"));
-        assertThat(importAndDrain("-", "id=5\tAnn\n")).isEqualTo(Map.of("id=5", "Ann"));
-        assertThat(importAndDrain("-", "YQ==,1\nYWJj,2\n")).isEqualTo(Map.of("YQ==", "1", "YWJj", "2"));
-        assertThat(importAndDrain("-", "a 1\nsum =1+2\n")).isEqualTo(Map.of("a", "1", "sum", "=1+2"));
-        assertThat(importAndDrain("-", "my dir=C:\\temp\n  \nb=\"5\"\" pipe\"\n", "--separator", "="))
+        assertThat(importAndTakeEntries("x.csv", "id=5,Ann\n")).isEqualTo(Map.of("id=5", "Ann"));
+        assertThat(importAndTakeEntries("-", "id=5\tAnn\n")).isEqualTo(Map.of("id=5", "Ann"));
+        assertThat(importAndTakeEntries("-", "YQ==,1\nYWJj,2\n")).isEqualTo(Map.of("YQ==", "1", "YWJj", "2"));
+        assertThat(importAndTakeEntries("-", "a 1\nsum =1+2\n")).isEqualTo(Map.of("a", "1", "sum", "=1+2"));
+        assertThat(importAndTakeEntries("-", "my dir=C:\\temp\n  \nb=\"5\"\" pipe\"\n", "--separator", "="))
                 .isEqualTo(Map.of("my dir", "C:\\temp", "b", "5\" pipe"));
-        assertThat(importAndDrain("x.env", "export A='1'\n", "--format", "csv", "--separator", "="))
+        assertThat(importAndTakeEntries("x.env", "export A='1'\n", "--format", "csv", "--separator", "="))
                 .isEqualTo(Map.of("export A", "'1'"));
     }
 }

@@ -550,7 +550,7 @@ final class ImportTest extends FakeNodeTestBase {
             String format = random.nextInt(3) > 0
                     ? null
                     : FormatDetector.FORMATS.get(random.nextInt(FormatDetector.FORMATS.size()));
-            FormatDetector.FormatOptions options = FormatDetector.FormatOptions.of(format, null, "x");
+            FormatDetector.FormatOptions options = FormatDetector.FormatOptions.parse(format, null, "x");
             try {
                 EntryReader entries = FormatDetector.openReader(
                         new ImportLexer("x", new StringReader(text.toString())), options, new HashSet<>());

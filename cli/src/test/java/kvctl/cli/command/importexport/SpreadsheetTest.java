@@ -9,7 +9,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** Tests the exchange of CSV files with spreadsheets: formula escaping and title rows above the header. */
-final class SpreadsheetTest extends ImportFixture {
+final class SpreadsheetTest extends ImportTestBase {
     @Test
     void formulasAreEscapedAndNumbersAreNot() {
         Map.of(
@@ -50,31 +50,32 @@ final class SpreadsheetTest extends ImportFixture {
         assertThat(kv.run("import", "--format", "tsv")).isZero();
         kv.run("export", "-o", "csv");
         String csv = kv.out();
-        assertThat(drainStoredEntries()).isEqualTo(values);
+        assertThat(readAndDeleteStoredEntries()).isEqualTo(values);
         assertThat(csv).contains("\"'=1\"");
-        assertThat(importAndDrain("all.csv", csv)).isEqualTo(values);
-        assertThat(importAndDrain("all.csv", csv.replace("\n", "\r\n"))).isEqualTo(values);
-        assertThat(importAndDrain("-", "\"'@a\",1,\"''=1\"\n", "--format", "csv"))
+        assertThat(importAndTakeEntries("all.csv", csv)).isEqualTo(values);
+        assertThat(importAndTakeEntries("all.csv", csv.replace("\n", "\r\n"))).isEqualTo(values);
+        assertThat(importAndTakeEntries("-", "\"'@a\",1,\"''=1\"\n", "--format", "csv"))
                 .isEqualTo(Map.of("@a", "'=1"));
     }
 
     @Test
     void apostrophesInOlderExportsAndForeignFilesAreData() throws IOException {
-        assertThat(importAndDrain("old.csv", "key,version,value\na,1,=1\nb,2,'=1\nc,3,\"'x,y\"\n"))
+        assertThat(importAndTakeEntries("old.csv", "key,version,value\na,1,=1\nb,2,'=1\nc,3,\"'x,y\"\n"))
                 .isEqualTo(Map.of("a", "=1", "b", "'=1", "c", "'x,y"));
         assertThat(importStderr).contains("line 3 was kept", "--separator");
-        assertThat(importAndDrain("other.csv", "key,value\na,\"'=1\"\n")).isEqualTo(Map.of("a", "'=1"));
-        assertThat(importAndDrain("all.tsv", "key\tversion\tvalue\r\na\t1\t'=1\r\n"))
+        assertThat(importAndTakeEntries("other.csv", "key,value\na,\"'=1\"\n")).isEqualTo(Map.of("a", "'=1"));
+        assertThat(importAndTakeEntries("all.tsv", "key\tversion\tvalue\r\na\t1\t'=1\r\n"))
                 .isEqualTo(Map.of("a", "'=1"));
     }
 
     @Test
     void exportSavedByASpreadsheetIsRestored() throws IOException {
-        assertThat(importAndDrain("x.csv", "key;version;value\r\na;1;'=1\r\n")).isEqualTo(Map.of("a", "=1"));
+        assertThat(importAndTakeEntries("x.csv", "key;version;value\r\na;1;'=1\r\n"))
+                .isEqualTo(Map.of("a", "=1"));
         String saved = "key,version,value\r\na,1,'=1\r\n";
         assertRejected("x.csv", saved, ":2:5: Is the apostrophe part of the text?");
-        assertThat(importAndDrain("x.csv", saved, "--separator", ",")).isEqualTo(Map.of("a", "=1"));
-        assertThat(importAndDrain("x.csv", saved, "--format", "csv")).isEqualTo(Map.of("a", "'=1"));
+        assertThat(importAndTakeEntries("x.csv", saved, "--separator", ",")).isEqualTo(Map.of("a", "=1"));
+        assertThat(importAndTakeEntries("x.csv", saved, "--format", "csv")).isEqualTo(Map.of("a", "'=1"));
     }
 
     @Test
@@ -86,17 +87,17 @@ final class SpreadsheetTest extends ImportFixture {
                 "Settings\t\nkey\tvalue\na\t1\n",
                 "# Settings\n\n| key | value |\n|---|---|\n| a | 1 |\n")) {
             for (String name : List.of("x.csv", "-")) {
-                assertThat(importAndDrain(name, text)).as(text).isEqualTo(Map.of("a", "1"));
+                assertThat(importAndTakeEntries(name, text)).as(text).isEqualTo(Map.of("a", "1"));
                 assertThat(importStderr).contains("above the header");
             }
         }
-        assertThat(importAndDrain("-", "Settings,\nkey,value\na,1\n", "--format", "csv"))
+        assertThat(importAndTakeEntries("-", "Settings,\nkey,value\na,1\n", "--format", "csv"))
                 .isEqualTo(Map.of("a", "1"));
     }
 
     @Test
     void dataRowsAreNotMistakenForTitles() throws IOException {
-        assertThat(importAndDrain("-", "a,1,x\nb,2,\"title\nkey;value\nc;1\"\n", "--format", "csv"))
+        assertThat(importAndTakeEntries("-", "a,1,x\nb,2,\"title\nkey;value\nc;1\"\n", "--format", "csv"))
                 .isEqualTo(Map.of("a", "x", "b", "title\nkey;value\nc;1"));
         assertRejected("-", "a,1\nkey;value\nb;2\n", ":1:1: Is this a title row?");
     }
@@ -105,10 +106,10 @@ final class SpreadsheetTest extends ImportFixture {
     void rowsAboveAHeaderThatMayBeDataAreRejected() throws IOException {
         assertRejected("-", "Exported,May\nkey,value\na,1\n", ":1:1: Is this a title row? Line 2 looks like a header.");
         assertRejected("-", "Shop settings\nkey value\na 1\n", ":1:1: Is this a title row?");
-        assertThat(importAndDrain("-", "a,1\nkey,value\n", "--format", "csv"))
+        assertThat(importAndTakeEntries("-", "a,1\nkey,value\n", "--format", "csv"))
                 .isEqualTo(Map.of("a", "1", "key", "value"));
-        assertThat(importAndDrain("-", "a,1,x\nkey,2,value\n", "--separator", ","))
+        assertThat(importAndTakeEntries("-", "a,1,x\nkey,2,value\n", "--separator", ","))
                 .isEqualTo(Map.of("a", "x", "key", "value"));
-        assertThat(importAndDrain("-", "a 1\nnote key,value,more\n")).containsEntry("note", "key,value,more");
+        assertThat(importAndTakeEntries("-", "a 1\nnote key,value,more\n")).containsEntry("note", "key,value,more");
     }
 }

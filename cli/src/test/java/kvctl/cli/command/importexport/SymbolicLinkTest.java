@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import kvctl.cli.FakeNodeTestBase;
-import kvctl.cli.core.options.ResultFile;
+import kvctl.cli.core.options.ResultFiles;
 import kvctl.cli.core.output.AtomicOutputStream;
 import org.junit.jupiter.api.Test;
 
@@ -53,7 +53,7 @@ final class SymbolicLinkTest extends FakeNodeTestBase {
     @Test
     void writabilityCheckOfReportFileKeepsDanglingLink() throws IOException {
         Path link = createLink("report.html", "missing.html");
-        ResultFile.checkWritable(link);
+        ResultFiles.checkWritable(link);
         assertThat(link).isSymbolicLink();
         assertThat(dir.resolve("missing.html")).doesNotExist();
     }

@@ -56,7 +56,7 @@ final class ReplTest {
     }
 
     @Test
-    void settingsKeepTheirReleasedJsonFields() throws IOException {
+    void settingsJsonKeepsBackwardCompatibleFields() throws IOException {
         assertThat(typeLines("\\format json", "\\set notices"))
                 .contains("\"schema\":\"kvctl/settings/1\"", "\"name\":\"notices\",\"value\":\"on\",\"default\":");
     }
@@ -183,8 +183,8 @@ final class ReplTest {
         assertThat(kv.run("-f", "~/tilde.kv")).as(kv.err()).isZero();
         assertThat(kv.run("expect", "get", "~/x", "~")).as(kv.err()).isZero();
         try (ReplClusterPoller poller = startPoller()) {
-            assertThat(complete(poller, "import ~")).containsExactly("~/");
-            assertThat(complete(poller, "import ~/ci")).contains("~/cities.csv");
+            assertThat(completionsFor(poller, "import ~")).containsExactly("~/");
+            assertThat(completionsFor(poller, "import ~/ci")).contains("~/cities.csv");
         }
     }
 
@@ -325,8 +325,8 @@ final class ReplTest {
                     .isZero();
             assertThat(shell.baseSettings().cluster()).isEqualTo("lab");
             try (ReplClusterPoller poller = startPoller()) {
-                assertThat(complete(poller, "cluster use ")).containsExactly("lab");
-                assertThat(complete(poller, "cluster up ")).containsExactly("lab");
+                assertThat(completionsFor(poller, "cluster use ")).containsExactly("lab");
+                assertThat(completionsFor(poller, "cluster up ")).containsExactly("lab");
             }
         }
     }
@@ -409,19 +409,21 @@ final class ReplTest {
     void completionWalksTheCommandTree() {
         new SetupCommands("put user:1 x", "put 'user 2' y");
         try (ReplClusterPoller poller = startPoller()) {
-            assertThat(complete(poller, "ge")).contains("get", "cluster", "exit");
-            assertThat(complete(poller, "cluster ")).contains("up", "down").doesNotContain("get");
-            assertThat(complete(poller, "put k --")).contains("--if-version", "--timeout");
-            assertThat(complete(poller, "get -o ")).contains("json", "raw");
-            assertThat(complete(poller, "get a --read ")).contains("lease", "stale:500ms");
-            assertThat(complete(poller, "get a --from ")).contains("solo", "leader:g1");
-            assertThat(complete(poller, "put a 1 --ack ")).containsExactly("quorum", "leader");
-            assertThat(complete(poller, "\\set read ")).contains("linearizable", "stale");
-            assertThat(complete(poller, "kill ")).contains("solo", "leader:g1", "leader-of:");
-            assertThat(complete(poller, "wait ")).contains("healthy", "leader:g1");
-            assertThat(complete(poller, "\\")).contains("\\watch");
-            assertThat(complete(poller, "\\i " + home + "/")).contains(home + "/home/");
-            assertThat(complete(poller, "help ex")).contains("expect", "exit-codes");
+            assertThat(completionsFor(poller, "ge")).contains("get", "cluster", "exit");
+            assertThat(completionsFor(poller, "cluster "))
+                    .contains("up", "down")
+                    .doesNotContain("get");
+            assertThat(completionsFor(poller, "put k --")).contains("--if-version", "--timeout");
+            assertThat(completionsFor(poller, "get -o ")).contains("json", "raw");
+            assertThat(completionsFor(poller, "get a --read ")).contains("lease", "stale:500ms");
+            assertThat(completionsFor(poller, "get a --from ")).contains("solo", "leader:g1");
+            assertThat(completionsFor(poller, "put a 1 --ack ")).containsExactly("quorum", "leader");
+            assertThat(completionsFor(poller, "\\set read ")).contains("linearizable", "stale");
+            assertThat(completionsFor(poller, "kill ")).contains("solo", "leader:g1", "leader-of:");
+            assertThat(completionsFor(poller, "wait ")).contains("healthy", "leader:g1");
+            assertThat(completionsFor(poller, "\\")).contains("\\watch");
+            assertThat(completionsFor(poller, "\\i " + home + "/")).contains(home + "/home/");
+            assertThat(completionsFor(poller, "help ex")).contains("expect", "exit-codes");
         }
     }
 
@@ -435,14 +437,16 @@ final class ReplTest {
         try (ReplClusterPoller poller = startPoller()) {
             for (String typed : List.of("get us", "expect get us", "\\watch 1 get us", "put a 1\n$ kvctl get us")) {
                 Awaitility.await()
-                        .untilAsserted(() -> assertThat(complete(poller, typed)).containsExactly("user 2", "user:1"));
+                        .untilAsserted(
+                                () -> assertThat(completionsFor(poller, typed)).containsExactly("user 2", "user:1"));
             }
             Awaitility.await()
-                    .untilAsserted(() -> assertThat(complete(poller, "txn if ")).contains("user:1", "absent", "put"));
+                    .untilAsserted(
+                            () -> assertThat(completionsFor(poller, "txn if ")).contains("user:1", "absent", "put"));
             for (String typed : List.of("leader-of:", "n1>leader-of:")) {
                 Awaitility.await()
-                        .untilAsserted(() ->
-                                assertThat(complete(poller, "cut " + typed)).contains(typed + "user:1"));
+                        .untilAsserted(() -> assertThat(completionsFor(poller, "cut " + typed))
+                                .contains(typed + "user:1"));
             }
         }
     }
@@ -451,19 +455,19 @@ final class ReplTest {
     void completionOffersGroupsAndNodes() {
         node.enableSharding();
         try (ReplClusterPoller poller = startPoller()) {
-            assertThat(complete(poller, "leave ")).containsExactly("g1", "g2");
-            assertThat(complete(poller, "move 1 ")).containsExactly("g1", "g2");
-            assertThat(complete(poller, "join ")).isEmpty();
-            assertThat(complete(poller, "partition solo,")).contains("solo,n2", "solo,leader:g1");
-            assertThat(complete(poller, "cut solo>")).contains("solo>n2", "solo>all");
-            assertThat(complete(poller, "disk solo ")).containsExactly("slow", "full", "error");
-            assertThat(complete(poller, "client ")).containsExactly("at", "anywhere");
-            assertThat(complete(poller, "check run --nemesis kill,")).contains("kill,pause", "kill,one-way");
-            assertThat(complete(poller, "join g3 ")).containsExactly("solo", "n2");
-            assertThat(complete(poller, "join g3 solo --")).contains("--plan", "--expect", "--weight", "--wait");
-            assertThat(complete(poller, "migrate ")).containsExactly("pause", "resume", "throttle");
-            assertThat(complete(poller, "wait ")).contains("migrated", "leader:controller", "leader:g1");
-            assertThat(complete(poller, "kill ")).contains("n2", "leader:controller");
+            assertThat(completionsFor(poller, "leave ")).containsExactly("g1", "g2");
+            assertThat(completionsFor(poller, "move 1 ")).containsExactly("g1", "g2");
+            assertThat(completionsFor(poller, "join ")).isEmpty();
+            assertThat(completionsFor(poller, "partition solo,")).contains("solo,n2", "solo,leader:g1");
+            assertThat(completionsFor(poller, "cut solo>")).contains("solo>n2", "solo>all");
+            assertThat(completionsFor(poller, "disk solo ")).containsExactly("slow", "full", "error");
+            assertThat(completionsFor(poller, "client ")).containsExactly("at", "anywhere");
+            assertThat(completionsFor(poller, "check run --nemesis kill,")).contains("kill,pause", "kill,one-way");
+            assertThat(completionsFor(poller, "join g3 ")).containsExactly("solo", "n2");
+            assertThat(completionsFor(poller, "join g3 solo --")).contains("--plan", "--expect", "--weight", "--wait");
+            assertThat(completionsFor(poller, "migrate ")).containsExactly("pause", "resume", "throttle");
+            assertThat(completionsFor(poller, "wait ")).contains("migrated", "leader:controller", "leader:g1");
+            assertThat(completionsFor(poller, "kill ")).contains("n2", "leader:controller");
         }
     }
 
@@ -529,7 +533,7 @@ final class ReplTest {
         return ReplPrompt.renderPlain(result, ReplSettings.DEFAULT_PROMPT);
     }
 
-    private List<String> complete(ReplClusterPoller poller, String text) {
+    private List<String> completionsFor(ReplClusterPoller poller, String text) {
         home.resolve("home").toFile().mkdirs();
         TestConsole streams = new TestConsole();
         streams.env.putAll(Map.of("KVCTL_HOME", home.toString(), "HOME", home.toString()));

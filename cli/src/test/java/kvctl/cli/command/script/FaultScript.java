@@ -32,7 +32,7 @@ public record FaultScript(Path file) {
             "snapshot.kv",
             "suspend.kv");
 
-    public static FaultScript named(String name) {
+    public static FaultScript forFileName(String name) {
         return new FaultScript(DIRECTORY.resolve(name));
     }
 

@@ -38,8 +38,8 @@ final class SimulatedScriptsTest {
 
     @Test
     void sameSeedProducesSameRun() {
-        String script = FaultScript.named("lossy.kv").readText()
-                + FaultScript.named("flapping.kv").readText();
+        String script = FaultScript.forFileName("lossy.kv").readText()
+                + FaultScript.forFileName("flapping.kv").readText();
         assertThat(runScript(script, 7)).isEqualTo(runScript(script, 7)).isNotEqualTo(runScript(script, 8));
     }
 
@@ -59,10 +59,10 @@ final class SimulatedScriptsTest {
     void writeFailsWhenFaultAffectsAllNodes(String fault) {
         try (SimulatedShell kvctl = new SimulatedShell(1, 3, home)) {
             List.of("put a 1", fault, "sleep 2s")
-                    .forEach(line -> kvctl.run(line).succeeds());
+                    .forEach(line -> kvctl.run(line).assertSuccess());
 
             kvctl.run("expect-error NO_QUORUM,UNKNOWN_OUTCOME,UNREACHABLE put a 2 --timeout 2s")
-                    .succeeds();
+                    .assertSuccess();
         }
     }
 
@@ -79,7 +79,7 @@ final class SimulatedScriptsTest {
     }
 
     @Test
-    void oneWayCutAppliesWriteButDropsResponse() {
+    void oneWayPartitionAppliesWriteButDropsResponse() {
         runScript("""
                 transfer g1 n1
                 client at n2
@@ -118,7 +118,7 @@ final class SimulatedScriptsTest {
                             .isZero();
                 }
             }
-            assertThat(kvctl.run("faults --no-header").succeeds().out())
+            assertThat(kvctl.run("faults --no-header").assertSuccess().out())
                     .as("a script removes all faults that it injected")
                     .isEmpty();
             kvctl.cluster().awaitQuiescence();

@@ -21,19 +21,23 @@ final class GroupChangesTest {
     @ValueSource(longs = {1, 2, 3})
     void leaveOfGroupWithoutQuorumIsRejectedAndBlocksNoLaterChange(long seed) {
         try (SimulatedShell kvctl = new SimulatedShell(seed, 5, home)) {
-            kvctl.run("join g2 n1 n4 n5 --wait").succeeds();
+            kvctl.run("join g2 n1 n4 n5 --wait").assertSuccess();
             kvctl.run("kill n4 n5");
 
-            assertThat(kvctl.run("leave g2 --no-wait --timeout 8s").exitsWith(9).err())
+            assertThat(kvctl.run("leave g2 --no-wait --timeout 8s")
+                            .assertExitCode(9)
+                            .err())
                     .contains("g2 has lost its majority", "kvctl start all");
             // The rejected "leave" command started no migration that would block this change.
-            kvctl.run("replica add g1 n4").succeeds();
+            kvctl.run("replica add g1 n4").assertSuccess();
             kvctl.run("start all");
-            kvctl.run("leave g2 --wait").succeeds();
+            kvctl.run("leave g2 --wait").assertSuccess();
 
             for (String repeated :
                     List.of("leave g2", "join g1 n1 n2 n3 n4", "replica add g1 n4", "rebalance", "rebalance")) {
-                assertThat(kvctl.run(repeated).succeeds().out()).as(repeated).startsWith("configuration ");
+                assertThat(kvctl.run(repeated).assertSuccess().out())
+                        .as(repeated)
+                        .startsWith("configuration ");
             }
         }
     }
@@ -43,14 +47,14 @@ final class GroupChangesTest {
     void consecutiveReplicaChangesDoNotUndoEachOther(long seed) {
         try (SimulatedShell kvctl = new SimulatedShell(seed, 5, home)) {
             // The injected network delay makes the nodes' shard maps lag behind the controller's latest configuration.
-            kvctl.run("delay all 200ms").succeeds();
+            kvctl.run("delay all 200ms").assertSuccess();
 
             for (String change :
                     List.of("add g1 n4", "add g1 n5", "remove g1 n4", "remove g1 n1", "add g1 n4", "add g1 n1")) {
-                kvctl.run("replica " + change).succeeds();
+                kvctl.run("replica " + change).assertSuccess();
             }
 
-            assertThat(kvctl.run("query --no-header").succeeds().out()).contains("g1\t1\tn1 n2 n3 n4 n5\t");
+            assertThat(kvctl.run("query --no-header").assertSuccess().out()).contains("g1\t1\tn1 n2 n3 n4 n5\t");
         }
     }
 }

@@ -107,7 +107,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
                 0, "{\"schema\":\"kvctl/move/1\",\"configuration\":4,\"moves\":1}\n", "move", "1", "g2", "-o", "json");
         assertOutput(0, "configuration\tmoves\n4\t1\n", "leave", "g2", "-o", "tsv");
         assertOutput(0, "4,1\n", "join", "--yes", "g3", "n2", "-o", "csv", "--no-header");
-        cluster.controller = request -> cluster.reconfiguredResponse(cluster.owners, "");
+        cluster.controller = request -> cluster.createReconfiguredResponse(cluster.owners, "");
         assertOutput(0, "configuration 4: nothing moves\n", "move", "1", "g1");
         assertError(2, "'move' cannot be written as raw.", "move", "1", "g2", "-o", "raw");
     }
@@ -156,8 +156,9 @@ final class ShardCommandsTest extends FakeNodeTestBase {
 
     @Test
     void timedOutChangeExitsWithCode6ForUnknownOutcome() {
-        cluster.controller = request ->
-                request.planOnly() ? cluster.reconfiguredResponse(cluster.owners, "") : FakeShardedCluster.NO_RESPONSE;
+        cluster.controller = request -> request.planOnly()
+                ? cluster.createReconfiguredResponse(cluster.owners, "")
+                : FakeShardedCluster.NO_RESPONSE;
         assertThat(kv.connectAndRun("leave g2 --timeout 3s")).isEqualTo(6);
         assertThat(kv.err())
                 .containsPattern("leave timed out after [0-9.]+ s; it may still take effect\\.")
@@ -198,7 +199,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     void replicaChangeIsRetriedAgainstNewestConfiguration() {
         cluster.controller = request -> {
             if (request.expectedNumber() == 4) {
-                return cluster.reconfiguredResponse(cluster.owners, "g1 gets a replica on n2.");
+                return cluster.createReconfiguredResponse(cluster.owners, "g1 gets a replica on n2.");
             }
             cluster.configNumber = 4;
             return new Response.Refused(Response.Code.CONFLICT, "The newest configuration is 4, not 3.", 0);
@@ -214,7 +215,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     @Test
     void moveWaitsForGroupToElectLeader() {
         cluster.groupWithoutLeader = 2;
-        cluster.controller = request -> cluster.reconfiguredResponse(new int[] {1, 2, 2, 2}, "");
+        cluster.controller = request -> cluster.createReconfiguredResponse(new int[] {1, 2, 2, 2}, "");
         assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2", "--yes");
         assertThat(kv.run("move", "1", "g2", "--plan")).isZero();
         List<Boolean> hadLeader = new ArrayList<>();
@@ -222,7 +223,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
             hadLeader.add(cluster.groupWithoutLeader < 0);
             CompletableFuture.delayedExecutor(300, TimeUnit.MILLISECONDS)
                     .execute(() -> cluster.groupWithoutLeader = -1);
-            return cluster.reconfiguredResponse(new int[] {1, 2, 2, 2}, "");
+            return cluster.createReconfiguredResponse(new int[] {1, 2, 2, 2}, "");
         };
         assertOutput(0, "configuration 4: 1 shard moves\n", "move", "1", "g2");
         assertThat(hadLeader)
@@ -235,7 +236,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
         cluster.startMigratingShard1("copying", 512, 1024, "");
         cluster.steering = new ShardMap.Steering(true, 0);
         cluster.remainingMigrations.addAll(0, Collections.nCopies(12, 1));
-        cluster.controller = request -> cluster.reconfiguredResponse(new int[] {1, 2, 2, 2}, "");
+        cluster.controller = request -> cluster.createReconfiguredResponse(new int[] {1, 2, 2, 2}, "");
         assertThat(kv.run("move", "1", "g2", "--wait")).isZero();
         assertThat(kv.err())
                 .matches("0 of 1 shard moved\nThe shards are waiting: moves are paused; kvctl migrate resume "
@@ -296,7 +297,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
-    void shardsAreListedAndDrawn() {
+    void shardsAreShownAsListAndAsGrid() {
         cluster.startMigratingShard1("copying", 512, 1024, "");
         cluster.owners[3] = 0;
         assertOutput(0, """
@@ -421,7 +422,7 @@ final class ShardCommandsTest extends FakeNodeTestBase {
     }
 
     @Test
-    void waitMigratedPollsController() {
+    void waitForMigrationsPollsController() {
         cluster.remainingMigrations.add(0, 2);
         cluster.remainingMigrations.add(0, 2);
         assertOutput(0, "", "wait", "migrated");

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the summary of certificate expiry dates that {@code status} prints. */
 final class CertificateExpiryTest {
-    private static Tls.Ends expiryInDays(int certificateDays, int authorityDays) {
+    private static Tls.Ends certificateExpiringInDays(int certificateDays, int authorityDays) {
         return new Tls.Ends(
                 Duration.ofDays(certificateDays).toMillis(),
                 Duration.ofDays(authorityDays).toMillis());
@@ -18,12 +18,14 @@ final class CertificateExpiryTest {
     @Test
     void showsEarliestExpiryWithRenewalAdviceWhenNear() {
         assertThat(CertificateExpiry.formatSummary(
-                        Map.of("n1", expiryInDays(365, 730), "n2", expiryInDays(365, 730)), 0))
+                        Map.of("n1", certificateExpiringInDays(365, 730), "n2", certificateExpiringInDays(365, 730)),
+                        0))
                 .isEqualTo("The nodes' certificates are valid until 1971-01-01, the authority until 1972-01-01.");
-        assertThat(CertificateExpiry.formatSummary(Map.of("n1", expiryInDays(365, 730), "n2", expiryInDays(9, 730)), 0))
+        assertThat(CertificateExpiry.formatSummary(
+                        Map.of("n1", certificateExpiringInDays(365, 730), "n2", certificateExpiringInDays(9, 730)), 0))
                 .startsWith("The certificate of n2 is valid until 1970-01-10,")
                 .endsWith("--days 365");
-        assertThat(CertificateExpiry.formatSummary(Map.of("n1", expiryInDays(9, 9)), 0))
+        assertThat(CertificateExpiry.formatSummary(Map.of("n1", certificateExpiringInDays(9, 9)), 0))
                 .endsWith("--new-authority add");
     }
 }

@@ -76,7 +76,7 @@ final class DoctorCommandTest {
     }
 
     /** Returns the warnings and problems as text, and asserts that each of them comes with advice. */
-    private List<String> warningsAndProblems() {
+    private List<String> warningsAndProblemsAsText() {
         List<Finding> found = runChecks().stream()
                 .filter(each -> each.level() != Finding.Level.OK)
                 .toList();
@@ -96,7 +96,7 @@ final class DoctorCommandTest {
 
     @Test
     void healthyClusterPassesEveryCheck() {
-        assertThat(warningsAndProblems()).isEmpty();
+        assertThat(warningsAndProblemsAsText()).isEmpty();
         assertThat(runChecks())
                 .extracting(Finding::check)
                 .containsExactly(
@@ -116,7 +116,7 @@ final class DoctorCommandTest {
     @Test
     void recoveringReplicaDoesNotCountTowardQuorum() {
         role = "forgetful";
-        assertThat(warningsAndProblems())
+        assertThat(warningsAndProblemsAsText())
                 .containsExactly(
                         "warning groups: g1 can't lose another node: writes would wait.",
                         "warning groups: n1 is still copying g1 from the others.");
@@ -126,13 +126,13 @@ final class DoctorCommandTest {
     void warnsBeforeDiskSpaceOrFileDescriptorsRunOut() {
         store = new NodeStatus.Store(true, 1L << 30, 90, 0, 200 << 20, 64 << 20);
         maxOpenFiles = 1024;
-        assertThat(warningsAndProblems())
+        assertThat(warningsAndProblemsAsText())
                 .satisfiesExactly(
                         disk -> assertThat(disk).startsWith("warning disk: n1 has only 200 MiB free"),
                         files -> assertThat(files).startsWith("warning files: n1 may open only 1024"));
         store = new NodeStatus.Store(true, 1L << 30, 90, 0, 20 << 20, 64 << 20);
         openFiles = 1000;
-        assertThat(warningsAndProblems())
+        assertThat(warningsAndProblemsAsText())
                 .satisfiesExactly(
                         disk -> assertThat(disk).startsWith("problem disk: n1 is full"),
                         files -> assertThat(files).startsWith("problem files: n1 has 1000 files"));
@@ -141,22 +141,22 @@ final class DoctorCommandTest {
     @Test
     void slowResponseIsNotReportedAsClockSkew() {
         clockSkewMs = 5_010;
-        assertThat(warningsAndProblems())
+        assertThat(warningsAndProblemsAsText())
                 .containsExactly("warning clocks: The clock of n1 is 5.0 s ahead of this machine's.");
         responseTimeMs = 6_000;
-        assertThat(warningsAndProblems()).isEmpty();
+        assertThat(warningsAndProblemsAsText()).isEmpty();
         clockSkewMs = -3 * DAY_MS;
-        assertThat(warningsAndProblems())
+        assertThat(warningsAndProblemsAsText())
                 .containsExactly("warning clocks: The clock of n1 is 3 d 0 h behind this machine's.");
     }
 
     @Test
     void reportsCertificateThatExpiresFirst() {
         certificateExpiry = new Tls.Ends(NOW_MS + 20 * DAY_MS, DISTANT_EXPIRY.authorityMs());
-        assertThat(warningsAndProblems())
+        assertThat(warningsAndProblemsAsText())
                 .containsExactly("warning certificates: The certificate of n1 expires on 2027-02-04, in 20 days.");
         certificateExpiry = new Tls.Ends(DISTANT_EXPIRY.certificateMs(), NOW_MS - DAY_MS);
-        assertThat(warningsAndProblems())
+        assertThat(warningsAndProblemsAsText())
                 .containsExactly("problem certificates: The certificate authority of n1 expired on 2027-01-14.");
     }
 
@@ -165,7 +165,7 @@ final class DoctorCommandTest {
         build = "0.1.0";
         faults = List.of("f1");
         backupAgeMs = 3 * DAY_MS;
-        assertThat(warningsAndProblems())
+        assertThat(warningsAndProblemsAsText())
                 .containsExactly(
                         "warning versions: The nodes run different builds: 0.1.0 on n1; " + BUILD + " on n2, n3.",
                         "warning faults: Injected faults are active: f1.",
@@ -176,7 +176,7 @@ final class DoctorCommandTest {
     void rejectedPeerConnectionIsReportedWithReason() {
         links = List.of(
                 new Vitals.Link("n2", false, "refused: n2 does not know this token"), new Vitals.Link("n3", false, ""));
-        assertThat(warningsAndProblems())
+        assertThat(warningsAndProblemsAsText())
                 .containsExactly(
                         "problem links: n1 can't connect to n2: n2 does not know this token.",
                         "warning links: n1 has no connection to n3.");
@@ -185,7 +185,8 @@ final class DoctorCommandTest {
     @Test
     void warnsAboutNodeWithoutHealthReport() {
         sendsHealthReport = false;
-        assertThat(warningsAndProblems()).contains("warning nodes: n1 sent no health report, so most checks skip it.");
+        assertThat(warningsAndProblemsAsText())
+                .contains("warning nodes: n1 sent no health report, so most checks skip it.");
     }
 
     @Test

@@ -151,13 +151,13 @@ final class StatusOverviewCommandTest {
         assertThat(renderStatus(alone, Format.TABLE))
                 .endsWith("\ng1 has lost its majority: only 1 of 3 nodes is available. Writes wait for 1 more.\n");
         assertThat(renderStatus(alone, Format.JSON)).contains(",\"can_lose\":-1}");
-        assertThat(FaultTolerance.describe(List.of(
-                        new FaultTolerance("a", new QuorumHealth(1, 5, 5, 3, false), ""),
-                        new FaultTolerance("b", new QuorumHealth(1, 5, 5, 3, false), ""))))
+        assertThat(GroupFaultTolerance.describe(List.of(
+                        new GroupFaultTolerance("a", new QuorumHealth(1, 5, 5, 3, false), ""),
+                        new GroupFaultTolerance("b", new QuorumHealth(1, 5, 5, 3, false), ""))))
                 .containsExactly("Each group can lose 2 more nodes.");
-        assertThat(FaultTolerance.describe(List.of(
-                        new FaultTolerance("a", new QuorumHealth(1, 2, 3, 2, false), ""),
-                        new FaultTolerance("b", new QuorumHealth(1, 3, 3, 2, false), ""))))
+        assertThat(GroupFaultTolerance.describe(List.of(
+                        new GroupFaultTolerance("a", new QuorumHealth(1, 2, 3, 2, false), ""),
+                        new GroupFaultTolerance("b", new QuorumHealth(1, 3, 3, 2, false), ""))))
                 .containsExactly("b can lose 1 more node.", "a can't lose another node: writes would wait.");
     }
 

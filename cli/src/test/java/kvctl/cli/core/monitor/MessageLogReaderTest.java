@@ -98,7 +98,7 @@ class MessageLogReaderTest {
     @Test
     void trafficSummaryDeduplicatesMessagesAndKeepsRareOnes() throws IOException {
         appendToLog(0, logLine(1, "n1", "earlier", "arrived"));
-        TrafficMonitor monitor = new TrafficMonitor(new ProgramHostDir(directory));
+        MessageLogSummarizer monitor = new MessageLogSummarizer(new ProgramHostDir(directory));
         appendToLog(0, 2, 5001);
         appendToLog(
                 0,
@@ -106,14 +106,14 @@ class MessageLogReaderTest {
                         + logLine(5003, "n1", "vote", "held")
                         + logLine(5003, "n1", "vote", "cut"));
 
-        TrafficSummary traffic = monitor.poll(List.of("n1", "n2"), 0);
+        MessageTrafficSummary traffic = monitor.poll(List.of("n1", "n2"), 0);
         assertThat(traffic.sent())
                 .containsExactly(
-                        new TrafficSummary.SentMessage("n1", "n2", "beat", false),
-                        new TrafficSummary.SentMessage("clients", "n2", "read", false),
-                        new TrafficSummary.SentMessage("n1", "n2", "vote", true));
+                        new MessageTrafficSummary.SentMessage("n1", "n2", "beat", false),
+                        new MessageTrafficSummary.SentMessage("clients", "n2", "read", false),
+                        new MessageTrafficSummary.SentMessage("n1", "n2", "vote", true));
         assertThat(traffic.ratesByType()).isEqualTo(Map.of("beat", 5000, "read", 1, "vote", 1));
         assertThat(monitor.poll(List.of("n1", "n2"), 1000))
-                .isEqualTo(new TrafficSummary(List.of(), Map.of(), List.of()));
+                .isEqualTo(new MessageTrafficSummary(List.of(), Map.of(), List.of()));
     }
 }

@@ -34,7 +34,7 @@ class NodeSelectorTest {
               g2: [n3, n4, n5]
             """);
 
-    private final Survey survey = survey(Map.of("g1", "n2", "g2", "n5"), List.of("n1", "n2", "n3", "n5"));
+    private final Survey survey = createStatusSurvey(Map.of("g1", "n2", "g2", "n5"), List.of("n1", "n2", "n3", "n5"));
 
     @Test
     void namesResolveInTopologyOrderWithoutDuplicates() {
@@ -78,22 +78,28 @@ class NodeSelectorTest {
     @Test
     void groupMissingFromTopologyIsResolvedFromShardMap() {
         Map<String, NodeStatus> responses = new LinkedHashMap<>();
-        responses.put("n1", status("n1", replica("controller", "follower", 1, 3), replica("g3", "leader", 1, 1)));
-        responses.put("n3", status("n3", replica("controller", "leader", 1, 3)));
+        responses.put(
+                "n1",
+                createNodeStatus(
+                        "n1", createReplica("controller", "follower", 1, 3), createReplica("g3", "leader", 1, 1)));
+        responses.put("n3", createNodeStatus("n3", createReplica("controller", "leader", 1, 3)));
         Survey partialSurvey = new Survey(responses, shardMapWithGroups(groupsWithG1ReplacedByG3()));
-        assertThat(selectWith(
+        assertThat(selectNodesWith(
                         new NodeSelector(
-                                NodeSelector.clusterInfoOf(partialSurvey, FIVE_NODES), new SplittableRandom(1)),
+                                NodeSelector.clusterInfoFromStatuses(partialSurvey, FIVE_NODES),
+                                new SplittableRandom(1)),
                         "leader(controller)"))
                 .containsExactly("n3");
-        assertThat(selectWith(
+        assertThat(selectNodesWith(
                         new NodeSelector(
-                                NodeSelector.clusterInfoOf(partialSurvey, FIVE_NODES), new SplittableRandom(1)),
+                                NodeSelector.clusterInfoFromStatuses(partialSurvey, FIVE_NODES),
+                                new SplittableRandom(1)),
                         "follower(controller)"))
                 .containsExactly("n1");
-        assertThat(selectWith(
+        assertThat(selectNodesWith(
                         new NodeSelector(
-                                NodeSelector.clusterInfoOf(partialSurvey, FIVE_NODES), new SplittableRandom(1)),
+                                NodeSelector.clusterInfoFromStatuses(partialSurvey, FIVE_NODES),
+                                new SplittableRandom(1)),
                         "leader(g3)"))
                 .containsExactly("n1");
     }
@@ -106,8 +112,9 @@ class NodeSelectorTest {
         ShardMap now = new ShardMap(
                 9, 2, "five-1", owners, new int[owners.length], initial.groups(), initial.nodes(), initial.steering());
         Survey moved = new Survey(survey.answers(), now);
-        assertThat(selectWith(
-                        new NodeSelector(NodeSelector.clusterInfoOf(moved, FIVE_NODES), new SplittableRandom(1)),
+        assertThat(selectNodesWith(
+                        new NodeSelector(
+                                NodeSelector.clusterInfoFromStatuses(moved, FIVE_NODES), new SplittableRandom(1)),
                         "leader(0)"))
                 .containsExactly("n5");
     }
@@ -115,14 +122,16 @@ class NodeSelectorTest {
     @Test
     void followerSelectorPicksOnlyResponsiveNodes() {
         for (int seed = 0; seed < 20; seed++) {
-            assertThat(selectWith(
+            assertThat(selectNodesWith(
                             new NodeSelector(
-                                    NodeSelector.clusterInfoOf(survey, FIVE_NODES), new SplittableRandom(seed)),
+                                    NodeSelector.clusterInfoFromStatuses(survey, FIVE_NODES),
+                                    new SplittableRandom(seed)),
                             "follower(g2)"))
                     .containsExactly("n3");
-            assertThat(selectWith(
+            assertThat(selectNodesWith(
                             new NodeSelector(
-                                    NodeSelector.clusterInfoOf(survey, FIVE_NODES), new SplittableRandom(seed)),
+                                    NodeSelector.clusterInfoFromStatuses(survey, FIVE_NODES),
+                                    new SplittableRandom(seed)),
                             "follower(g1)"))
                     .hasSize(1)
                     .isSubsetOf("n1", "n3");
@@ -149,9 +158,10 @@ class NodeSelectorTest {
 
     @Test
     void leaderlessGroupFailsWithNoQuorum() {
-        Survey leaderless = survey(Map.of("g2", "n5"), List.of("n1", "n5"));
-        assertThatThrownBy(() -> selectWith(
-                        new NodeSelector(NodeSelector.clusterInfoOf(leaderless, FIVE_NODES), new SplittableRandom(1)),
+        Survey leaderless = createStatusSurvey(Map.of("g2", "n5"), List.of("n1", "n5"));
+        assertThatThrownBy(() -> selectNodesWith(
+                        new NodeSelector(
+                                NodeSelector.clusterInfoFromStatuses(leaderless, FIVE_NODES), new SplittableRandom(1)),
                         "leader(g1)"))
                 .satisfies(e -> assertThat(((UserException) e).code()).isEqualTo(ExitCode.NO_QUORUM));
     }
@@ -159,16 +169,18 @@ class NodeSelectorTest {
     @Test
     void leaderWithHigherTermWinsWhenTwoClaimLeadership() {
         Map<String, NodeStatus> responses = new LinkedHashMap<>();
-        responses.put("n1", status("n1", replica("g1", "leader", 7, 1)));
-        responses.put("n2", status("n2", replica("g1", "leader", 6, 2)));
+        responses.put("n1", createNodeStatus("n1", createReplica("g1", "leader", 7, 1)));
+        responses.put("n2", createNodeStatus("n2", createReplica("g1", "leader", 6, 2)));
         assertThat(new Survey(responses, null).leader("g1")).isEqualTo("n1");
     }
 
     @Test
     void nodeHasJoinedWhenAllItsReplicasKnowTheirLeader() {
         Map<String, NodeStatus> responses = new LinkedHashMap<>();
-        responses.put("n3", status("n3", replica("g1", "follower", 1, 2), replica("g2", "follower", 1, 0)));
-        responses.put("n1", status("n1", replica("g1", "follower", 1, 2)));
+        responses.put(
+                "n3",
+                createNodeStatus("n3", createReplica("g1", "follower", 1, 2), createReplica("g2", "follower", 1, 0)));
+        responses.put("n1", createNodeStatus("n1", createReplica("g1", "follower", 1, 2)));
         Survey partialSurvey = new Survey(responses, null);
         assertThat(partialSurvey.joined("n3")).isFalse();
         assertThat(partialSurvey.joined("n1")).isTrue();
@@ -178,27 +190,29 @@ class NodeSelectorTest {
     @Test
     void outageImpactListsLostLeadersAndQuorums() {
         Set<String> all = Set.of("n1", "n2", "n3", "n4", "n5");
-        assertThat(OutageImpact.of(FIVE_NODES, survey, Set.of("n2"), all, true))
+        assertThat(OutageImpact.compute(FIVE_NODES, survey, Set.of("n2"), all, true))
                 .isEqualTo(new OutageImpact(List.of("g1"), List.of()));
-        assertThat(OutageImpact.of(FIVE_NODES, survey, Set.of("n1"), all, true)).isEqualTo(OutageImpact.NONE);
-        assertThat(OutageImpact.of(FIVE_NODES, survey, Set.of("n3"), Set.of("n1", "n2", "n3", "n5"), true))
+        assertThat(OutageImpact.compute(FIVE_NODES, survey, Set.of("n1"), all, true))
+                .isEqualTo(OutageImpact.NONE);
+        assertThat(OutageImpact.compute(FIVE_NODES, survey, Set.of("n3"), Set.of("n1", "n2", "n3", "n5"), true))
                 .isEqualTo(new OutageImpact(List.of(), List.of("g2")));
-        assertThat(OutageImpact.of(FIVE_NODES, survey, all, all, true))
+        assertThat(OutageImpact.compute(FIVE_NODES, survey, all, all, true))
                 .isEqualTo(new OutageImpact(List.of("g1", "g2"), List.of("controller", "g1", "g2")));
-        assertThat(OutageImpact.of(FIVE_NODES, survey, all, all, false))
+        assertThat(OutageImpact.compute(FIVE_NODES, survey, all, all, false))
                 .isEqualTo(new OutageImpact(List.of("g1", "g2"), List.of()));
     }
 
     @Test
     void removedGroupIsIgnoredBySelectorsAndOutageImpact() {
         Survey later = new Survey(survey.answers(), shardMapWithGroups(groupsWithG1ReplacedByG3()));
-        assertThatThrownBy(() -> selectWith(
-                        new NodeSelector(NodeSelector.clusterInfoOf(later, FIVE_NODES), new SplittableRandom(1)),
+        assertThatThrownBy(() -> selectNodesWith(
+                        new NodeSelector(
+                                NodeSelector.clusterInfoFromStatuses(later, FIVE_NODES), new SplittableRandom(1)),
                         "leader(g1)"))
                 .hasMessage("There is no group 'g1'.")
                 .satisfies(e -> assertThat(((UserException) e).hint()).startsWith("groups: controller, g2, g3;"));
         Set<String> all = Set.of("n1", "n2", "n3", "n4", "n5");
-        assertThat(OutageImpact.of(FIVE_NODES, later, Set.of("n1", "n2"), all, true)
+        assertThat(OutageImpact.compute(FIVE_NODES, later, Set.of("n1", "n2"), all, true)
                         .groupsLosingQuorum())
                 .containsExactly("controller");
     }
@@ -219,24 +233,25 @@ class NodeSelectorTest {
     }
 
     private List<String> select(String... args) {
-        return selectWith(
-                new NodeSelector(NodeSelector.clusterInfoOf(survey, FIVE_NODES), new SplittableRandom(1)), args);
+        return selectNodesWith(
+                new NodeSelector(NodeSelector.clusterInfoFromStatuses(survey, FIVE_NODES), new SplittableRandom(1)),
+                args);
     }
 
-    private static List<String> selectWith(NodeSelector selector, String... args) {
+    private static List<String> selectNodesWith(NodeSelector selector, String... args) {
         return selector.select(List.of(args));
     }
 
-    private static Survey survey(Map<String, String> leaders, List<String> responsive) {
+    private static Survey createStatusSurvey(Map<String, String> leaders, List<String> responsive) {
         Map<String, NodeStatus> responses = new LinkedHashMap<>();
         for (String name : responsive) {
             int id = FIVE_NODES.node(name).id();
             responses.put(
                     name,
-                    status(
+                    createNodeStatus(
                             name,
                             FIVE_NODES.groupsOn(id).stream()
-                                    .map(group -> replica(
+                                    .map(group -> createReplica(
                                             group.name(),
                                             name.equals(leaders.get(group.name())) ? "leader" : "follower",
                                             3,
@@ -246,11 +261,11 @@ class NodeSelectorTest {
         return new Survey(responses, null);
     }
 
-    private static NodeStatus status(String name, NodeStatus.Replica... replicas) {
+    private static NodeStatus createNodeStatus(String name, NodeStatus.Replica... replicas) {
         return new NodeStatus(1, name, 1, 1, 1, 0, 0, null, List.of(replicas), List.of());
     }
 
-    private static NodeStatus.Replica replica(String group, String role, long term, int leaderId) {
+    private static NodeStatus.Replica createReplica(String group, String role, long term, int leaderId) {
         return new NodeStatus.Replica(1, group, role, term, leaderId, 0, 0, 0, 0, 0, 0, List.of());
     }
 }

@@ -7,7 +7,7 @@ import java.util.List;
 import kvctl.cli.TestConsole;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
-import kvctl.protocol.SizeText;
+import kvctl.protocol.ByteSizeFormat;
 import kvctl.text.Bytes;
 import kvctl.text.Durations;
 import kvctl.text.ExitCode;
@@ -74,12 +74,12 @@ final class OutputTest {
 
     private String renderSparseRows(Format format) {
         try (RowWriter rows = newShell(format)
-                .openRows(
+                .openRowWriter(
                         "sample",
-                        Column.text("node"),
-                        Column.number("old_pid"),
-                        Column.bytes("value"),
-                        Column.text("group"))) {
+                        Column.ofText("node"),
+                        Column.ofInteger("old_pid"),
+                        Column.ofBytes("value"),
+                        Column.ofText("group"))) {
             rows.writeRow("n1", null, Bytes.of(""), List.of());
             rows.writeRow("n2", null, Bytes.of(""), List.of("g1"));
         }
@@ -97,7 +97,11 @@ final class OutputTest {
 
     private String renderWideTable() {
         try (RowWriter rows = newShell(Format.TABLE)
-                .openRows("sample", Column.text("node"), Column.text("version").asOptional(), Column.number("pid"))) {
+                .openRowWriter(
+                        "sample",
+                        Column.ofText("node"),
+                        Column.ofText("version").asOptional(),
+                        Column.ofInteger("pid"))) {
             rows.writeRow("n".repeat(74), "1", 7);
         }
         return streams.out();
@@ -106,8 +110,8 @@ final class OutputTest {
     /** jq 1.6 and JavaScript round the seed in this test to 4611686018427387904. */
     @Test
     void largeJsonIntegersAreAlsoWrittenAsStrings() {
-        Json json = new Json().open('{').name("seed").number((1L << 62) + 1);
-        assertThat(json.name("a").number(1L << 53).close('}'))
+        JsonWriter json = new JsonWriter().beginContainer('{').fieldName("seed").numberValue((1L << 62) + 1);
+        assertThat(json.fieldName("a").numberValue(1L << 53).endContainer('}'))
                 .hasToString(
                         "{\"seed\":4611686018427387905,\"seed_text\":\"4611686018427387905\",\"a\":9007199254740992}");
     }
@@ -116,7 +120,7 @@ final class OutputTest {
     @Test
     void csvEncodesTextThatStartsWithBase64Prefix() {
         Shell shell = newShell(Format.CSV);
-        try (RowWriter rows = shell.openRows("sample", Column.bytes("value"))) {
+        try (RowWriter rows = shell.openRowWriter("sample", Column.ofBytes("value"))) {
             rows.writeRow((Object) Bytes.of("base64:YQ=="));
         }
         assertThat(streams.out()).isEqualTo("value\nbase64:YmFzZTY0OllRPT0=\n");
@@ -126,7 +130,7 @@ final class OutputTest {
     void tsvOnATerminalHasNoControlCharacters() {
         streams.simulateTerminal();
         Shell shell = newShell(Format.TSV);
-        try (RowWriter rows = shell.openRows("sample", Column.bytes("value"))) {
+        try (RowWriter rows = shell.openRowWriter("sample", Column.ofBytes("value"))) {
             rows.writeRow((Object) Bytes.of("a\u001b[2J\u009b"));
         }
         assertThat(streams.out()).isEqualTo("value\na\\x1b[2J\\xc2\\x9b\n");
@@ -142,7 +146,7 @@ final class OutputTest {
     void verticalTablesHaveOneLinePerCell() {
         Shell shell = newShell(Format.TABLE);
         shell.setBaseSettings(
-                shell.baseSettings().withOutput(shell.baseSettings().output().withVertical(true)));
+                shell.baseSettings().withOutput(shell.baseSettings().output().withVerticalLayout(true)));
         writeSampleRows(shell);
         assertThat(streams.out()).startsWith("-- 1 --\nKEY   a\nSIZE  2 KiB\n");
     }
@@ -150,7 +154,7 @@ final class OutputTest {
     @Test
     void wideCharactersKeepColumnsAligned() {
         Shell shell = newShell(Format.TABLE);
-        try (RowWriter rows = shell.openRows("sample", Column.text("name"), Column.text("x"))) {
+        try (RowWriter rows = shell.openRowWriter("sample", Column.ofText("name"), Column.ofText("x"))) {
             rows.writeRow("東京", "1");
             rows.writeRow("e\u0301", "2");
         }
@@ -196,9 +200,9 @@ final class OutputTest {
 
     @Test
     void sizesAndDurationsUseCompactUnits() {
-        assertThat(SizeText.format(512)).isEqualTo("512 B");
-        assertThat(SizeText.format(4 << 20)).isEqualTo("4 MiB");
-        assertThat(SizeText.format(9_646_899)).isEqualTo("9.2 MiB");
+        assertThat(ByteSizeFormat.format(512)).isEqualTo("512 B");
+        assertThat(ByteSizeFormat.format(4 << 20)).isEqualTo("4 MiB");
+        assertThat(ByteSizeFormat.format(9_646_899)).isEqualTo("9.2 MiB");
         assertThat(Durations.parseMs("500ms")).isEqualTo(500);
         assertThat(Durations.parseMs("1.5s")).isEqualTo(1_500);
         assertThat(Durations.parseMs("2")).isEqualTo(2_000);
@@ -227,8 +231,8 @@ final class OutputTest {
     }
 
     private static void writeSampleRows(Shell shell) {
-        try (RowWriter rows =
-                shell.openRows("sample", Column.bytes("key"), Column.size("size_bytes", "SIZE"), Column.text("note"))) {
+        try (RowWriter rows = shell.openRowWriter(
+                "sample", Column.ofBytes("key"), Column.ofByteSize("size_bytes", "SIZE"), Column.ofText("note"))) {
             rows.writeRow(Bytes.of("a"), 2048, "x,\"y\"\t");
             rows.writeRow(BINARY, null, "");
             rows.writeTrailingField("more", true);

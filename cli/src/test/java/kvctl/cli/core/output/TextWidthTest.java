@@ -17,7 +17,7 @@ final class TextWidthTest {
 
     private static void assertWidth(int columns, String... texts) {
         for (String text : texts) {
-            assertThat(TextWidth.of(text)).as(text).isEqualTo(columns);
+            assertThat(TextWidth.displayWidth(text)).as(text).isEqualTo(columns);
         }
     }
 

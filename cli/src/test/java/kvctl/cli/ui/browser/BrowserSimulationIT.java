@@ -46,7 +46,7 @@ final class BrowserSimulationIT {
 
     @BeforeEach
     void loadSimulation() {
-        page.navigateFresh(HTML_FILE_URL + "#seed=7");
+        page.navigateViaBlankPage(HTML_FILE_URL + "#seed=7");
         page.awaitValue(STATE_TEXT_JS, "g1 is available · survives 2 more failures");
     }
 
@@ -73,12 +73,12 @@ final class BrowserSimulationIT {
         page.click("document.getElementById('pause')");
         String displayed = page.evaluate(NODES_AND_ENTRIES_JS);
         assertThat(displayed).contains("key1=1", "killed");
-        page.navigateFresh(HTML_FILE_URL + page.evaluate("import('server.js').then(it => it.link())"));
+        page.navigateViaBlankPage(HTML_FILE_URL + page.evaluate("import('server.js').then(it => it.link())"));
         page.awaitValue(NODES_AND_ENTRIES_JS, displayed);
     }
 
     @Test
-    void exampleCopyLinkedFromReadmeWorks() {
+    void exampleHtmlFileLinkedFromReadmeWorks() {
         page.navigate(Path.of("../examples/raft.html")
                 .toAbsolutePath()
                 .normalize()

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
-import kvctl.cli.core.monitor.SnapshotJson;
+import kvctl.cli.core.monitor.SnapshotJsonEncoder;
 import kvctl.cli.ui.lesson.Lesson;
 import kvctl.cli.ui.lesson.LessonCluster;
 import kvctl.cli.ui.lesson.LessonRunner;
@@ -25,7 +25,7 @@ final class ReplayableSimulationTest {
      *
      * @param interferingCommand a command to run at each question, or null for none
      */
-    private record SlowStudentView(ReplayableSimulation simulation, Random random, String interferingCommand)
+    private record SlowStudentLessonView(ReplayableSimulation simulation, Random random, String interferingCommand)
             implements LessonView {
         @Override
         public boolean confirmRepair(String problem) {
@@ -99,7 +99,7 @@ final class ReplayableSimulationTest {
             LessonCluster cluster = new SimulatedLessonCluster(simulation, simulation::tick);
             List<String> leftoverFaults = List.of("slow", "pause n2", "cut n1-n3", "kill n4");
             cluster.run(leftoverFaults.get(seed % leftoverFaults.size()), LessonCluster.RunMode.VISIBLE);
-            LessonView view = new SlowStudentView(simulation, new Random(seed), null);
+            LessonView view = new SlowStudentLessonView(simulation, new Random(seed), null);
             assertThat(new LessonRunner(
                                     cluster, Lesson.findByName(Lesson.loadStandardLessons(), name), view, () -> false)
                             .run())
@@ -112,11 +112,11 @@ final class ReplayableSimulationTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"kill n2", "pause n3", "isolate n4"})
-    void lessonUndoesInterferingUserFault(String interferingCommand) {
+    void lessonRemovesFaultThatUserInjectsDuringIt(String interferingCommand) {
         for (int seed = 1; seed <= SEEDS; seed++) {
             ReplayableSimulation simulation = new ReplayableSimulation(seed, List.of());
             LessonCluster cluster = new SimulatedLessonCluster(simulation, simulation::tick);
-            LessonView view = new SlowStudentView(simulation, new Random(seed), interferingCommand);
+            LessonView view = new SlowStudentLessonView(simulation, new Random(seed), interferingCommand);
             assertThat(new LessonRunner(
                                     cluster,
                                     Lesson.findByName(Lesson.loadStandardLessons(), "minority"),
@@ -133,7 +133,7 @@ final class ReplayableSimulationTest {
         for (int seed = 1; seed <= 200; seed++) {
             ReplayableSimulation simulation = new ReplayableSimulation(seed, List.of());
             advanceTicks(simulation, 10);
-            assertThat(simulation.commands().findHealthProblem())
+            assertThat(simulation.commandRunner().findHealthProblem())
                     .as("seed %d", seed)
                     .isNull();
         }
@@ -185,7 +185,7 @@ final class ReplayableSimulationTest {
         List<Integer> codes = new ArrayList<>();
         simulation.submitCommand(line, 2_000, result -> codes.add(result.exitCode()));
         assertThat(codes).containsExactly(2);
-        assertThat(simulation.group().faults()).isEmpty();
+        assertThat(simulation.raftGroup().faults()).isEmpty();
     }
 
     @Test
@@ -200,7 +200,7 @@ final class ReplayableSimulationTest {
     }
 
     private static String snapshotJson(ReplayableSimulation simulation) {
-        return SnapshotJson.encodeSnapshot(
-                simulation.group().captureState(), simulation.group().nowMs(), text -> true);
+        return SnapshotJsonEncoder.encodeSnapshot(
+                simulation.raftGroup().captureState(), simulation.raftGroup().nowMs(), text -> true);
     }
 }

@@ -38,7 +38,7 @@ class MessageTimelineTest {
     @BeforeEach
     void createClusterDir() throws IOException {
         ClusterDir dir = ClusterDir.of(home, "mine");
-        programHostDir = Files.createDirectories(ProgramHostDir.of(dir).root());
+        programHostDir = Files.createDirectories(ProgramHostDir.forCluster(dir).root());
         List<Endpoints.Node> nodes = Stream.of(1, 2, 3)
                 .map(id -> new Endpoints.Node(id, "n" + id, "127.0.0.1", 7920 + id))
                 .toList();

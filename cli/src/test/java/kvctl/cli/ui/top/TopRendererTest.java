@@ -14,7 +14,7 @@ import kvctl.cli.core.monitor.ClusterPoller.NodeEvent;
 import kvctl.cli.core.monitor.ClusterSnapshot;
 import kvctl.cli.core.monitor.NodeState;
 import kvctl.cli.core.output.TextWidth;
-import kvctl.cli.ui.top.KeyCommandRunner.CommandStatus;
+import kvctl.cli.ui.top.HotkeyCommandRunner.CommandStatus;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
 import kvctl.protocol.NodeSight;
@@ -36,7 +36,7 @@ class TopRendererTest {
     private final Map<Integer, ClusterSnapshot.ObservedNode> nodeStates = new HashMap<>();
     private final List<NodeEvent> events = new ArrayList<>();
     private final List<CommandStatus> recentCommands = new ArrayList<>();
-    private final WriteRates rates = new WriteRates();
+    private final WriteRateTracker rates = new WriteRateTracker();
     private ShardMap map = createShardMap(List.of("delhi", "mumbai", "chennai"), 1);
     private boolean isStale;
 
@@ -237,7 +237,7 @@ class TopRendererTest {
             for (int rows = 1; rows < 45; rows += 3) {
                 assertThat(renderLines(columns, rows)).hasSize(rows);
                 for (String line : renderLines(columns, rows)) {
-                    assertThat(TextWidth.of(line)).as(line).isLessThanOrEqualTo(columns);
+                    assertThat(TextWidth.displayWidth(line)).as(line).isLessThanOrEqualTo(columns);
                 }
             }
         }

@@ -24,13 +24,13 @@ import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
 import kvctl.cli.core.shell.Target;
 import kvctl.cli.ui.top.TopRenderer;
-import kvctl.cli.ui.top.WriteRates;
+import kvctl.cli.ui.top.WriteRateTracker;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.client.Credentials;
 import kvctl.client.KvClient;
 import kvctl.cluster.view.ClusterView;
 import kvctl.e2e.BrowserPage;
-import kvctl.node.sim.KvCluster;
+import kvctl.node.sim.SimKvCluster;
 import kvctl.node.topology.Topology;
 import kvctl.protocol.Fault;
 import kvctl.protocol.FaultStatus;
@@ -52,7 +52,7 @@ final class StatusViewsConsistencyTest {
     /** A failure scenario for a single group of three nodes, with the output that every view is expected to show. */
     enum Scenario {
         HEALTHY((cluster, node) -> {}, 1, "Each group can lose 1 more node.", "survives 1 more failure"),
-        KILLED(KvCluster::crash, 0, "No group can lose another node", "can't lose another node"),
+        KILLED(SimKvCluster::crash, 0, "No group can lose another node", "can't lose another node"),
         PAUSED(
                 (cluster, node) -> cluster.server(node).pause(),
                 0,
@@ -88,12 +88,16 @@ final class StatusViewsConsistencyTest {
                 "g1 has lost its majority: only 1 of 3 nodes is available",
                 "no majority: writes wait");
 
-        private final ObjIntConsumer<KvCluster> trigger;
+        private final ObjIntConsumer<SimKvCluster> trigger;
         private final int tolerableFailures;
         private final String expectedStatus;
         private final String expectedTop;
 
-        Scenario(ObjIntConsumer<KvCluster> trigger, int tolerableFailures, String expectedStatus, String expectedTop) {
+        Scenario(
+                ObjIntConsumer<SimKvCluster> trigger,
+                int tolerableFailures,
+                String expectedStatus,
+                String expectedTop) {
             this.trigger = trigger;
             this.tolerableFailures = tolerableFailures;
             this.expectedStatus = expectedStatus;
@@ -108,7 +112,7 @@ final class StatusViewsConsistencyTest {
     private static BrowserPage page;
 
     private final TestConsole kv = new TestConsole();
-    private KvCluster cluster;
+    private SimKvCluster cluster;
 
     @BeforeAll
     static void openWebUi(@TempDir Path temp) throws Exception {
@@ -145,7 +149,7 @@ final class StatusViewsConsistencyTest {
                 groups: { g1: [n1, n2, n3] }
                 node: %s
                 """.formatted(timers));
-        cluster = new KvCluster(new Simulation(1), topology, false).startAll();
+        cluster = new SimKvCluster(new Simulation(1), topology, false).startAll();
         KvClient client = cluster.newClient().kv();
         cluster.await("leaders", () -> cluster.leader(0) != 0 && cluster.leader(1) != 0, 10 * SETTLE_TIME_MS);
         cluster.runFor(SETTLE_TIME_MS);
@@ -229,7 +233,7 @@ final class StatusViewsConsistencyTest {
 
     private String renderTop(ClusterSnapshot snapshot) {
         TopRenderer.ViewState options = new TopRenderer.ViewState(1, 0, List.of(), false);
-        return String.join("\n", TopRenderer.render(kv.console(), snapshot, new WriteRates(), options, 100, 24));
+        return String.join("\n", TopRenderer.render(kv.console(), snapshot, new WriteRateTracker(), options, 100, 24));
     }
 
     private String renderStatus(ClusterView view) {

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import kvctl.cli.verify.check.ReportBrowser;
+import kvctl.cli.verify.check.ReportBrowserFixture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -42,7 +42,7 @@ final class BenchPageIT {
                 new BenchPage(List.of(INJECTION_PAYLOAD), statistics.snapshot(12_000 * MS), timeSeries, incidents);
         Files.writeString(page, bench.render());
 
-        try (ReportBrowser browser = new ReportBrowser(directory)) {
+        try (ReportBrowserFixture browser = new ReportBrowserFixture(directory)) {
             String html = browser.renderedHtml(page);
 
             assertThat(html)

@@ -62,7 +62,7 @@ final class BenchTest {
 
     @Test
     void writeLatencyIsOneRoundTripToFollower() throws IOException {
-        kvctl.run("delay all 20ms").succeeds();
+        kvctl.run("delay all 20ms").assertSuccess();
 
         JsonNode json = runBench("--ops 50 --clients 1 --mix 0/100 --warmup 0");
 
@@ -90,13 +90,13 @@ final class BenchTest {
     @Test
     void quorumLossIsReportedAsGapAndErrors() throws IOException {
         // Without the injected network delay, one second of virtual time would contain many thousands of requests.
-        kvctl.run("delay all 5ms").succeeds();
+        kvctl.run("delay all 5ms").assertSuccess();
         kvctl.cluster().later(300, () -> kvctl.cluster().kill(List.of("n1", "n2")));
 
         SimulatedShell.CommandResult result =
                 kvctl.run("bench --duration 5s --warmup 0 --clients 4 --timeout 1s -o json");
 
-        JsonNode json = new ObjectMapper().readTree(result.succeeds().out());
+        JsonNode json = new ObjectMapper().readTree(result.assertSuccess().out());
         assertThat(json.get("errors").asLong() + json.get("unknown").asLong()).isPositive();
         assertThat(json.get("longest_gap_ms").asLong()).isBetween(4_600L, 4_800L);
         assertThat(result.err()).contains("failed: ");
@@ -115,14 +115,14 @@ final class BenchTest {
 
     private JsonNode runBench(String options) throws IOException {
         SimulatedShell.CommandResult result =
-                kvctl.run("bench -o json " + options).succeeds();
+                kvctl.run("bench -o json " + options).assertSuccess();
         assertThat(result.err()).isEmpty();
         return new ObjectMapper().readTree(result.out());
     }
 
     private List<String> scanKeys(String prefix) {
         return kvctl.run("scan --keys-only --no-header " + prefix)
-                .succeeds()
+                .assertSuccess()
                 .out()
                 .lines()
                 .map(line -> line.substring(0, line.indexOf('\t')))

@@ -19,7 +19,7 @@ final class KeySpaceTest {
 
     @Test
     void keysAreDistinctAndOfEqualLength() {
-        assertThat(generateKeys(dataset("bench:", 16, 1000)))
+        assertThat(generateKeys(createDataset("bench:", 16, 1000)))
                 .hasSize(1000)
                 .doesNotHaveDuplicates()
                 .allMatch(key -> key.length() == 16 && key.startsWith("bench:"))
@@ -28,23 +28,23 @@ final class KeySpaceTest {
 
     @Test
     void generatesKeysOnlyInSelectedShards() {
-        List<String> keys = generateKeys(dataset("bench:", 16, 500, 2, 11));
+        List<String> keys = generateKeys(createDataset("bench:", 16, 500, 2, 11));
         assertThat(keys).hasSize(500).doesNotHaveDuplicates().allMatch(key -> key.length() == 16);
         assertThat(keys.stream().map(KeySpaceTest::shardOf).distinct()).containsExactlyInAnyOrder(2, 11);
     }
 
     @Test
     void rejectsNonexistentShard() {
-        assertThatThrownBy(() -> KeySpace.of(dataset("bench:", 16, 10, 3, 16), SHARDS))
+        assertThatThrownBy(() -> KeySpace.forDataset(createDataset("bench:", 16, 10, 3, 16), SHARDS))
                 .hasMessage("There is no shard 16; shards are 0 to 15.");
     }
 
     @Test
     void rejectsKeySizeTooSmallForKeyCount() {
-        assertThat(generateKeys(dataset("bench:", 8, 100))).hasSize(100);
-        assertThatThrownBy(() -> KeySpace.of(dataset("bench:", 8, 101), SHARDS))
+        assertThat(generateKeys(createDataset("bench:", 8, 100))).hasSize(100);
+        assertThatThrownBy(() -> KeySpace.forDataset(createDataset("bench:", 8, 101), SHARDS))
                 .hasMessage("--key-size 8 allows only 100 keys, not 101.");
-        assertThatThrownBy(() -> KeySpace.of(dataset("bench:", 8, 100, 1), SHARDS))
+        assertThatThrownBy(() -> KeySpace.forDataset(createDataset("bench:", 8, 100, 1), SHARDS))
                 .hasMessageStartingWith("--key-size 8 allows only ");
     }
 
@@ -52,15 +52,15 @@ final class KeySpaceTest {
     void rejectsPrefixThatMapsToUnselectedShard() {
         int prefixShard = shardOf("{a}");
         int other = (prefixShard + 1) % SHARDS;
-        assertThat(generateKeys(dataset("{a}", 16, 10, prefixShard))).hasSize(10);
-        assertThatThrownBy(() -> KeySpace.of(dataset("{a}", 16, 10, other), SHARDS))
+        assertThat(generateKeys(createDataset("{a}", 16, 10, prefixShard))).hasSize(10);
+        assertThatThrownBy(() -> KeySpace.forDataset(createDataset("{a}", 16, 10, other), SHARDS))
                 .hasMessageStartingWith("All keys with --prefix '{a}' belong to shard " + prefixShard);
     }
 
     @Test
     void randomKeysAreDistinctReproducibleAndInSelectedShards() {
-        BenchPlan.Dataset dataset = dataset("bench:", 16, BenchPlan.Dataset.RANDOM_KEYS, 3);
-        KeySpace keys = KeySpace.of(dataset, SHARDS);
+        BenchPlan.Dataset dataset = createDataset("bench:", 16, BenchPlan.Dataset.RANDOM_KEYS, 3);
+        KeySpace keys = KeySpace.forDataset(dataset, SHARDS);
         assertThat(keys.availableKeyCount()).isZero();
         List<String> inserted = IntStream.range(0, 500)
                 .mapToObj(i -> new String(keys.keyAt(keys.startInsert()), UTF_8))
@@ -70,13 +70,14 @@ final class KeySpaceTest {
                 .allMatch(key -> key.matches("bench:[0-9]{10}") && shardOf(key) == 3);
         assertThat(inserted.stream().map(key -> key.charAt(6)).distinct()).hasSize(10);
         assertThat(IntStream.range(0, 500)
-                        .mapToObj(i -> new String(KeySpace.of(dataset, SHARDS).keyAt(i), UTF_8)))
+                        .mapToObj(i ->
+                                new String(KeySpace.forDataset(dataset, SHARDS).keyAt(i), UTF_8)))
                 .isEqualTo(inserted);
     }
 
     @Test
     void insertedKeyIsAvailableOnceAllEarlierInsertsComplete() {
-        KeySpace keys = KeySpace.of(dataset("bench:", 16, 10), SHARDS);
+        KeySpace keys = KeySpace.forDataset(createDataset("bench:", 16, 10), SHARDS);
         int first = keys.startInsert();
         int second = keys.startInsert();
         keys.completeInsert(second);
@@ -88,14 +89,14 @@ final class KeySpaceTest {
 
     @Test
     void keysWrapAroundWhenKeySpaceIsExhausted() {
-        KeySpace keys = KeySpace.of(dataset("bench:", 7, 10), SHARDS);
+        KeySpace keys = KeySpace.forDataset(createDataset("bench:", 7, 10), SHARDS);
         assertThat(keys.keyAt(keys.startInsert())).asString(UTF_8).isEqualTo("bench:0");
     }
 
     /** With 1000 keys, the most popular one is chosen with probability 1 / (sum of 1 / n^0.99), which is 0.128. */
     @Test
     void latestDistributionFavorsNewestKeys() {
-        KeySpace keys = KeySpace.of(dataset("bench:", 16, 999), SHARDS);
+        KeySpace keys = KeySpace.forDataset(createDataset("bench:", 16, 999), SHARDS);
         assertThat(sampleKeyFrequencies(keys, Workload.KeyDistribution.LATEST)).isNotEmpty();
         keys.completeInsert(keys.startInsert());
         int[] counts = sampleKeyFrequencies(keys, Workload.KeyDistribution.LATEST);
@@ -107,8 +108,8 @@ final class KeySpaceTest {
     /** The most popular of the Zipf distribution's 10^10 ranks has probability 1 / 26.47. */
     @Test
     void zipfDistributionFavorsFewScatteredKeys() {
-        int[] counts =
-                sampleKeyFrequencies(KeySpace.of(dataset("bench:", 16, 1000), SHARDS), Workload.KeyDistribution.ZIPF);
+        int[] counts = sampleKeyFrequencies(
+                KeySpace.forDataset(createDataset("bench:", 16, 1000), SHARDS), Workload.KeyDistribution.ZIPF);
         int[] sorted = Arrays.stream(counts).sorted().toArray();
         assertThat(sorted[999] / 100_000.0).isCloseTo(0.038, within(0.005));
         assertThat(sorted[998] / 100_000.0).isCloseTo(0.019, within(0.005));
@@ -149,13 +150,13 @@ final class KeySpaceTest {
     }
 
     private static List<String> generateKeys(BenchPlan.Dataset dataset) {
-        KeySpace keys = KeySpace.of(dataset, SHARDS);
+        KeySpace keys = KeySpace.forDataset(dataset, SHARDS);
         return IntStream.range(0, keys.availableKeyCount())
                 .mapToObj(i -> new String(keys.keyAt(i), UTF_8))
                 .toList();
     }
 
-    private static BenchPlan.Dataset dataset(String prefix, int keyBytes, int keys, Integer... shards) {
+    private static BenchPlan.Dataset createDataset(String prefix, int keyBytes, int keys, Integer... shards) {
         return new BenchPlan.Dataset(keys, keyBytes, 100, 1, prefix, List.of(shards));
     }
 }

@@ -22,11 +22,11 @@ final class ReportPageIT {
     @TempDir
     static Path directory;
 
-    private static ReportBrowser browser;
+    private static ReportBrowserFixture browser;
 
     @BeforeAll
     static void startBrowser() throws Exception {
-        browser = new ReportBrowser(directory);
+        browser = new ReportBrowserFixture(directory);
     }
 
     @AfterAll

@@ -105,7 +105,7 @@ final class ReportPageTest {
         Timeline.FaultInterval fault = new Timeline.FaultInterval("\u00ff<".repeat(500), 0, 1);
         Timeline timeline = new Timeline(0, 1, Collections.nCopies(50_000, fault), List.of(), List.of());
 
-        Verdict verdict = violationVerdict("k", operations);
+        Verdict verdict = createViolationVerdict("k", operations);
         String page = ReportPage.render(verdict, history, timeline, "");
 
         assertThat(page.getBytes(UTF_8)).hasSizeLessThan(ReportPage.MAX_BYTES);
@@ -163,9 +163,16 @@ final class ReportPageTest {
         Operation stuck = Call.get(2, "k", 30).read(40, "b", 2);
         List<Operation> window = List.of(edge.written(20, 7), stuck);
         Verdict verdict = new Verdict(
-                Verdict.Kind.VIOLATED, "k", "why", List.of(edge.unknown(), stuck), window, true, sampleCounts(), false);
+                Verdict.Kind.VIOLATED,
+                "k",
+                "why",
+                List.of(edge.unknown(), stuck),
+                window,
+                true,
+                createSampleCounts(),
+                false);
 
-        FailingWindow.Row first = FailingWindow.of(verdict).rows().get(0);
+        FailingWindow.Row first = FailingWindow.fromVerdict(verdict).rows().get(0);
 
         assertThat(first.resultIgnored()).isTrue();
         assertThat(first.operation().version()).isEqualTo(7);
@@ -187,12 +194,13 @@ final class ReportPageTest {
     @TempDir
     static Path directory;
 
-    private static Verdict violationVerdict(String key, List<Operation> operations) {
+    private static Verdict createViolationVerdict(String key, List<Operation> operations) {
         Operation last = operations.get(operations.size() - 1);
-        return new Verdict(Verdict.Kind.VIOLATED, key, "bad", operations, List.of(last), false, sampleCounts(), false);
+        return new Verdict(
+                Verdict.Kind.VIOLATED, key, "bad", operations, List.of(last), false, createSampleCounts(), false);
     }
 
-    private static Verdict.Counts sampleCounts() {
+    private static Verdict.Counts createSampleCounts() {
         return new Verdict.Counts(1, 1, 0, 0, 1, 0, 1, 0);
     }
 

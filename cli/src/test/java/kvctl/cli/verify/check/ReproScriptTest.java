@@ -34,7 +34,7 @@ class ReproScriptTest {
         return START_NS + (long) (seconds * SECOND_NS);
     }
 
-    private static Timeline.FaultInterval fault(String command, double from, double to) {
+    private static Timeline.FaultInterval createFaultInterval(String command, double from, double to) {
         return new Timeline.FaultInterval(command, timeAtSeconds(from), timeAtSeconds(to));
     }
 
@@ -42,7 +42,7 @@ class ReproScriptTest {
      * Returns the verdict for a history in which a read at 31 s misses a write that completed at 30 s. The history also
      * contains a key without violations.
      */
-    private static Verdict staleReadVerdict() {
+    private static Verdict createStaleReadVerdict() {
         Call put = Call.put(1, "k", "new", timeAtSeconds(29.9));
         Call get = Call.get(2, "k", timeAtSeconds(30.9));
         Call before = Call.put(3, "sound", "x", timeAtSeconds(2));
@@ -58,21 +58,21 @@ class ReproScriptTest {
         return verdict;
     }
 
-    private static Timeline timeline(Timeline.FaultInterval... faults) {
+    private static Timeline createTimeline(Timeline.FaultInterval... faults) {
         return new Timeline(START_NS, timeAtSeconds(60), List.of(faults), List.of(), List.of());
     }
 
     @Test
     void includesOnlyFaultsNearFailingWindow() {
-        ReproScript script = ReproScript.of(
-                staleReadVerdict(),
-                timeline(
-                        fault("kill n3", 4, 6),
-                        fault("drop all 10% --seed 5", 20, 28.5),
-                        fault("pause n2", 26, 29.2),
-                        fault("isolate leader(g1)", 29.5, 33),
-                        fault("move 3 g2", 30.2, 30.2),
-                        fault("delay all 40ms", 31.5, 40)),
+        ReproScript script = ReproScript.forViolation(
+                createStaleReadVerdict(),
+                createTimeline(
+                        createFaultInterval("kill n3", 4, 6),
+                        createFaultInterval("drop all 10% --seed 5", 20, 28.5),
+                        createFaultInterval("pause n2", 26, 29.2),
+                        createFaultInterval("isolate leader(g1)", 29.5, 33),
+                        createFaultInterval("move 3 g2", 30.2, 30.2),
+                        createFaultInterval("delay all 40ms", 31.5, 40)),
                 WORKLOAD_ARGS,
                 "kvctl -f c.kv --keep-going");
         assertThat(script.includedFaults()).isEqualTo(3);
@@ -101,9 +101,12 @@ class ReproScriptTest {
 
     @Test
     void fallsBackToLastEarlierFaultAndRunsPastFailingWindow() {
-        ReproScript script = ReproScript.of(
-                staleReadVerdict(),
-                timeline(fault("kill n1", 1, 4), fault("clog n1>all", 10, 20), fault("kill n2", 45, 50)),
+        ReproScript script = ReproScript.forViolation(
+                createStaleReadVerdict(),
+                createTimeline(
+                        createFaultInterval("kill n1", 1, 4),
+                        createFaultInterval("clog n1>all", 10, 20),
+                        createFaultInterval("kill n2", 45, 50)),
                 WORKLOAD_ARGS,
                 "kvctl -f c.kv --keep-going");
         assertThat(script.includedFaults()).isEqualTo(1);
@@ -113,7 +116,8 @@ class ReproScriptTest {
 
     @Test
     void createsNoScriptWithoutFaults() {
-        assertThat(ReproScript.of(staleReadVerdict(), timeline(), WORKLOAD_ARGS, "kvctl -f c.kv --keep-going"))
+        assertThat(ReproScript.forViolation(
+                        createStaleReadVerdict(), createTimeline(), WORKLOAD_ARGS, "kvctl -f c.kv --keep-going"))
                 .isNull();
     }
 
@@ -125,10 +129,11 @@ class ReproScriptTest {
         NemesisSchedule schedule =
                 NemesisSchedule.generate(3, NemesisSchedule.parseFaultTypes("all"), layout, 60_000, 1_000, false);
         Timeline.FaultInterval[] faults = schedule.faults().stream()
-                .map(scheduled -> fault(scheduled.command(), scheduled.atMs() / 1000.0, 31))
+                .map(scheduled -> createFaultInterval(scheduled.command(), scheduled.atMs() / 1000.0, 31))
                 .toArray(Timeline.FaultInterval[]::new);
         Path file = temp.resolve("c.kv");
-        ReproScript script = ReproScript.of(staleReadVerdict(), timeline(faults), WORKLOAD_ARGS, "kvctl -f c.kv");
+        ReproScript script = ReproScript.forViolation(
+                createStaleReadVerdict(), createTimeline(faults), WORKLOAD_ARGS, "kvctl -f c.kv");
         assertThat(script.includedFaults()).isGreaterThan(25);
         script.write(file);
         assertThat(dryRun(file)).isEmpty();
@@ -165,10 +170,11 @@ class ReproScriptTest {
         long pause = faultLog.recordStart("pause n2", timeAtSeconds(3));
         faultLog.discard(refused);
         faultLog.recordEnd(kill, timeAtSeconds(4));
-        assertThat(faultLog.faultsBetween(timeAtSeconds(5), timeAtSeconds(9))).containsExactly(fault("pause n2", 5, 9));
+        assertThat(faultLog.faultsBetween(timeAtSeconds(5), timeAtSeconds(9)))
+                .containsExactly(createFaultInterval("pause n2", 5, 9));
         faultLog.recordEnd(pause, timeAtSeconds(6));
         assertThat(faultLog.faultsBetween(timeAtSeconds(0), timeAtSeconds(9)))
-                .containsExactly(fault("kill n1", 1, 4), fault("pause n2", 3, 6));
+                .containsExactly(createFaultInterval("kill n1", 1, 4), createFaultInterval("pause n2", 3, 6));
         assertThat(faultLog.faultsBetween(timeAtSeconds(7), timeAtSeconds(9))).isEmpty();
     }
 }

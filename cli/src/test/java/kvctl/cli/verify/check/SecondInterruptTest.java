@@ -9,10 +9,10 @@ import java.util.Map;
 import kvctl.cli.CommandDispatcher;
 import kvctl.cli.FakeNode;
 import kvctl.cli.TestConsole;
-import kvctl.cli.command.cluster.LocalProcesses;
+import kvctl.cli.command.cluster.LocalNodeProcessControl;
 import kvctl.cli.core.shell.Settings;
 import kvctl.cli.core.shell.Shell;
-import kvctl.cli.core.shell.StopSignal;
+import kvctl.cli.core.shell.StopSignalHandler;
 import kvctl.cli.verify.workload.FaultLog;
 import kvctl.cli.verify.workload.SystemUnderTest;
 import kvctl.text.ExitCode;
@@ -32,7 +32,7 @@ final class SecondInterruptTest {
     @Test
     void interruptIsReportedAsCancellation() {
         try (Shell shell = new Shell(kv.console(), Settings.fromEnvironment(Map.of()))) {
-            UserException error = shell.errors().toUserException(new InterruptedException());
+            UserException error = shell.errorReporter().toUserException(new InterruptedException());
             assertThat(error.code()).isEqualTo(ExitCode.INTERRUPTED);
             assertThat(error).hasMessage("Cancelled.");
         }
@@ -42,7 +42,7 @@ final class SecondInterruptTest {
     void stopRequestIsSeenEvenIfInterruptFollowsImmediately() {
         Thread command = Thread.currentThread();
         try (Shell shell = new Shell(kv.console(), Settings.fromEnvironment(Map.of()));
-                StopSignal stop = new StopSignal(shell)) {
+                StopSignalHandler stop = new StopSignalHandler(shell)) {
             new Thread(() -> {
                         await().until(() -> command.getState() == Thread.State.TIMED_WAITING);
                         shell.cancel();
@@ -59,7 +59,7 @@ final class SecondInterruptTest {
             kv.env.put("KVCTL_CLUSTER", node.address());
             try (Shell shell = new Shell(kv.console(), Settings.fromEnvironment(kv.env));
                     SystemUnderTest cluster = new SystemUnderTest(
-                            shell, new CommandDispatcher(shell), new FaultLog(), LocalProcesses::new)) {
+                            shell, new CommandDispatcher(shell), new FaultLog(), LocalNodeProcessControl::new)) {
                 Nemesis nemesis = new Nemesis(new NemesisSchedule(List.of()), cluster, message -> {});
                 Thread.currentThread().interrupt();
                 assertThatThrownBy(nemesis::close)

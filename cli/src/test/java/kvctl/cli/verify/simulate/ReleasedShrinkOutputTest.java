@@ -33,6 +33,6 @@ final class ReleasedShrinkOutputTest {
 
         ReleasedNames fields = new ReleasedNames("released-json-shrink.txt");
         fields.addJsonFields("simulate --shrink", console.out());
-        fields.verify();
+        fields.assertNoneRemoved();
     }
 }

@@ -3,9 +3,9 @@ package kvctl.cli.verify.suite;
 import java.util.List;
 import kvctl.cli.verify.harness.CaseFailedException;
 import kvctl.cli.verify.harness.CaseLog;
-import kvctl.cli.verify.harness.Requirements;
-import kvctl.cli.verify.harness.Scenario;
-import kvctl.cli.verify.harness.Teardown;
+import kvctl.cli.verify.harness.ClusterRequirements;
+import kvctl.cli.verify.harness.ClusterTeardown;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.cli.verify.harness.TestContext;
 import kvctl.cluster.SimulatedCluster;
 
@@ -21,18 +21,18 @@ public final class SimulatedCase {
 
     /** Returns whether the catalogue has a runnable case with the given name, in the form {@code suite/name}. */
     public static boolean caseExists(String fullName) {
-        return Catalogue.all().stream()
+        return TestCaseCatalogue.all().stream()
                 .anyMatch(each -> each.isRunnable() && each.fullName().equals(fullName));
     }
 
     /**
      * Runs the named test case with the given seed.
      *
-     * @param name a selector for a single case, as accepted by {@link Catalogue#find}
+     * @param name a selector for a single case, as accepted by {@link TestCaseCatalogue#find}
      * @return a hash of the simulation's events, for comparing two runs
      */
     public static long run(String name, long seed) {
-        return run(Catalogue.find(List.of(name)).get(0), seed);
+        return run(TestCaseCatalogue.find(List.of(name)).get(0), seed);
     }
 
     /**
@@ -41,19 +41,19 @@ public final class SimulatedCase {
      *
      * @throws CaseFailedException if an assertion of the case fails
      */
-    static long run(Scenario scenario, long seed) {
+    static long run(TestCaseDefinition scenario, long seed) {
         int servers = scenario.requirements().servers();
-        boolean migratesShards = scenario.requirements().capabilities().contains(Requirements.Capability.MOVES);
+        boolean migratesShards = scenario.requirements().capabilities().contains(ClusterRequirements.Capability.MOVES);
         SimulatedCluster cluster = new SimulatedCluster(seed, migratesShards ? NODES_FOR_MIGRATIONS : servers, servers);
         CaseLog caseLog = new CaseLog(step -> {}, cluster::nowNs);
         TestContext context =
                 new TestContext(cluster, caseLog, new TestContext.Options(seed, seed, false, 1), () -> false);
-        Teardown teardown = new Teardown(context);
+        ClusterTeardown teardown = new ClusterTeardown(context);
         context.startCase(scenario);
         try {
             scenario.body().run(context);
-            teardown.afterCase();
-            teardown.afterAll();
+            teardown.cleanUpAfterCase();
+            teardown.cleanUpAfterRun();
             context.close();
             cluster.awaitQuiescence();
         } catch (RuntimeException e) {

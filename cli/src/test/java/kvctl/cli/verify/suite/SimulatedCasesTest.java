@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import kvctl.cli.verify.harness.Scenario;
+import kvctl.cli.verify.harness.TestCaseDefinition;
 import kvctl.node.mutants.InMemoryCompiler;
 import kvctl.node.mutants.Mutant;
 import kvctl.node.mutants.MutantClassLoader;
@@ -31,9 +31,9 @@ final class SimulatedCasesTest {
     @TestFactory
     Stream<DynamicTest> everyCasePasses() {
         String selector = System.getProperty("kvctl.case");
-        return (selector == null ? Catalogue.all() : Catalogue.find(List.of(selector)))
+        return (selector == null ? TestCaseCatalogue.all() : TestCaseCatalogue.find(List.of(selector)))
                 .stream()
-                        .filter(Scenario::isRunnable)
+                        .filter(TestCaseDefinition::isRunnable)
                         .map(each -> DynamicTest.dynamicTest(
                                 each.fullName(), () -> SEEDS.seeds().forEach(seed -> SimulatedCase.run(each, seed))));
     }

@@ -37,8 +37,9 @@ class TimelineBuilderTest {
                         new Timeline.OwnerInterval(0, "g1", 10, 50),
                         new Timeline.OwnerInterval(1, "g2", 20, 50));
         assertThat(timeline.elections())
-                .containsExactly(new Timeline.Change("leader of g1: n1 → n2, term 2", "g1", -1, 30, 40));
-        assertThat(timeline.migrations()).containsExactly(new Timeline.Change("shard 1: g1 → g2", "g2", 1, 20, 20));
+                .containsExactly(new Timeline.LeaderOrOwnerChange("leader of g1: n1 → n2, term 2", "g1", -1, 30, 40));
+        assertThat(timeline.migrations())
+                .containsExactly(new Timeline.LeaderOrOwnerChange("shard 1: g1 → g2", "g2", 1, 20, 20));
         assertThat(timeline.startNs()).isEqualTo(5);
         assertThat(timeline.endNs()).isEqualTo(50);
     }

@@ -25,7 +25,7 @@ final class ConnectionPool {
     private static final int MAX_CONNECTIONS = 256;
 
     /** The reason why a request got no reply. */
-    enum Failure {
+    enum FailureReason {
         /** The request was not sent because too many requests are in flight. */
         POOL_EXHAUSTED,
         /** The request was not sent because no connection could be established. */
@@ -53,11 +53,11 @@ final class ConnectionPool {
     /**
      * Sends a request on an idle connection, or on a new one if none is idle.
      *
-     * @param callback called exactly once with a {@link Failure} or with the reply, which it must not retain
+     * @param callback called exactly once with a {@link FailureReason} or with the reply, which it must not retain
      */
     void sendRequest(Supplier<Object> message, long timeoutMs, Consumer<Object> callback) {
         if (idle.isEmpty() && connections.size() >= MAX_CONNECTIONS) {
-            callback.accept(Failure.POOL_EXHAUSTED);
+            callback.accept(FailureReason.POOL_EXHAUSTED);
         } else {
             (idle.isEmpty() ? new PooledConnection() : idle.pop()).sendRequest(message, timeoutMs, callback);
         }
@@ -68,7 +68,7 @@ final class ConnectionPool {
      * already sent can still be read.
      */
     void closeIdleConnections() {
-        List.copyOf(idle).forEach(connection -> connection.fail(Failure.CONNECTION_CLOSED));
+        List.copyOf(idle).forEach(connection -> connection.fail(FailureReason.CONNECTION_CLOSED));
     }
 
     private final class PooledConnection extends SimpleChannelInboundHandler<Object> {
@@ -80,7 +80,7 @@ final class ConnectionPool {
         void sendRequest(Supplier<Object> message, long timeoutMs, Consumer<Object> callback) {
             pendingCallback = callback;
             isSent = false;
-            timeoutTask = loop.schedule(() -> fail(Failure.TIMEOUT), timeoutMs, TimeUnit.MILLISECONDS);
+            timeoutTask = loop.schedule(() -> fail(FailureReason.TIMEOUT), timeoutMs, TimeUnit.MILLISECONDS);
             if (connections.add(this)) {
                 protocol.configurePipeline(channel.pipeline());
                 channel.pipeline().addLast(this);
@@ -93,7 +93,7 @@ final class ConnectionPool {
 
         private void writeRequest(Supplier<Object> message) {
             if (!channel.isActive()) {
-                fail(Failure.NOT_CONNECTED);
+                fail(FailureReason.NOT_CONNECTED);
                 return;
             }
             isSent = true;
@@ -106,7 +106,7 @@ final class ConnectionPool {
             if (callback != null && protocol.reusesConnections()) {
                 idle.push(this);
             } else {
-                fail(Failure.CONNECTION_CLOSED);
+                fail(FailureReason.CONNECTION_CLOSED);
             }
             if (callback != null) {
                 callback.accept(reply);
@@ -115,22 +115,22 @@ final class ConnectionPool {
 
         @Override
         public void channelInactive(ChannelHandlerContext context) {
-            fail(Failure.CONNECTION_CLOSED);
+            fail(FailureReason.CONNECTION_CLOSED);
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            fail(cause instanceof DecoderException ? Failure.MALFORMED_REPLY : Failure.CONNECTION_CLOSED);
+            fail(cause instanceof DecoderException ? FailureReason.MALFORMED_REPLY : FailureReason.CONNECTION_CLOSED);
         }
 
         /** Closes the connection and fails its in-flight request, if there is one. */
-        void fail(Failure failure) {
+        void fail(FailureReason failure) {
             Consumer<Object> callback = takePendingCallback();
             connections.remove(this);
             idle.remove(this);
             channel.close();
             if (callback != null) {
-                callback.accept(isSent ? failure : Failure.NOT_CONNECTED);
+                callback.accept(isSent ? failure : FailureReason.NOT_CONNECTED);
             }
         }
 

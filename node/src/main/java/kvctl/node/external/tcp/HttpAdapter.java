@@ -12,7 +12,7 @@ import io.netty.handler.codec.http.HttpObjectAggregator;
 import io.netty.handler.codec.http.HttpVersion;
 import java.net.InetSocketAddress;
 import java.util.HexFormat;
-import kvctl.node.external.ProgramDriver.ProgramResponses;
+import kvctl.node.external.ExternalProgramDriver.ProgramResponseFactory;
 import kvctl.node.topology.HttpPaths;
 import kvctl.protocol.Limits;
 import kvctl.protocol.Op;
@@ -67,7 +67,7 @@ record HttpAdapter(HttpPaths paths) implements ProtocolAdapter {
                 isValueInPath ? path.replace(HttpPaths.VALUE, percentEncode(value)) : path,
                 isValueInPath ? Unpooled.EMPTY_BUFFER : Unpooled.wrappedBuffer(value));
         message.headers()
-                .set("Host", ProgramPorts.HOST + ":" + programAddress.getPort())
+                .set("Host", ProgramPortAllocator.HOST + ":" + programAddress.getPort())
                 .set("Connection", "close")
                 .setInt("Content-Length", message.content().readableBytes());
         return message;
@@ -93,18 +93,20 @@ record HttpAdapter(HttpPaths paths) implements ProtocolAdapter {
         }
         int status = http.status().code();
         if (status == STATUS_NOT_FOUND && request.op() != Op.PUT) {
-            return request.op() == Op.GET ? ProgramResponses.NOT_FOUND : ProgramResponses.unchanged(false);
+            return request.op() == Op.GET
+                    ? ProgramResponseFactory.NOT_FOUND
+                    : ProgramResponseFactory.unchangedResponse(false);
         }
         String errorText = http.status() + " for " + requestTemplate(request);
         return switch (http.status().codeClass()) {
             case SUCCESS ->
                 request instanceof Request.Write write
-                        ? ProgramResponses.written(write.value().length)
-                        : ProgramResponses.value(ByteBufUtil.getBytes(http.content()));
-            case REDIRECTION -> ProgramResponses.rejected(Code.NOT_LEADER, errorText);
-            case CLIENT_ERROR -> ProgramResponses.rejected(Code.BAD_REQUEST, errorText);
+                        ? ProgramResponseFactory.writtenResponse(write.value().length)
+                        : ProgramResponseFactory.valueResponse(ByteBufUtil.getBytes(http.content()));
+            case REDIRECTION -> ProgramResponseFactory.errorResponse(Code.NOT_LEADER, errorText);
+            case CLIENT_ERROR -> ProgramResponseFactory.errorResponse(Code.BAD_REQUEST, errorText);
             default ->
-                ProgramResponses.rejected(
+                ProgramResponseFactory.errorResponse(
                         status == STATUS_UNAVAILABLE ? Code.NOT_LEADER : Code.LOST_LEADERSHIP, errorText);
         };
     }

@@ -25,7 +25,7 @@ import java.util.function.Consumer;
  */
 final class LinkProxy {
     /**
-     * Together with {@link ProxyStream#MAX_BUFFERED_BYTES}, this limit bounds the memory use of a link. Further connections
+     * Together with {@link ProxyStreamForwarder#MAX_BUFFERED_BYTES}, this limit bounds the memory use of a link. Further connections
      * wait in the accept backlog.
      */
     private static final int MAX_CONNECTIONS = 256;
@@ -35,7 +35,7 @@ final class LinkProxy {
     private final LinkShaper outbound;
     private final LinkShaper inbound;
     private final Consumer<Throwable> onBindFailure;
-    private final Set<ProxyStream> streams = new HashSet<>();
+    private final Set<ProxyStreamForwarder> streams = new HashSet<>();
 
     /**
      * Connections that were opened while the link was cut. The operating system has accepted them, but they are never
@@ -84,7 +84,7 @@ final class LinkProxy {
 
     /** Applies changed faults to the proxy's connections. Both {@link LinkShaper}s must have been refreshed first. */
     void onFaultsChanged() {
-        List.copyOf(streams).forEach(ProxyStream::onFaultsChanged);
+        List.copyOf(streams).forEach(ProxyStreamForwarder::onFaultsChanged);
         if (!isCut()) {
             List.copyOf(blackholed).forEach(LinkProxy::closeWithReset);
         }
@@ -129,8 +129,8 @@ final class LinkProxy {
 
     private void connectToTarget(SocketChannel clientChannel) {
         SocketChannel targetChannel = new NioSocketChannel();
-        ProxyStream requests = new ProxyStream(outbound);
-        ProxyStream replies = new ProxyStream(inbound);
+        ProxyStreamForwarder requests = new ProxyStreamForwarder(outbound);
+        ProxyStreamForwarder replies = new ProxyStreamForwarder(inbound);
         loop.register(targetChannel);
         requests.attach(clientChannel, replies);
         replies.attach(targetChannel, requests);
@@ -151,7 +151,7 @@ final class LinkProxy {
     }
 
     private void blackhole(SocketChannel clientChannel) {
-        (outbound.isCut() ? outbound : inbound).recordCutHit();
+        (outbound.isCut() ? outbound : inbound).recordBlockedByCut();
         blackholed.add(clientChannel);
         clientChannel.closeFuture().addListener(closed -> {
             blackholed.remove(clientChannel);

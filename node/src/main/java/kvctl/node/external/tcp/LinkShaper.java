@@ -66,8 +66,8 @@ final class LinkShaper {
     }
 
     /** Records that some bytes or a new connection were blocked because the link is cut. */
-    void recordCutHit() {
-        rules.stream().filter(LinkFaultRules::isCut).findFirst().ifPresent(LinkFaultRules::recordCutHit);
+    void recordBlockedByCut() {
+        rules.stream().filter(LinkFaultRules::isCut).findFirst().ifPresent(LinkFaultRules::recordBlockedByCut);
     }
 
     /**
@@ -75,12 +75,12 @@ final class LinkShaper {
      *
      * @return the delay to apply to those bytes, in nanoseconds
      */
-    long admitAndGetDelayNs() {
-        rules.stream().filter(LinkFaultRules::isClogged).findFirst().ifPresent(LinkFaultRules::recordClogHit);
+    long recordTrafficAndSampleDelayNs() {
+        rules.stream().filter(LinkFaultRules::isClogged).findFirst().ifPresent(LinkFaultRules::recordBlockedByClog);
         rules.stream()
                 .filter(each -> each.maxBytesPerSecond() == bytesPerSecond)
                 .findFirst()
-                .ifPresent(LinkFaultRules::recordThrottleHit);
+                .ifPresent(LinkFaultRules::recordThrottledTraffic);
         for (LinkFaultRules each : rules) {
             long delayMs = each.sampleDelayMs();
             if (delayMs > 0) {

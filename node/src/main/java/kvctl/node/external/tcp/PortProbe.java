@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
-import kvctl.protocol.PortOwner;
+import kvctl.protocol.ListeningSocket;
 
 /** Checks which ports an external program listens on. Both checks block briefly. */
 final class PortProbe {
@@ -35,7 +35,7 @@ final class PortProbe {
      * only on Linux.
      */
     static Optional<Integer> findExposedPort(Process process, int assignedPort) {
-        Map<String, Integer> exposed = PortOwner.findExposedPorts();
+        Map<String, Integer> exposed = ListeningSocket.findExposedPorts();
         if (exposed.isEmpty() || exposed.containsValue(assignedPort)) {
             return exposed.isEmpty() ? Optional.empty() : Optional.of(assignedPort);
         }

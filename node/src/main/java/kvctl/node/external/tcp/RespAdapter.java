@@ -17,7 +17,7 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
-import kvctl.node.external.ProgramDriver.ProgramResponses;
+import kvctl.node.external.ExternalProgramDriver.ProgramResponseFactory;
 import kvctl.protocol.Op;
 import kvctl.protocol.Request;
 import kvctl.protocol.Response;
@@ -83,17 +83,20 @@ final class RespAdapter implements ProtocolAdapter {
     @Override
     public Response decodeReply(Request request, Object reply) {
         if (reply instanceof ErrorRedisMessage error) {
-            return ProgramResponses.rejected(toResponseCode(error.content()), error.content());
+            return ProgramResponseFactory.errorResponse(toResponseCode(error.content()), error.content());
         } else if (request instanceof Request.Put put) {
-            return "OK".equals(replyText(reply)) ? ProgramResponses.written(put.value().length) : null;
+            return "OK".equals(replyText(reply)) ? ProgramResponseFactory.writtenResponse(put.value().length) : null;
         } else if (request instanceof Request.Append && reply instanceof IntegerRedisMessage length) {
-            return ProgramResponses.written((int) Math.max(0, Math.min(length.value(), Integer.MAX_VALUE)));
+            return ProgramResponseFactory.writtenResponse(
+                    (int) Math.max(0, Math.min(length.value(), Integer.MAX_VALUE)));
         } else if (request instanceof Request.Delete && reply instanceof IntegerRedisMessage deleted) {
-            return deleted.value() == 0 ? ProgramResponses.unchanged(false) : ProgramResponses.written(0);
+            return deleted.value() == 0
+                    ? ProgramResponseFactory.unchangedResponse(false)
+                    : ProgramResponseFactory.writtenResponse(0);
         } else if (request instanceof Request.Get && reply instanceof FullBulkStringRedisMessage value) {
             return value.isNull()
-                    ? ProgramResponses.NOT_FOUND
-                    : ProgramResponses.value(ByteBufUtil.getBytes(value.content()));
+                    ? ProgramResponseFactory.NOT_FOUND
+                    : ProgramResponseFactory.valueResponse(ByteBufUtil.getBytes(value.content()));
         }
         return null;
     }

@@ -10,11 +10,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import kvctl.node.external.ProgramDiagnostic;
-import kvctl.node.external.ProgramDriver;
-import kvctl.node.external.ProgramHost;
-import kvctl.node.external.ProgramNode;
-import kvctl.node.external.tcp.ConnectionPool.Failure;
+import kvctl.node.external.ExternalProgramDiagnostic;
+import kvctl.node.external.ExternalProgramDriver;
+import kvctl.node.external.ExternalProgramHost;
+import kvctl.node.external.ExternalProgramNode;
+import kvctl.node.external.tcp.ConnectionPool.FailureReason;
 import kvctl.node.fault.FaultRegistry;
 import kvctl.node.loop.RealClock;
 import kvctl.node.topology.Program;
@@ -31,13 +31,13 @@ import kvctl.text.Durations;
  * Drives external programs that listen on their own TCP port. The program host acts as their client and proxies the
  * connections between them.
  */
-public final class TcpProgramDriver implements ProgramDriver {
+public final class TcpProgramDriver implements ExternalProgramDriver {
     private static final long READY_POLL_INTERVAL_MS = 20;
     private static final int POLLS_PER_EXPOSURE_CHECK = 10;
     private static final long ROLE_QUERY_TIMEOUT_MS = 1_000;
 
-    private final ProgramHost host;
-    private final ProgramPorts ports;
+    private final ExternalProgramHost host;
+    private final ProgramPortAllocator ports;
     private final ProtocolAdapter protocol;
     private final List<LinkShaper> shapers = new ArrayList<>();
 
@@ -49,20 +49,20 @@ public final class TcpProgramDriver implements ProgramDriver {
 
     /** The connection pool and last known role (such as leader) of one process of a user's external program. */
     private final class ProcessState {
-        private final ProgramNode programNode;
+        private final ExternalProgramNode programNode;
         private final InetSocketAddress address;
         private final ConnectionPool connections;
         private Role role = Role.UNTOLD;
         private boolean shouldQueryRole;
 
-        ProcessState(ProgramNode programNode) {
+        ProcessState(ExternalProgramNode programNode) {
             this.programNode = programNode;
             this.address = ports.programAddress(programNode.name());
             this.connections = new ConnectionPool(host.eventLoop(), address, protocol);
         }
     }
 
-    public TcpProgramDriver(ProgramHost host, ProgramPorts ports) {
+    public TcpProgramDriver(ExternalProgramHost host, ProgramPortAllocator ports) {
         this.host = host;
         this.ports = ports;
         Program program = host.topology().program();
@@ -86,12 +86,14 @@ public final class TcpProgramDriver implements ProgramDriver {
         String text = "%s can't reach %s, because kvctl can't listen on port %d: %s. Run 'cluster down' and"
                 + " 'cluster up' to choose another port.";
         Consumer<Throwable> onBindFailure = cause -> host.reportDiagnostic(
-                from, ProgramDiagnostic.Kind.STAGE, text.formatted(from, to, address.getPort(), cause.getMessage()));
+                from,
+                ExternalProgramDiagnostic.Kind.STAGE,
+                text.formatted(from, to, address.getPort(), cause.getMessage()));
         proxies.get(to).add(new LinkProxy(host.eventLoop(), address, outbound, inbound, onBindFailure));
     }
 
     private FaultRegistry faultsOf(int nodeId) {
-        ProgramNode programNode =
+        ExternalProgramNode programNode =
                 host.findRunningNode(host.topology().node(nodeId).name());
         return programNode == null ? null : programNode.faults();
     }
@@ -99,10 +101,10 @@ public final class TcpProgramDriver implements ProgramDriver {
     // --- process lifecycle ---
 
     @Override
-    public void onProcessStarted(ProgramNode programNode) {}
+    public void onProcessStarted(ExternalProgramNode programNode) {}
 
     @Override
-    public String awaitReady(ProgramNode programNode, long timeoutMs) throws InterruptedException {
+    public String awaitReady(ExternalProgramNode programNode, long timeoutMs) throws InterruptedException {
         InetSocketAddress address = ports.programAddress(programNode.name());
         long deadlineMs = RealClock.nowMs() + timeoutMs;
         for (int polls = 1; !PortProbe.acceptsConnections(address); polls++) {
@@ -115,7 +117,10 @@ public final class TcpProgramDriver implements ProgramDriver {
                 return ("%s is not accepting connections after %s. It must listen on %s, port %d, which is passed"
                                 + " to its command as {port}.")
                         .formatted(
-                                programNode.name(), Durations.format(timeoutMs), ProgramPorts.HOST, address.getPort());
+                                programNode.name(),
+                                Durations.format(timeoutMs),
+                                ProgramPortAllocator.HOST,
+                                address.getPort());
             }
         }
         String terminationReason = findTerminationReason(programNode);
@@ -133,7 +138,7 @@ public final class TcpProgramDriver implements ProgramDriver {
      * @param onReady runs once the role is known, or it is clear that the program reports none; before that, a replica
      *     would wrongly serve reads
      */
-    private void registerReadyProcess(ProgramNode programNode, Runnable onReady) {
+    private void registerReadyProcess(ExternalProgramNode programNode, Runnable onReady) {
         ProcessState state = new ProcessState(programNode);
         readyProcesses.put(programNode.name(), state);
         updateProxyTargets();
@@ -145,17 +150,17 @@ public final class TcpProgramDriver implements ProgramDriver {
     }
 
     @Override
-    public String findTerminationReason(ProgramNode programNode) {
+    public String findTerminationReason(ExternalProgramNode programNode) {
         return PortProbe.findExposedPort(
                         programNode.process(),
                         ports.programAddress(programNode.name()).getPort())
                 .map(port -> "%s was stopped, because other machines could reach its port %d. It must bind to %s."
-                        .formatted(programNode.name(), port, ProgramPorts.HOST))
+                        .formatted(programNode.name(), port, ProgramPortAllocator.HOST))
                 .orElse(null);
     }
 
     @Override
-    public void onProcessExited(ProgramNode programNode) {
+    public void onProcessExited(ExternalProgramNode programNode) {
         ProcessState state = readyProcesses.remove(programNode.name());
         if (state != null) {
             state.connections.closeIdleConnections();
@@ -165,7 +170,7 @@ public final class TcpProgramDriver implements ProgramDriver {
     }
 
     @Override
-    public void onFaultsChanged(ProgramNode programNode) {
+    public void onFaultsChanged(ExternalProgramNode programNode) {
         shapers.forEach(LinkShaper::reloadFaults);
         proxies.values().forEach(toNode -> toNode.forEach(LinkProxy::onFaultsChanged));
     }
@@ -205,7 +210,8 @@ public final class TcpProgramDriver implements ProgramDriver {
     // --- client requests ---
 
     @Override
-    public void sendRequest(ProgramNode programNode, Request request, long deadlineMs, Consumer<Response> callback) {
+    public void sendRequest(
+            ExternalProgramNode programNode, Request request, long deadlineMs, Consumer<Response> callback) {
         ProcessState state = readyProcesses.get(programNode.name());
         String unsupported = findUnsupportedFeature(request);
         if (unsupported != null) {
@@ -240,15 +246,16 @@ public final class TcpProgramDriver implements ProgramDriver {
     }
 
     private Response toResponse(String node, Request request, Object reply) {
-        Response response =
-                reply instanceof Failure failure ? failureToResponse(failure) : protocol.decodeReply(request, reply);
+        Response response = reply instanceof FailureReason failure
+                ? failureToResponse(failure)
+                : protocol.decodeReply(request, reply);
         if (response == null) {
             String text = "%s's reply to a %s is not valid %s, is too large, or does not match the request.";
             host.reportDiagnostic(
                     node,
-                    ProgramDiagnostic.Kind.REPLY,
+                    ExternalProgramDiagnostic.Kind.REPLY,
                     text.formatted(node, request.op().word(), protocol.name()));
-            return ProgramResponses.INVALID_REPLY;
+            return ProgramResponseFactory.INVALID_REPLY;
         }
         String tooLarge =
                 response instanceof Response.Value value ? Limits.validateValueSize(value.value().length) : null;
@@ -256,13 +263,13 @@ public final class TcpProgramDriver implements ProgramDriver {
     }
 
     /** Converts a connection failure to a response. Returns null if a reply was received but could not be decoded. */
-    private static Response failureToResponse(Failure failure) {
+    private static Response failureToResponse(FailureReason failure) {
         return switch (failure) {
             case POOL_EXHAUSTED -> new Response.Refused(Code.BUSY, "too many requests are waiting for the program", 0);
             case NOT_CONNECTED -> new Response.Refused(Code.NOT_LEADER, "the program is not accepting connections", 0);
             case CONNECTION_CLOSED ->
                 new Response.Refused(Code.LOST_LEADERSHIP, "the connection was closed before the reply", 0);
-            case TIMEOUT -> ProgramResponses.NO_REPLY;
+            case TIMEOUT -> ProgramResponseFactory.NO_REPLY;
             case MALFORMED_REPLY -> null;
         };
     }

@@ -108,7 +108,7 @@ final class ExpiryCommands {
         byte[] key = args[1];
         Set<String> options = parseOptions(args);
         long ttlMs = unit.parseTtlMs(unit.setCommand, args[2], txn);
-        long toleranceMs = txn.hasSetTtl(key) ? 0 : unit.toleranceMs(ttlMs);
+        long toleranceMs = txn.hasChangedTtl(key) ? 0 : unit.toleranceMs(ttlMs);
         boolean met = txn.checkCondition(Condition.exists(key))
                 && (!options.contains("NX") || txn.checkCondition(Condition.hasNoTtl(key)))
                 && (!options.contains("XX") || txn.checkCondition(Condition.hasTtl(key)))
@@ -143,14 +143,14 @@ final class ExpiryCommands {
         if (ttlMs == 0) {
             txn.delete(key);
         } else {
-            txn.expire(key, ttlMs);
+            txn.setTtl(key, ttlMs);
         }
     }
 
     static Reply persist(byte[][] args, OptimisticTxn txn) {
         boolean hasTtl = txn.checkCondition(Condition.hasTtl(args[1]));
         if (hasTtl) {
-            txn.expire(args[1], 0);
+            txn.setTtl(args[1], 0);
         }
         return Reply.ofBoolean(hasTtl);
     }

@@ -56,7 +56,7 @@ final class KeyCommands {
         register(KeyCommands::deleteAll, RedisCommand.DEL, RedisCommand.UNLINK);
         register(KeyCommands::getAndDelete, RedisCommand.GETDEL);
         register(KeyCommands::conditionalDelete, RedisCommand.DELEX);
-        register((args, txn) -> deleteIfAllHold(txn, Condition.value(args[1], args[2])), RedisCommand.DELIFEQ);
+        register((args, txn) -> deleteIfConditionsHold(txn, Condition.value(args[1], args[2])), RedisCommand.DELIFEQ);
         register((args, txn) -> rename(args, true, txn), RedisCommand.RENAME);
         register((args, txn) -> rename(args, false, txn), RedisCommand.RENAMENX);
         register(KeyCommands::copy, RedisCommand.COPY);
@@ -76,7 +76,7 @@ final class KeyCommands {
         }
     }
 
-    static boolean supports(RedisCommand command) {
+    static boolean supportsCommand(RedisCommand command) {
         return HANDLERS.containsKey(command);
     }
 
@@ -235,19 +235,19 @@ final class KeyCommands {
     private static Reply conditionalDelete(byte[][] args, OptimisticTxn txn) {
         byte[] key = args[1];
         if (args.length == 2) {
-            return deleteIfAllHold(txn, Condition.exists(key));
+            return deleteIfConditionsHold(txn, Condition.exists(key));
         }
         if (args.length != 4) {
             return Reply.wrongArgCountError(RedisCommand.DELEX);
         }
         return switch (RedisCommand.toUpperCase(args[2])) {
-            case "IFEQ" -> deleteIfAllHold(txn, Condition.value(key, args[3]));
-            case "IFNE" -> deleteIfAllHold(txn, Condition.exists(key), Condition.valueIsNot(key, args[3]));
+            case "IFEQ" -> deleteIfConditionsHold(txn, Condition.value(key, args[3]));
+            case "IFNE" -> deleteIfConditionsHold(txn, Condition.exists(key), Condition.valueIsNot(key, args[3]));
             default -> Reply.error("ERR Invalid condition. Use IFEQ or IFNE");
         };
     }
 
-    private static Reply deleteIfAllHold(OptimisticTxn txn, Condition... conditions) {
+    private static Reply deleteIfConditionsHold(OptimisticTxn txn, Condition... conditions) {
         boolean met = Arrays.stream(conditions).allMatch(txn::checkCondition);
         if (met) {
             txn.delete(conditions[0].key());

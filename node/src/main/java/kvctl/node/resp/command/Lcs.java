@@ -36,7 +36,7 @@ final class Lcs {
             throw new RedisCommandException(
                     "ERR values are too long for LCS: the product of their lengths can't exceed " + MAX_TABLE_CELLS);
         }
-        txn.chargeWork(Long.BYTES * (int) cells); // Computing a table cell costs more than copying a byte.
+        txn.chargeWorkBudget(Long.BYTES * (int) cells); // Computing a table cell costs more than copying a byte.
         this.first = first;
         this.second = second;
         this.lengths = new char[(int) cells];

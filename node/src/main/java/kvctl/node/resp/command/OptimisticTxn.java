@@ -112,8 +112,8 @@ public final class OptimisticTxn {
     }
 
     /** Returns true if the command can run in an optimistic transaction. */
-    public static boolean supports(RedisCommand command) {
-        return KeyCommands.supports(command);
+    public static boolean supportsCommand(RedisCommand command) {
+        return KeyCommands.supportsCommand(command);
     }
 
     /**
@@ -126,7 +126,7 @@ public final class OptimisticTxn {
         try {
             command.extractKeys(args).forEach(this::validateKey);
             Reply reply = KeyCommands.run(command, args, this);
-            chargeWork(reply.retainedBytes());
+            chargeWorkBudget(reply.retainedBytes());
             return reply;
         } catch (RedisCommandException e) {
             return Reply.error(e.getMessage());
@@ -159,7 +159,7 @@ public final class OptimisticTxn {
      */
     public void publish(byte[] channel, byte[] message) {
         validateKey(channel);
-        chargeWork(message.length);
+        chargeWorkBudget(message.length);
         messages.add(Write.publish(channel, message));
         checkKeyCount(messages.size());
     }
@@ -183,7 +183,7 @@ public final class OptimisticTxn {
      *
      * @throws AttemptAbortedException if a key must be fetched first, or the transaction is rejected
      */
-    public boolean hasVersions(Map<Key, Long> versions) {
+    public boolean keysHaveVersions(Map<Key, Long> versions) {
         if (!maySpeculate) {
             requireFetched(versions.keySet().stream().map(Key::bytes).toList());
         }
@@ -200,7 +200,7 @@ public final class OptimisticTxn {
         BufferedWrite change = changes.get(validateKey(key));
         return change != null && change.hasValue
                 ? change.value
-                : readFetched(key).value();
+                : readFetchedKey(key).value();
     }
 
     /** Returns the key's remaining TTL, or 0 if the key has no TTL or does not exist. */
@@ -208,18 +208,18 @@ public final class OptimisticTxn {
         BufferedWrite change = changes.get(validateKey(key));
         return change != null && change.ttlMs != Txn.KEEP_TTL
                 ? change.ttlMs
-                : readFetched(key).ttlMs();
+                : readFetchedKey(key).ttlMs();
     }
 
     /** Returns true if a command in this attempt has set or removed the key's TTL. */
-    boolean hasSetTtl(byte[] key) {
+    boolean hasChangedTtl(byte[] key) {
         BufferedWrite change = changes.get(validateKey(key));
         return change != null && change.ttlMs != Txn.KEEP_TTL;
     }
 
     boolean exists(byte[] key) {
         BufferedWrite change = changes.get(validateKey(key));
-        return change == null ? readFetched(key).value() != null : !change.hasValue || change.value != null;
+        return change == null ? readFetchedKey(key).value() != null : !change.hasValue || change.value != null;
     }
 
     /**
@@ -229,7 +229,7 @@ public final class OptimisticTxn {
     boolean checkCondition(Condition condition) {
         byte[] key = condition.key();
         int maxAssumptions = failedAssumption < 0 ? Limits.MAX_TXN_STEPS : failedAssumption + 1;
-        if (canDeferToShard(key) && assumptions.size() < maxAssumptions) {
+        if (canSkipReadingKey(key) && assumptions.size() < maxAssumptions) {
             assumptions.add(condition);
             return assumptions.size() - 1 != failedAssumption;
         }
@@ -245,7 +245,7 @@ public final class OptimisticTxn {
         }
         return switch (condition.test()) {
             case VERSION_IS ->
-                condition.number() == 0 ? !exists(key) : readFetched(key).version() == condition.number();
+                condition.number() == 0 ? !exists(key) : readFetchedKey(key).version() == condition.number();
             // Redis commands use VERSION_IS_NOT only with version 0, to test that the key exists.
             case VERSION_IS_NOT -> exists(key);
             case VALUE_IS -> Arrays.equals(value(key), condition.value());
@@ -259,7 +259,7 @@ public final class OptimisticTxn {
         return ttlMs(key) == 0 ? Long.MAX_VALUE : ttlMs(key);
     }
 
-    private boolean canDeferToShard(byte[] key) {
+    private boolean canSkipReadingKey(byte[] key) {
         Key mapKey = validateKey(key);
         return maySpeculate && !fetched.containsKey(mapKey) && !changes.containsKey(mapKey);
     }
@@ -270,11 +270,11 @@ public final class OptimisticTxn {
      * @param ttlMs the new TTL, 0 for no expiry, or {@link Txn#KEEP_TTL}
      */
     void put(byte[] key, byte[] value, long ttlMs) {
-        if (ttlMs == Txn.KEEP_TTL && !canDeferToShard(key)) {
+        if (ttlMs == Txn.KEEP_TTL && !canSkipReadingKey(key)) {
             // Read the TTL: a key that is known to have none can be written with a CAS, which older nodes also support.
             ttlMs(key);
         }
-        chargeWork(value.length);
+        chargeWorkBudget(value.length);
         BufferedWrite change = setValue(key, value);
         change.ttlMs = ttlMs == Txn.KEEP_TTL ? change.ttlMs : ttlMs;
     }
@@ -288,7 +288,7 @@ public final class OptimisticTxn {
         if (change.increment != null) {
             // Force a read of the key: this write would replace a buffered increment, whose result is still needed for
             // its reply.
-            readFetched(key);
+            readFetchedKey(key);
         }
         change.hasValue = true;
         change.value = value;
@@ -300,7 +300,7 @@ public final class OptimisticTxn {
      *
      * @param ttlMs the new TTL, or 0 to remove the TTL
      */
-    void expire(byte[] key, long ttlMs) {
+    void setTtl(byte[] key, long ttlMs) {
         bufferedWriteFor(key).ttlMs = ttlMs;
     }
 
@@ -309,7 +309,7 @@ public final class OptimisticTxn {
      * works once per transaction. Returns null if the caller must read the value and add to it instead.
      */
     Reply tryIncrementOnShard(byte[] key, long delta) {
-        if (incrementReply != null || !canDeferToShard(key)) {
+        if (incrementReply != null || !canSkipReadingKey(key)) {
             return null;
         }
         bufferedWriteFor(key).increment = delta;
@@ -323,7 +323,7 @@ public final class OptimisticTxn {
         return change;
     }
 
-    private FetchedKey readFetched(byte[] key) {
+    private FetchedKey readFetchedKey(byte[] key) {
         Key mapKey = validateKey(key);
         FetchedKey entry = fetched.get(mapKey);
         if (entry == null) {
@@ -353,7 +353,7 @@ public final class OptimisticTxn {
      * Charges CPU work against the limit of this transaction attempt. Work is measured as the number of bytes that
      * could be copied in the same time.
      */
-    void chargeWork(int bytes) {
+    void chargeWorkBudget(int bytes) {
         workBytes += bytes;
         if (workBytes > MAX_WORK_BYTES) {
             throw reject(
@@ -368,7 +368,7 @@ public final class OptimisticTxn {
     }
 
     /** Returns the error with which the transaction was rejected, or null if it was not rejected. */
-    Reply rejection() {
+    Reply rejectionError() {
         return rejection;
     }
 

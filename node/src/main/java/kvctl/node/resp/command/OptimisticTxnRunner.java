@@ -102,7 +102,7 @@ public final class OptimisticTxnRunner {
             reply = null;
         }
         if (attempt.isRejected()) {
-            return completedFuture(attempt.rejection());
+            return completedFuture(attempt.rejectionError());
         }
         if (!attempt.missingKeys().isEmpty()) {
             return lockAndFetch(attempt.missingKeys());

@@ -46,7 +46,7 @@ final class LinkProxyTest {
     private final EventLoopGroup threads = new MultiThreadIoEventLoopGroup(1, NioIoHandler.newFactory());
     private final EventLoop loop = threads.next();
     private final List<FaultRegistry> faults =
-            List.of(FaultRegistry.forByteStreams(1, 2), FaultRegistry.forByteStreams(2, 2));
+            List.of(FaultRegistry.forByteStreamLinks(1, 2), FaultRegistry.forByteStreamLinks(2, 2));
     private final LinkShaper outbound = new LinkShaper(1, 2, id -> faults.get(id - 1));
     private final LinkShaper inbound = new LinkShaper(2, 1, id -> faults.get(id - 1));
     private final List<Closeable> resources = new ArrayList<>();
@@ -102,7 +102,7 @@ final class LinkProxyTest {
     }
 
     @Test
-    void cutDropsOneDirectionAndHealResetsStreamsThatLostBytes() throws IOException {
+    void cutLinkDropsOneDirectionAndHealingResetsAffectedConnections() throws IOException {
         Connection used = connect();
         Connection idle = connect();
         inject(new Fault.Cut(1, 2), 2); // Injecting the fault on one of the two nodes is enough.
@@ -154,7 +154,7 @@ final class LinkProxyTest {
     void delayInjectedOnBothNodesAppliesOnceAndEofFollowsData() throws IOException {
         Connection connection = connect();
         inject(new Fault.Delay(1, 2, 200, 0), 1, 2);
-        assertThat(loop.submit(outbound::admitAndGetDelayNs)
+        assertThat(loop.submit(outbound::recordTrafficAndSampleDelayNs)
                         .syncUninterruptibly()
                         .getNow())
                 .isEqualTo(200_000_000L);

@@ -1,0 +1,290 @@
+package kvctl.cli.command.cluster;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Launch;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.cluster.process.DiscoveredNodeProcess;
+import kvctl.cluster.process.PortHolder;
+import kvctl.cluster.view.Poll;
+import kvctl.node.auth.BindSafetyCheck;
+import kvctl.node.topology.Program;
+import kvctl.node.topology.Topology;
+import kvctl.node.topology.TopologyException;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/**
+ * Describes the cluster that {@code cluster up} would start. Creating a plan resolves and validates the request without
+ * changing anything on disk.
+ *
+ * @param existing whether the cluster already exists, in which case its data is reused
+ */
+public record ClusterStartPlan(ClusterDir dir, Topology topology, boolean existing) {
+    static final String DEFAULT_NAME = "demo";
+    static final int DEFAULT_NODES = 3;
+    static final int DEFAULT_GROUPS = 2;
+
+    /**
+     * Default name of a cluster that runs a user's external program. Such a cluster has its own default name and ports,
+     * so that it can run alongside a regular kvctl cluster.
+     */
+    static final String DEFAULT_PROGRAM_CLUSTER_NAME = "program";
+
+    static final int PROGRAM_BASE_PORT = 7901;
+
+    /**
+     * How long to wait for a port that has no visible owner, because a killed process holds its port briefly after it
+     * disappears from the process list.
+     */
+    private static final long PORT_RELEASE_TIMEOUT_MS = 5_000;
+
+    /**
+     * The options that the user passed to {@code cluster up}. A component is null if its option was not given.
+     *
+     * @param name the cluster name, which overrides the one in the topology file
+     * @param program the external program that the nodes run; only used without a topology file
+     */
+    record ClusterUpOptions(Path file, String name, Integer nodes, Integer groups, Integer basePort, Program program) {
+        boolean hasNoTopologyOptions() {
+            return file == null && nodes == null && groups == null && basePort == null && program == null;
+        }
+    }
+
+    /**
+     * Creates the plan for a {@code cluster up} request.
+     *
+     * @throws UserException if the request contradicts itself, the topology file or the cluster's existing data
+     */
+    static ClusterStartPlan fromRequest(Path home, ClusterUpOptions request) {
+        if (request.file() != null
+                && (request.nodes() != null || request.groups() != null || request.basePort() != null)) {
+            throw UserException.usage(
+                    "--nodes, --groups and --base-port can't be combined with a topology file.", null);
+        }
+        if (request.program() != null && (request.file() != null || request.groups() != null)) {
+            throw UserException.usage(
+                    "--program can't be combined with --groups or a topology file.",
+                    "name the program in the topology file instead: program: ./my-raft");
+        }
+        try {
+            String defaultName = request.program() == null ? DEFAULT_NAME : DEFAULT_PROGRAM_CLUSTER_NAME;
+            Topology requested = request.file() == null ? null : Topology.read(request.file());
+            String name = request.name() != null
+                    ? request.name()
+                    : requested != null
+                            ? requested.cluster()
+                            : request.hasNoTopologyOptions() ? currentClusterName(home) : defaultName;
+            ClusterDir dir = ClusterDir.of(home, name);
+            boolean existing = dir.exists();
+            Topology stored = existing ? StoredTopology.read(dir) : null;
+            if (existing && request.hasNoTopologyOptions()) {
+                return new ClusterStartPlan(dir, stored, true);
+            }
+            Topology topology =
+                    requested != null ? requested.withCluster(name) : topologyFromOptions(name, request, stored);
+            if (existing && topology.program() != null && stored.program() != null && !hasData(dir, stored)) {
+                // The cluster has no data, so its nodes can change without losing anything.
+                return new ClusterStartPlan(dir, topology, true);
+            }
+            if (existing && !hasSameDataLayout(topology, stored) && !TopologyDiff.isAlreadyApplied(dir, topology)) {
+                throw new TopologyMismatch(home, dir, stored, topology).toException(request);
+            }
+            return new ClusterStartPlan(dir, existing ? mergeTopologies(stored, topology) : topology, existing);
+        } catch (TopologyException e) {
+            throw toConfigError(e);
+        }
+    }
+
+    private static boolean hasData(ClusterDir dir, Topology stored) {
+        for (Topology.Node node : stored.nodes()) {
+            try (Stream<Path> files = Files.list(dir.dataDir(node.name()))) {
+                if (files.findAny().isPresent()) {
+                    return true;
+                }
+            } catch (IOException e) {
+                continue; // This node has no data directory.
+            }
+        }
+        return dir.running();
+    }
+
+    private static String currentClusterName(Path home) {
+        try {
+            return ClusterDir.current(home).map(ClusterDir::name).orElse(DEFAULT_NAME);
+        } catch (UncheckedIOException e) {
+            if (e.getCause() instanceof FileSystemException) {
+                throw e; // The home directory itself is unusable, so naming a cluster would not help.
+            }
+            throw new UserException(
+                    ExitCode.CONFIG, e.getCause().getMessage() + ".", "name the cluster: kvctl cluster up NAME", e);
+        }
+    }
+
+    private static Topology topologyFromOptions(String name, ClusterUpOptions request, Topology stored) {
+        int basePort = request.basePort() != null
+                ? request.basePort()
+                : stored != null
+                        ? stored.nodes().get(0).port()
+                        : request.program() != null ? PROGRAM_BASE_PORT : Topology.DEFAULT_BASE_PORT;
+        int nodes = request.nodes() != null
+                ? request.nodes()
+                : stored != null ? initialNodeNames(stored).size() : DEFAULT_NODES;
+        int groups = request.groups() != null
+                ? request.groups()
+                : stored != null ? stored.groups().size() : DEFAULT_GROUPS;
+        Topology topology = Topology.defaults(name, nodes, groups, basePort);
+        return request.program() == null ? topology : topology.running(request.program());
+    }
+
+    public static UserException toConfigError(TopologyException e) {
+        return new UserException(ExitCode.CONFIG, e.getMessage(), null, e);
+    }
+
+    /**
+     * Returns whether two topologies have the same shard count, storage type, groups, controller nodes and initial
+     * nodes. Ports, heap sizes and similar settings may change between starts, but the assignment of data to nodes may
+     * not.
+     */
+    static boolean hasSameDataLayout(Topology a, Topology b) {
+        return a.shards() == b.shards()
+                && a.service().storage() == b.service().storage()
+                && a.groups().equals(b.groups())
+                && a.controller().equals(b.controller())
+                && initialNodeNames(a).equals(initialNodeNames(b));
+    }
+
+    /** Returns the names of the nodes that the cluster was, or will be, created with. */
+    private static List<String> initialNodeNames(Topology topology) {
+        return topology.nodes().stream()
+                .filter(node -> !node.added())
+                .map(Topology.Node::firstName)
+                .toList();
+    }
+
+    /**
+     * Combines the members of the stored topology with the addresses and settings of the requested one. A node that was
+     * added later keeps its stored address, because the cluster itself has recorded that address.
+     */
+    public static Topology mergeTopologies(Topology stored, Topology requested) {
+        List<Topology.Node> nodes = new ArrayList<>();
+        for (Topology.Node node : stored.nodes()) {
+            Topology.Node configured = requested.nodes().stream()
+                    .filter(each -> each.name().equals(node.name()))
+                    .findFirst()
+                    .orElse(node);
+            Topology.Node addressSource = node.added() ? node : configured;
+            nodes.add(new Topology.Node(
+                    node.id(),
+                    node.name(),
+                    addressSource.host(),
+                    addressSource.port(),
+                    configured.settings(),
+                    node.added(),
+                    node.removed()));
+        }
+        return new Topology(
+                requested.cluster(), stored.shards(), nodes, stored.controller(), stored.groups(), requested.service());
+    }
+
+    boolean matchesStoredTopology() {
+        return existing && StoredTopology.read(dir).equals(topology);
+    }
+
+    /**
+     * Stores the topology, access token, endpoints and launch options of the cluster that is about to start, so that
+     * other commands can find it.
+     */
+    void persist(Launch launch) throws IOException {
+        StoredTopology.write(dir, topology);
+        dir.makeToken();
+        dir.write(StoredTopology.toEndpoints(topology, System.currentTimeMillis()));
+        dir.write(launch);
+    }
+
+    List<String> nodeNames() {
+        return topology.present().stream().map(Topology.Node::name).toList();
+    }
+
+    /**
+     * Checks that the port and the data directory of every node are available.
+     *
+     * @throws UserException if a node could not listen on its address or another process is using its data directory
+     */
+    public void checkResourcesAvailable(Launch launch) {
+        for (Topology.Node node : topology.present()) {
+            checkResourcesAvailable(dir, topology, node, launch);
+        }
+    }
+
+    public static void checkResourcesAvailable(ClusterDir dir, Topology topology, Topology.Node node, Launch launch) {
+        String bindProblem = launch.insecure() ? null : BindSafetyCheck.findSecurityProblem(topology, node);
+        if (bindProblem != null) {
+            throw new UserException(ExitCode.CONFIG, bindProblem, null);
+        }
+        Path data = dir.dataDir(node.name());
+        Optional<DiscoveredNodeProcess> owner = DiscoveredNodeProcess.findByDataDir(data);
+        if (owner.isPresent()) {
+            throw new UserException(
+                    ExitCode.CONFIG,
+                    data + " is in use by process " + owner.get().pid() + ".",
+                    "kvctl cluster clean");
+        }
+        if (!isProgramHostRunning(dir)) {
+            checkPortAvailable(node);
+        }
+    }
+
+    /**
+     * Returns whether the cluster's program host, the process that runs a user's external programs, is running. If so,
+     * ports are not checked: the host closes a node's port shortly after the program exits, and reports the error
+     * itself if it cannot bind the port again.
+     */
+    private static boolean isProgramHostRunning(ClusterDir dir) {
+        try {
+            return ProgramHostDir.forCluster(dir).runningProcess().isPresent();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static void checkPortAvailable(Topology.Node node) {
+        String holder; // Describes the process that holds the port; null if the port is free.
+        try {
+            holder = Poll.until(
+                    PORT_RELEASE_TIMEOUT_MS,
+                    PORT_RELEASE_TIMEOUT_MS / 100,
+                    () -> PortHolder.isPortFree(node.host(), node.port()) ? null : describePortHolder(node.port()),
+                    found -> found == null || !found.isEmpty());
+        } catch (IOException e) {
+            throw new UserException(
+                    ExitCode.CONFIG,
+                    node.name() + " cannot listen on " + node.address() + ": " + e.getMessage() + ".",
+                    "if the node belongs on another machine, start it there: kvctl node run --topology FILE --node "
+                            + node.name(),
+                    e);
+        }
+        if (holder != null) {
+            throw new UserException(
+                    ExitCode.CONFIG,
+                    "Port " + node.port() + " for " + node.name() + " is in use" + holder + ".",
+                    "kvctl cluster status --all shows running clusters; or choose other ports with --base-port, or "
+                            + "base_port in the file");
+        }
+    }
+
+    private static String describePortHolder(int port) {
+        return PortHolder.findByPort(port)
+                .map(process -> " by pid " + process.pid() + " (" + process.command() + ")")
+                .orElse("");
+    }
+}

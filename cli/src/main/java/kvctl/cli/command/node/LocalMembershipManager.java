@@ -1,0 +1,247 @@
+package kvctl.cli.command.node;
+
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import kvctl.cli.command.cluster.ClusterLock;
+import kvctl.cli.command.cluster.ClusterStartPlan;
+import kvctl.cli.command.cluster.DownCommand;
+import kvctl.cli.command.cluster.NodeStarter;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.KvctlHome;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.cluster.process.ProcessManager;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.Time;
+import kvctl.node.topology.Topology;
+import kvctl.node.topology.TopologyException;
+import kvctl.protocol.Change;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/**
+ * Supports membership changes in a local cluster by keeping the topology stored on this machine consistent with the
+ * members that the controller has committed.
+ */
+final class LocalMembershipManager {
+    /** How long to wait for replica placement before checking whether it is blocked by a node that is down. */
+    private static final long PLACEMENT_CHECK_INTERVAL_MS = 5_000;
+
+    private final Shell shell;
+    private final ClusterDir dir;
+    private final long restoredMs;
+    private Topology topology;
+
+    LocalMembershipManager(Shell shell) {
+        ClusterDir byAddress = findLocalClusterByAddress(shell);
+        this.shell = shell;
+        this.dir = byAddress != null
+                ? byAddress
+                : ClusterDir.selected(
+                        KvctlHome.resolve(shell.console().env()),
+                        shell.settings().cluster());
+        this.restoredMs = dir.restoredMs();
+        this.topology = StoredTopology.read(dir);
+    }
+
+    /** Returns whether the cluster was specified by addresses that belong to no running local cluster. */
+    static boolean isRemoteCluster(Shell shell) {
+        String cluster = shell.settings().cluster();
+        return cluster != null && cluster.indexOf(':') >= 0 && findLocalClusterByAddress(shell) == null;
+    }
+
+    /**
+     * Returns the local cluster that runs a node at one of the addresses given with {@code -c}, or null if there is
+     * none.
+     */
+    private static ClusterDir findLocalClusterByAddress(Shell shell) {
+        String cluster = shell.settings().cluster();
+        String[] addresses = cluster == null || cluster.indexOf(':') < 0 ? new String[0] : cluster.split(",");
+        return Arrays.stream(addresses)
+                .map(address ->
+                        ClusterDir.running(KvctlHome.resolve(shell.console().env()), address))
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(null);
+    }
+
+    /**
+     * Runs an action under the cluster lock, after reloading the stored topology, which other commands may have
+     * changed. Fails if the cluster has been restored from a checkpoint since this object was created.
+     */
+    <T> T withLock(ClusterLock.LockedAction<T> action) throws IOException {
+        return withLock(0, action);
+    }
+
+    /**
+     * Runs an action under the cluster lock with a freshly loaded topology, waiting for another command to release the
+     * lock for {@code waitMs} or the default timeout, whichever is longer.
+     */
+    <T> T withLock(long waitMs, ClusterLock.LockedAction<T> action) throws IOException {
+        return ClusterLock.withLock(shell, dir, waitMs, () -> false, () -> {
+            if (dir.restoredMs() != restoredMs) {
+                throw new UserException(
+                        ExitCode.CONFLICT,
+                        "Cluster '" + dir.name()
+                                + "' was restored from a checkpoint in the meantime, so nothing was done.",
+                        "check with kvctl status, then run the command again");
+            }
+            topology = StoredTopology.read(dir);
+            return action.run();
+        });
+    }
+
+    ClusterDir dir() {
+        return dir;
+    }
+
+    Topology topology() {
+        return topology;
+    }
+
+    /** Returns the named node from the stored topology, or null if it does not exist or has been removed. */
+    Topology.Node findNode(String name) {
+        return topology.present(name);
+    }
+
+    /**
+     * Returns the controller's latest committed shard map. With a stale map, an existing node could be mistaken for a
+     * removed one.
+     */
+    static ShardMap committedShardMap(Shell shell) {
+        return shell.connection().awaitLatestShardMap(Time.FOREVER_MS);
+    }
+
+    static boolean isMember(Shell shell, String name) {
+        return committedShardMap(shell).nodes().stream()
+                .anyMatch(node -> node.name().equals(name));
+    }
+
+    /**
+     * Returns whether this machine still has a topology entry or data for a node that is not a cluster member, which
+     * happens when its removal was interrupted.
+     */
+    boolean hasLeftoverNode(String name) {
+        String[] nodeDirs = dir.root().resolve("nodes").toFile().list();
+        boolean existsLocally = findNode(name) != null
+                || nodeDirs != null && Arrays.asList(nodeDirs).contains(name);
+        return existsLocally && !isMember(shell, name);
+    }
+
+    /**
+     * Completes the local removal of a node that is no longer a member: stops its process, deletes its data and marks
+     * its id as removed so that it is never reused.
+     */
+    void removeLeftoverNode(String name) throws IOException {
+        if (!hasLeftoverNode(name)) {
+            return;
+        }
+        Topology.Node node = findNode(name);
+        if (node != null) {
+            saveTopology(topology.removing(node.id()));
+        }
+        new ProcessManager(dir).stop(List.of(name), DownCommand.STOP_TIMEOUT_MS);
+        dir.forgetNode(name);
+    }
+
+    /**
+     * Appends to the stored topology any nodes that the controller has added but that are not yet recorded on this
+     * machine. Node ids are positions in the topology's node list, so no id may be skipped.
+     */
+    void addMissingNodesToTopology() throws IOException {
+        List<ShardMap.Node> members = committedShardMap(shell).nodes();
+        int maxNodeId = members.stream().mapToInt(ShardMap.Node::nodeId).max().orElse(0);
+        Topology next = topology;
+        for (int id = next.nodes().size() + 1; id <= maxNodeId; id++) {
+            next = appendNode(next, id, members);
+        }
+        if (!next.equals(topology)) {
+            saveTopology(validateTopology(next));
+        }
+    }
+
+    /**
+     * Validates a topology by serializing and parsing it, and returns the parsed copy.
+     *
+     * @throws UserException if the topology could not be read back
+     */
+    static Topology validateTopology(Topology next) {
+        try {
+            return Topology.parse("topology", next.toYaml());
+        } catch (TopologyException e) {
+            throw ClusterStartPlan.toConfigError(e);
+        }
+    }
+
+    private static Topology appendNode(Topology topology, int id, List<ShardMap.Node> members) {
+        for (ShardMap.Node node : members) {
+            if (node.nodeId() == id) {
+                return topology.adding(id, node.name(), node.host(), node.port());
+            }
+        }
+        // This node was added and removed again, and its name was never recorded on this machine.
+        String placeholderName = "removed-" + id;
+        return topology.adding(id, placeholderName, Topology.DEFAULT_HOST, Topology.DEFAULT_BASE_PORT)
+                .removing(id);
+    }
+
+    /** Stores the topology and its endpoints. Each local node reads the new topology at its next start. */
+    void saveTopology(Topology next) throws IOException {
+        topology = next;
+        StoredTopology.write(dir, next);
+        dir.write(StoredTopology.toEndpoints(next, dir.endpoints().startedMs()));
+    }
+
+    /** Starts a node and waits until it has found the leaders of its groups. */
+    void startNode(Topology.Node node, long waitMs) throws IOException {
+        new NodeStarter(shell, dir, topology).startAndJoin(List.of(node), waitMs);
+    }
+
+    /** Rebalances the replicas across all nodes except the excluded ones, and waits until they are in place. */
+    static void rebalanceAndWait(Shell shell, String commandName, List<Integer> excludedNodeIds) {
+        Response.Reconfigured response =
+                shell.connection().reconfigure(commandName, new Change.Spread(excludedNodeIds), 0);
+        shell.printInfo(response.why());
+        boolean reported = false;
+        while (shell.connection()
+                        .awaitReplicas(
+                                reported ? Time.FOREVER_MS : PLACEMENT_CHECK_INTERVAL_MS, remaining -> remaining == 0)
+                > 0) {
+            reported = reportUnresponsiveNodes(shell);
+        }
+    }
+
+    /**
+     * Reports the nodes that have replicas assigned but are down, because a new replica cannot copy data until its node
+     * responds. Returns whether any were reported.
+     */
+    private static boolean reportUnresponsiveNodes(Shell shell) {
+        ClusterView view;
+        try {
+            view = shell.connection().fetchClusterViewWithFullTimeout();
+        } catch (KvException e) {
+            return false; // No node is responding at the moment.
+        }
+        List<String> unresponsive = view.nodes().stream()
+                .filter(node -> !node.isUp())
+                .filter(node -> view.groups().stream()
+                        .anyMatch(group -> group.nodeIds().contains(node.info().nodeId())))
+                .map(node -> node.info().name())
+                .toList();
+        if (unresponsive.isEmpty()) {
+            return false;
+        }
+        shell.printInfo(
+                "These nodes do not respond, so replicas can't move to them yet: " + String.join(", ", unresponsive)
+                        + (isRemoteCluster(shell)
+                                ? ". Start them with kvctl node run, on their machines"
+                                : ". Start them: kvctl start " + String.join(" ", unresponsive))
+                        + ". If they are lost: kvctl rebalance --without " + String.join(",", unresponsive));
+        return true;
+    }
+}

@@ -1,0 +1,272 @@
+package kvctl.cli.command.node;
+
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.NodeRun.State;
+import kvctl.cluster.view.ClusterView;
+import kvctl.cluster.view.QuorumLoss;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Role;
+import kvctl.protocol.ShardMap;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/**
+ * Decides whether a cluster can safely continue without a given node, based on two consecutive status polls of all
+ * nodes. A single poll may be passed as both.
+ *
+ * <p>Each replica derives its group's voters from its own log. While a membership change is in progress, a majority of
+ * the previous voters is also required, and the change may still be rolled back (HAZARDS M3, M8). A replica therefore
+ * counts toward a majority only once every entry that its log held at the first poll is committed.
+ */
+record NodeRemovalSafetyCheck(ClusterView before, ClusterView now) {
+    private static final long INITIAL_POLL_INTERVAL_MS = 20;
+
+    /**
+     * Upper limit on the growing interval between two polls. Under continuous writes, the entries seen in the first
+     * poll need time to commit, which can be seconds on slow disks.
+     */
+    private static final long MAX_POLL_INTERVAL_MS = 3_000;
+
+    /** Polls the status of all nodes, waiting at most the given time for each. */
+    interface StatusPoller {
+        ClusterView poll(long nodeTimeoutMs);
+    }
+
+    /** A node that does not count toward its group's majority, with the reason. */
+    record BlockingNode(int nodeId, String reason) {}
+
+    /**
+     * Polls the cluster until the condition holds or the time limit expires, and returns the safety check built from
+     * the last poll. The timeout for each node grows with every poll, up to the request timeout, so that busy nodes can
+     * respond.
+     */
+    static NodeRemovalSafetyCheck awaitCondition(
+            Shell shell, StatusPoller poller, long timeoutMs, Predicate<NodeRemovalSafetyCheck> condition) {
+        long deadlineNs = shell.clock().nowNs() + timeoutMs * 1_000_000;
+        long nodeTimeoutMs = ClusterView.NODE_TIMEOUT_MS;
+        long pauseMs = INITIAL_POLL_INTERVAL_MS;
+        ClusterView first = poller.poll(nodeTimeoutMs);
+        NodeRemovalSafetyCheck check = new NodeRemovalSafetyCheck(first, first);
+        while (!condition.test(check) && shell.clock().nowNs() - deadlineNs < 0) {
+            shell.sleep(pauseMs);
+            pauseMs = Math.min(2 * pauseMs, MAX_POLL_INTERVAL_MS);
+            nodeTimeoutMs = Math.max(
+                    nodeTimeoutMs, Math.min(4 * nodeTimeoutMs, shell.settings().requestTimeoutMs()));
+            check = new NodeRemovalSafetyCheck(check.now, poller.poll(nodeTimeoutMs));
+        }
+        return check;
+    }
+
+    /**
+     * Waits until the cluster can continue without the node, allowing at least enough time for an election. Returns
+     * early if too few of the other nodes are running for that to happen.
+     */
+    static NodeRemovalSafetyCheck awaitRemovable(Shell shell, ClusterDir dir, StatusPoller poller, int nodeId) {
+        return awaitCondition(
+                shell,
+                poller,
+                Math.max(ClusterView.ELECTION_WAIT_MS, shell.settings().requestTimeoutMs()),
+                check -> {
+                    ShardMap.Group group = check.findGroupDependingOnNode(nodeId);
+                    return group == null || !check.hasRunningMajorityWithout(dir, group, nodeId);
+                });
+    }
+
+    /**
+     * Verifies that a node's data can be discarded safely.
+     *
+     * @throws UserException if one of the node's groups has data that only this node holds, or could not make progress
+     *     without it
+     */
+    static void requireRemovable(Shell shell, ClusterDir dir, ShardMap.Node node) {
+        NodeRemovalSafetyCheck check = awaitRemovable(shell, dir, createPoller(shell), node.nodeId());
+        ShardMap.Group group = check.findGroupDependingOnNode(node.nodeId());
+        if (group == null) {
+            return;
+        }
+        String detail = group.nodeIds().stream()
+                .filter(id -> id != node.nodeId() && check.notReadyReason(group, id) != null)
+                .map(id -> " " + check.now.map().nodeName(id) + " is not ready yet: " + check.notReadyReason(group, id)
+                        + ".")
+                .findFirst()
+                .orElse("");
+        QuorumLoss lost = check.now.lostQuorums();
+        if (!lost.isEmpty()) {
+            throw new UserException(
+                    ExitCode.UNSAFE,
+                    node.name() + " is still needed: " + lost.describe(),
+                    lost.recoveryHint(shell.connection().targetCluster().name()));
+        }
+        throw new UserException(
+                ExitCode.UNSAFE,
+                group.name() + " has no majority without " + node.name()
+                        + ": data that only this node has would be lost." + detail,
+                check.hasRunningMajorityWithout(dir, group, node.nodeId())
+                        ? "kvctl wait healthy, then run the same command again"
+                        : "kvctl start all, or kvctl replica add " + group.name() + " NODE");
+    }
+
+    /** Returns a poller that uses the shell's connection to the cluster. */
+    static StatusPoller createPoller(Shell shell) {
+        return nodeTimeoutMs ->
+                shell.connection().sendAndAwait(client -> ClusterView.fetch(client, null, nodeTimeoutMs));
+    }
+
+    /**
+     * Returns a group that would have no majority, or no replica to copy data from, without the given node. Returns
+     * null if there is no such group.
+     */
+    ShardMap.Group findGroupDependingOnNode(int nodeId) {
+        return now.groups().stream()
+                .filter(group ->
+                        group.nodeIds().contains(nodeId) || currentVoters(group).contains(nodeId))
+                .filter(group -> !hasReadyMajorityWithout(group, nodeId))
+                .findFirst()
+                .orElse(null);
+    }
+
+    /**
+     * Returns whether a majority of the group is running without the given node. If so, the others may just be busy,
+     * catching up or about to elect a leader, and waiting can help.
+     */
+    private boolean hasRunningMajorityWithout(ClusterDir dir, ShardMap.Group group, int nodeId) {
+        long running = group.nodeIds().stream()
+                .filter(id -> id != nodeId && dir.state(now.map().nodeName(id)) == State.RUNNING)
+                .count();
+        return running >= group.majority();
+    }
+
+    /** Returns whether a majority of the group's voters is caught up without counting the given node. */
+    private boolean hasReadyMajorityWithout(ShardMap.Group group, int nodeId) {
+        Set<Integer> voters = currentVoters(group);
+        long ready = voters.stream()
+                .filter(id -> id != nodeId && notReadyReason(group, id) == null)
+                .count();
+        return ready > voters.size() / 2;
+    }
+
+    /**
+     * Returns the group's voters according to its current leader, rather than the planned membership. An unresponsive
+     * member is assumed to be a voter.
+     */
+    private Set<Integer> currentVoters(ShardMap.Group group) {
+        ClusterView.Node leader = now.leader(group.groupId());
+        if (leader == null) {
+            return Set.copyOf(group.nodeIds());
+        }
+        Set<Integer> voters = new TreeSet<>();
+        voters.add(leader.info().nodeId());
+        leader.replica(group.groupId()).peers().forEach(peer -> voters.add(peer.nodeId()));
+        voters.removeIf(id -> {
+            NodeStatus.Replica replica = findReplica(now, group.groupId(), id);
+            return replica != null && replica.is(Role.LEARNER);
+        });
+        return voters;
+    }
+
+    /**
+     * Finds another node that blocks a restart of the given node because it is not caught up in one of their shared
+     * groups. Returns null if there is none.
+     *
+     * @param down the nodes that are not running and are not expected back soon; they are not waited for
+     * @param losesDataOnStop whether a node loses its data when it stops, so that a majority must hold the data without this
+     *     node and those that are down
+     */
+    BlockingNode findRestartBlocker(int nodeId, Set<Integer> down, boolean losesDataOnStop) {
+        for (ShardMap.Group group : now.groups()) {
+            List<Integer> downMembers =
+                    group.nodeIds().stream().filter(down::contains).toList();
+            // The group has no majority even with this node, so stopping the node changes nothing.
+            boolean isLost = downMembers.size() * 2 >= group.nodeIds().size();
+            if (isLost || !group.nodeIds().contains(nodeId)) {
+                continue;
+            }
+            for (int other : group.nodeIds()) {
+                String reason = other == nodeId || downMembers.contains(other) ? null : notReadyReason(group, other);
+                if (reason != null) {
+                    return new BlockingNode(other, reason);
+                }
+            }
+            if (losesDataOnStop && !downMembers.isEmpty() && !hasReadyMajorityWithout(group, nodeId)) {
+                String prefix = "if " + now.map().nodeName(nodeId) + " stops too, no majority holds the data that ";
+                return new BlockingNode(downMembers.get(0), prefix + group.name() + " keeps in memory");
+            }
+        }
+        return null;
+    }
+
+    /** Returns whether the node is a caught-up voter in every group that is assigned a replica on it. */
+    boolean isCaughtUpInAllGroups(int nodeId) {
+        return now.groups().stream()
+                .filter(group -> group.nodeIds().contains(nodeId))
+                .allMatch(group -> notReadyReason(group, nodeId) == null);
+    }
+
+    /**
+     * Returns the reason why the node does not count toward the group's majority, or null if it is a voter and has
+     * caught up.
+     */
+    private String notReadyReason(ShardMap.Group group, int nodeId) {
+        ClusterView.Node leader = now.leader(group.groupId());
+        if (leader == null) {
+            return now.upCount() == 0 ? "no node responds" : group.name() + " has no leader";
+        }
+        ClusterView.Node node = now.node(nodeId);
+        if (node == null || !node.isUp()) {
+            return "it does not respond";
+        }
+        NodeStatus.Replica replica = node.replica(group.groupId());
+        if (replica == null || !Role.of(replica.role()).votes()) {
+            return "it is still copying " + group.name();
+        }
+        if (replica.leaderId() != leader.info().nodeId()) {
+            return "it does not follow " + leader.info().name() + " in " + group.name();
+        }
+        return isCaughtUp(leader, replica, nodeId) ? null : "it is still copying " + group.name();
+    }
+
+    /**
+     * Returns whether a replica has caught up: it was already a voter at the first poll, it has all entries that were
+     * committed at that time, and all entries that it had then are now committed.
+     */
+    private boolean isCaughtUp(ClusterView.Node leader, NodeStatus.Replica replica, int nodeId) {
+        int groupId = replica.groupId();
+        ClusterView.Node earlierLeader = before.leader(groupId);
+        NodeStatus.Replica earlierReplica = findReplica(before, groupId, nodeId);
+        if (earlierLeader == null
+                || earlierReplica == null
+                || !Role.of(earlierReplica.role()).votes()) {
+            return false;
+        }
+        long committed = Math.max(earlierLeader.replica(groupId).commitIndex(), earlierReplica.commitIndex());
+        return replica.lastLogIndex() >= committed
+                && matchIndex(leader, groupId, nodeId) >= committed
+                && leader.replica(groupId).commitIndex()
+                        >= Math.min(earlierReplica.lastLogIndex(), replica.lastLogIndex());
+    }
+
+    /**
+     * Returns the index up to which the node's log is known to match the leader's, or -1 if the leader is not in
+     * contact with the node.
+     */
+    private static long matchIndex(ClusterView.Node leader, int groupId, int nodeId) {
+        if (leader.info().nodeId() == nodeId) {
+            return Long.MAX_VALUE;
+        }
+        return leader.replica(groupId).peers().stream()
+                .filter(peer -> peer.nodeId() == nodeId && peer.alive())
+                .mapToLong(NodeStatus.Peer::matchIndex)
+                .findFirst()
+                .orElse(-1);
+    }
+
+    private static NodeStatus.Replica findReplica(ClusterView view, int groupId, int nodeId) {
+        ClusterView.Node node = view.node(nodeId);
+        return node == null ? null : node.replica(groupId);
+    }
+}

@@ -1,0 +1,150 @@
+package kvctl.cli.command.status;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import kvctl.client.KvClient;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.ShardStatus;
+
+/**
+ * A snapshot of the state of all shards, as reported by the leaders of their groups.
+ *
+ * @param statusByGroup the shard statuses by group id and then by shard id; a group has no entry if it has no leader or
+ *     its leader did not respond
+ */
+public record ShardStatusView(ClusterView cluster, Map<Integer, Map<Integer, ShardStatus>> statusByGroup) {
+    /** Finds the leader of each data group and then fetches the shard statuses from those leaders. */
+    public static CompletableFuture<ShardStatusView> fetch(KvClient client) {
+        return ClusterView.fetch(client, null).thenCompose(cluster -> fetchFromLeaders(client, cluster));
+    }
+
+    private static CompletableFuture<ShardStatusView> fetchFromLeaders(KvClient client, ClusterView cluster) {
+        Map<Integer, Integer> leaders = new HashMap<>();
+        for (ShardMap.Group group : cluster.map().dataGroups()) {
+            ClusterView.Node leader = cluster.leader(group.groupId());
+            if (leader != null) {
+                leaders.put(group.groupId(), leader.info().nodeId());
+            }
+        }
+        List<CompletableFuture<List<ShardStatus>>> requests = new ArrayList<>();
+        for (int nodeId : new TreeSet<>(leaders.values())) {
+            requests.add(client.shardsAsync(nodeId, ClusterView.NODE_TIMEOUT_MS)
+                    .exceptionally(error -> List.of())
+                    .thenApply(shards -> shards.stream()
+                            .filter(shard -> Integer.valueOf(nodeId).equals(leaders.get(shard.groupId())))
+                            .toList()));
+        }
+        return CompletableFuture.allOf(requests.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> {
+                    Map<Integer, Map<Integer, ShardStatus>> statusByGroup = new HashMap<>();
+                    for (CompletableFuture<List<ShardStatus>> request : requests) {
+                        request.join()
+                                .forEach(shard -> statusByGroup
+                                        .computeIfAbsent(shard.groupId(), id -> new HashMap<>())
+                                        .put(shard.shardId(), shard));
+                    }
+                    return new ShardStatusView(cluster, statusByGroup);
+                });
+    }
+
+    public ShardMap shardMap() {
+        return cluster.map();
+    }
+
+    /**
+     * Returns the shard's status as reported by the leader of the given group, or null if that leader reported none.
+     */
+    public ShardStatus statusInGroup(int shardId, int groupId) {
+        return statusByGroup.getOrDefault(groupId, Map.of()).get(shardId);
+    }
+
+    /**
+     * Returns the shard's status as reported by the leader of the group that owns it, or null if there is no report.
+     */
+    public ShardStatus statusInOwningGroup(int shardId) {
+        return statusInGroup(shardId, shardMap().shardGroups()[shardId]);
+    }
+
+    /**
+     * Returns the shard's status as reported by the leader of the migration's target group, or null if there is no
+     * report.
+     */
+    public ShardStatus statusInTargetGroup(int shardId) {
+        return statusInGroup(shardId, shardMap().movingTo()[shardId]);
+    }
+
+    /** Returns the name of the group, or null for {@code ShardMap.NO_GROUP}. */
+    public String groupName(int groupId) {
+        if (groupId == ShardMap.NO_GROUP) {
+            return null;
+        }
+        ShardMap.Group group = shardMap().group(groupId);
+        return group == null ? "group " + groupId : group.name();
+    }
+
+    /** Returns the fraction of the shard, from 0 to 1, that has been copied to the target group. */
+    public double migrationProgress(int shardId) {
+        ShardStatus target = statusInTargetGroup(shardId);
+        if (target == null) {
+            return 0;
+        }
+        if (target.state().equals("serving")) {
+            return 1;
+        }
+        return target.totalBytes() <= 0 ? 0 : Math.min(0.99, (double) target.copiedBytes() / target.totalBytes());
+    }
+
+    /** Returns the number of bytes copied so far for each migrating shard, by shard id. */
+    public Map<Integer, Long> copiedBytesByShard() {
+        Map<Integer, Long> copiedBytesByShard = new HashMap<>();
+        for (int shard = 0; shard < shardMap().movingTo().length; shard++) {
+            if (shardMap().movingTo()[shard] != ShardMap.NO_GROUP && statusInTargetGroup(shard) != null) {
+                copiedBytesByShard.put(shard, statusInTargetGroup(shard).copiedBytes());
+            }
+        }
+        return copiedBytesByShard;
+    }
+
+    /** Returns a short description of what the shard's migration is waiting for, or null if it is making progress. */
+    public String migrationWaitReason(int shardId) {
+        String blockedBy = migrationBlockReason(shardId);
+        if (blockedBy != null) {
+            return blockedBy;
+        }
+        ShardStatus target = statusInTargetGroup(shardId);
+        ShardStatus owner = statusInOwningGroup(shardId);
+        if (target != null && !target.waitsFor().isEmpty()) {
+            return target.waitsFor();
+        }
+        if (owner != null && !owner.waitsFor().isEmpty()) {
+            return owner.waitsFor();
+        }
+        // The shard is queued, because a group receives only a few shards at a time.
+        return target == null ? "its turn" : null;
+    }
+
+    /**
+     * Returns what blocks the shard's migration and may need an operator's action, namely a pause or a missing leader,
+     * or null if it is not blocked.
+     */
+    public String migrationBlockReason(int shardId) {
+        if (shardMap().steering().paused()) {
+            return "moves are paused";
+        }
+        ShardStatus target = statusInTargetGroup(shardId);
+        ShardStatus owner = statusInOwningGroup(shardId);
+        int owningGroup = shardMap().shardGroups()[shardId];
+        if (target == null && cluster.leader(shardMap().movingTo()[shardId]) == null) {
+            return "the leader of " + groupName(shardMap().movingTo()[shardId]);
+        }
+        if (owner == null && owningGroup != ShardMap.NO_GROUP && cluster.leader(owningGroup) == null) {
+            return "the leader of " + groupName(owningGroup);
+        }
+        return null;
+    }
+}

@@ -1,0 +1,43 @@
+package kvctl.cli.core.monitor;
+
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import kvctl.client.KvClient;
+import kvctl.client.Replicas;
+import kvctl.protocol.EntryText;
+import kvctl.protocol.NodeSight;
+
+/** An index of the text form of Raft log entries by group, index and term, merged from the reports of all nodes. */
+public final class LogEntryTextIndex {
+    private record EntryKey(int groupId, long index, long term) {}
+
+    private final Map<EntryKey, String> texts = new HashMap<>();
+
+    /**
+     * Indexes the log entries that the nodes reported.
+     *
+     * @param entriesPerNode one list of entries for each node
+     */
+    public LogEntryTextIndex(Collection<List<EntryText>> entriesPerNode) {
+        entriesPerNode.stream()
+                .flatMap(List::stream)
+                .forEach(each -> texts.put(new EntryKey(each.groupId(), each.index(), each.term()), each.text()));
+    }
+
+    /**
+     * Fetches the last entries of a node's logs. The result is empty if the node does not respond promptly, or if its
+     * release does not support the request.
+     */
+    public static CompletableFuture<List<EntryText>> fetch(KvClient client, int nodeId, int count) {
+        return Replicas.entryTexts(client, nodeId, count, NodePollResult.SHORT_TIMEOUT_MS)
+                .exceptionally(error -> List.of());
+    }
+
+    /** Returns the text of the replica's log entry at the index, or null if no node reported that entry. */
+    public String textAt(NodeSight.Replica replica, long index) {
+        return texts.get(new EntryKey(replica.groupId(), index, replica.termAt(index)));
+    }
+}

@@ -1,0 +1,110 @@
+package kvctl.cli.core.options;
+
+import java.util.List;
+import kvctl.cli.core.shell.Connection;
+import kvctl.cli.core.shell.Shell;
+import kvctl.client.KvException;
+import kvctl.cluster.RunningFaults;
+import kvctl.cluster.RunningFaults.Answer;
+import kvctl.cluster.RunningFaults.Question;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.NodeRun;
+import kvctl.cluster.view.ClusterView;
+import kvctl.protocol.ShardMap;
+
+/** Queries the nodes of the connected cluster for their leaders and active faults. */
+public final class LiveClusterInfo implements NodeSelector.ClusterInfo {
+    /** The request timeout for a paused node, which is unlikely to respond. */
+    private static final long PAUSED_NODE_TIMEOUT_MS = 1_000;
+
+    private final Shell shell;
+    private final Connection connection;
+    private final ShardMap map;
+    private ClusterView view;
+
+    public LiveClusterInfo(Shell shell) {
+        this.shell = shell;
+        connection = shell.connection();
+        map = connection.fetchShardMapOrCached();
+    }
+
+    @Override
+    public List<String> nodeNames() {
+        return map.nodes().stream().map(ShardMap.Node::name).toList();
+    }
+
+    /**
+     * Returns the id of a node.
+     *
+     * @param node one of the names returned by {@link #nodeNames}
+     */
+    public int nodeId(String node) {
+        return map.nodeId(node);
+    }
+
+    @Override
+    public ShardMap shardMap() {
+        return clusterView().map();
+    }
+
+    /**
+     * Returns the name of the group's leader, or null if there is none. Waits up to the request timeout for an
+     * election, because the previous leader may just have been partitioned away.
+     */
+    @Override
+    public String leader(ShardMap.Group group) {
+        ClusterView.Node leader = clusterView().leader(group.groupId());
+        if (leader == null) {
+            leader = connection.awaitLeader(
+                    map, group.groupId(), any -> true, shell.settings().requestTimeoutMs());
+            invalidateClusterView();
+        }
+        return leader == null ? null : leader.info().name();
+    }
+
+    @Override
+    public boolean isResponsive(String node) {
+        return clusterView().node(nodeId(node)).isUp();
+    }
+
+    private ClusterView clusterView() {
+        if (view == null) {
+            view = connection.fetchClusterView(map);
+        }
+        return view;
+    }
+
+    /** Discards the cached cluster view, so that the next call queries the nodes again. */
+    public void invalidateClusterView() {
+        view = null;
+    }
+
+    /**
+     * Returns the timeout for a fault injection request. Disk and link faults do not delay the response, but the node
+     * may be busy, so it gets the normal request timeout unless it is paused.
+     */
+    private long requestTimeoutMs(String node) {
+        ClusterDir dir = connection.targetCluster().dir();
+        boolean isPaused = dir != null && dir.state(node) == NodeRun.State.PAUSED;
+        return isPaused ? PAUSED_NODE_TIMEOUT_MS : shell.settings().requestTimeoutMs();
+    }
+
+    /** Returns a handle for listing, injecting and removing faults on the cluster's nodes. */
+    public RunningFaults faultController() {
+        return new RunningFaults(map, this::sendFaultRequests, shell::sleep);
+    }
+
+    /** Sends fault requests to nodes concurrently and returns the responses in the order of the requests. */
+    public List<Answer> sendFaultRequests(List<Question> requests) {
+        List<Answer> responses = connection.await(RunningFaults.answers(
+                requests,
+                each -> connection.sendFaultRequest(
+                        nodeId(each.node()), each.request(), requestTimeoutMs(each.node()))));
+        for (Answer response : responses) {
+            if (response.problem() != null && response.problem().code() == KvException.Code.FORBIDDEN) {
+                throw response.problem(); // If one node denies access, all others will too.
+            }
+        }
+        return responses;
+    }
+}

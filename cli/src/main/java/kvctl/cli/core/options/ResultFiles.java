@@ -1,0 +1,77 @@
+package kvctl.cli.core.options;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.protocol.SymbolicLinks;
+import kvctl.text.FileErrorMessages;
+import kvctl.text.UserException;
+
+/**
+ * Helpers for files that a command writes when it finishes, such as reports. The command may run for a long time, so it
+ * checks in advance that the file is writable. Stateless.
+ */
+public final class ResultFiles {
+    /** A callback that writes the contents of a result file. */
+    public interface ContentWriter {
+        void write(Path file) throws IOException;
+    }
+
+    private ResultFiles() {}
+
+    /**
+     * Checks that the file can be written, without changing its contents.
+     *
+     * @param file the file, or null if none was requested
+     */
+    public static void checkWritable(Path file) {
+        if (file == null) {
+            return;
+        }
+        boolean existed = Files.exists(file);
+        try {
+            Files.newByteChannel(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)
+                    .close();
+            if (!existed) {
+                Files.delete(SymbolicLinks.resolve(file));
+            }
+        } catch (IOException e) {
+            Path directory = file.toAbsolutePath().getParent();
+            boolean missing = directory != null && !Files.exists(directory);
+            throw UserException.usage(
+                    formatWriteError(file, e), missing ? "mkdir -p " + CliText.quote(directory.toString()) : null);
+        }
+    }
+
+    /**
+     * Writes the file, then prints its location or the reason why it could not be written.
+     *
+     * @param description the subject of the printed sentence, such as {@code The report}
+     * @param file the file, or null if none was requested
+     * @return false if the file could not be written
+     */
+    public static boolean write(Shell shell, String description, Path file, ContentWriter content) {
+        if (file == null) {
+            return true;
+        }
+        try {
+            content.write(file);
+            shell.printInfo(description + " is in " + file + ".");
+            return true;
+        } catch (IOException e) {
+            shell.console().printErr(formatWriteError(file, e));
+            return false;
+        }
+    }
+
+    private static String formatWriteError(Path file, IOException e) {
+        String reason = e instanceof NoSuchFileException
+                ? "there is no directory " + (file.getParent() == null ? "." : file.getParent())
+                : FileErrorMessages.reason(e);
+        return "Cannot write " + file + ": " + reason + ".";
+    }
+}

@@ -1,0 +1,166 @@
+package kvctl.cli.core.output;
+
+import java.nio.charset.StandardCharsets;
+import kvctl.text.Bytes;
+
+/**
+ * A minimal JSON writer. It exists so that a one-shot {@code get} does not have to load a JSON library to print one
+ * line.
+ */
+public final class JsonWriter {
+    /**
+     * The largest integer that jq, JavaScript and spreadsheets read exactly. They use doubles and round larger values.
+     */
+    private static final long MAX_EXACT_INTEGER = 1L << 53;
+
+    private final StringBuilder buffer = new StringBuilder();
+    private boolean needsComma;
+
+    /** The name of the field whose value is written next, or null inside an array. */
+    private String currentField;
+
+    /**
+     * The console to which the buffered text is flushed when a long string makes it large, or null to keep all text in
+     * memory.
+     */
+    private final Console overflow;
+
+    public JsonWriter() {
+        this(null);
+    }
+
+    JsonWriter(Console overflow) {
+        this.overflow = overflow;
+    }
+
+    /** Starts an object or an array. */
+    public JsonWriter beginContainer(char bracket) {
+        appendSeparator();
+        buffer.append(bracket);
+        needsComma = false;
+        currentField = null;
+        return this;
+    }
+
+    public JsonWriter endContainer(char bracket) {
+        buffer.append(bracket);
+        needsComma = true;
+        return this;
+    }
+
+    public JsonWriter fieldName(String name) {
+        stringValue(name);
+        buffer.append(':');
+        needsComma = false;
+        currentField = name;
+        return this;
+    }
+
+    /** Writes a string value, or {@code null}. */
+    public JsonWriter stringValue(String value) {
+        appendSeparator();
+        if (value == null) {
+            buffer.append("null");
+        } else {
+            appendQuoted(value);
+        }
+        needsComma = true;
+        return this;
+    }
+
+    /**
+     * Writes an integer. If it is large enough for readers to round it, it is also written as a string in the field
+     * {@code NAME_text}.
+     */
+    public JsonWriter numberValue(long value) {
+        return value > MAX_EXACT_INTEGER || value < -MAX_EXACT_INTEGER
+                ? idValue(value)
+                : appendLiteral(Long.toString(value));
+    }
+
+    /**
+     * Writes a numeric identifier. It is also written as a string in the field {@code NAME_text} regardless of its
+     * size, so that readers can rely on that field.
+     */
+    public JsonWriter idValue(long value) {
+        appendLiteral(Long.toString(value));
+        return currentField == null ? this : fieldName(currentField + "_text").stringValue(Long.toString(value));
+    }
+
+    /** Writes a number rounded to three decimal places. */
+    public JsonWriter numberValue(double value) {
+        return appendLiteral(Double.isFinite(value) ? Double.toString(Math.round(value * 1000) / 1000.0) : "null");
+    }
+
+    public JsonWriter booleanValue(boolean value) {
+        return appendLiteral(value ? "true" : "false");
+    }
+
+    /**
+     * Writes a byte array as {@code "name":"text"} if it is valid UTF-8, and as {@code "name_base64":"..."} otherwise.
+     */
+    public JsonWriter bytesField(String name, byte[] value) {
+        String utf8 = Bytes.decodeUtf8OrNull(value);
+        if (utf8 != null) {
+            return fieldName(name).stringValue(utf8);
+        }
+        return fieldName(name + "_base64")
+                .stringValue(new String(java.util.Base64.getEncoder().encode(value), StandardCharsets.US_ASCII));
+    }
+
+    private JsonWriter appendLiteral(String value) {
+        appendSeparator();
+        buffer.append(value);
+        needsComma = true;
+        return this;
+    }
+
+    private void appendSeparator() {
+        if (needsComma) {
+            buffer.append(',');
+        }
+    }
+
+    private void appendQuoted(String value) {
+        buffer.append('"');
+        for (int i = 0; i < value.length(); i++) {
+            char c = value.charAt(i);
+            switch (c) {
+                case '"', '\\' -> buffer.append('\\').append(c);
+                case '\n' -> buffer.append("\\n");
+                case '\r' -> buffer.append("\\r");
+                case '\t' -> buffer.append("\\t");
+                default -> {
+                    if (c < 0x20 || c == 0x7f) {
+                        buffer.append("\\u00")
+                                .append(Bytes.HEX_DIGITS.charAt(c >> 4))
+                                .append(Bytes.HEX_DIGITS.charAt(c & 15));
+                    } else {
+                        buffer.append(c);
+                    }
+                }
+            }
+            if (overflow != null && buffer.length() > LargeText.SLICE_BYTES && !Character.isHighSurrogate(c)) {
+                overflow.print(drain());
+            }
+        }
+        buffer.append('"');
+    }
+
+    /** Returns and clears the buffered text. Subsequent calls continue the same JSON value. */
+    String drain() {
+        String taken = buffer.toString();
+        buffer.setLength(0);
+        return taken;
+    }
+
+    /** Starts a new top-level value, which is not preceded by a comma. */
+    void startNewDocument() {
+        needsComma = false;
+    }
+
+    @Override
+    public String toString() {
+        return buffer.toString();
+    }
+}

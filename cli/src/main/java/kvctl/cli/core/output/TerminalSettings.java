@@ -1,0 +1,112 @@
+package kvctl.cli.core.output;
+
+import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.jline.terminal.Size;
+import org.jline.terminal.Terminal;
+import org.jline.terminal.TerminalBuilder;
+import org.jline.utils.InfoCmp;
+
+/**
+ * Saves and restores the settings of this process's terminal with the system's {@code stty}. JLine restores everything
+ * except the line speed, which it leaves at 0, and ssh sessions from such a terminal to some systems exit immediately.
+ */
+public final class TerminalSettings implements AutoCloseable {
+    private static final Size DEFAULT_SIZE = new Size(80, 24);
+
+    private final String savedSettings = runStty("-g");
+
+    /**
+     * Opens this process's terminal for JLine, falling back to a dumb terminal if necessary.
+     *
+     * @param home a directory owned by the user, where JLine can extract its native library
+     */
+    public static Terminal openTerminal(Path home) throws IOException {
+        Terminal terminal = TerminalBuilder.builder()
+                .name("kvctl")
+                .system(true)
+                .type(resolveTerminalType(System.getenv("TERM")))
+                .encoding(StandardCharsets.UTF_8)
+                .jni(configureNativeLibraryDir(home)) // Without JNI, JLine runs stty, which is slower.
+                .ffm(false)
+                .jansi(false)
+                .jna(false)
+                .dumb(true)
+                .build();
+        Size size = terminal.getSize();
+        if (!terminal.getType().startsWith(Terminal.TYPE_DUMB) && (size.getColumns() <= 0 || size.getRows() <= 0)) {
+            terminal.setSize(DEFAULT_SIZE); // Serial lines and some containers report no terminal size.
+        }
+        return terminal;
+    }
+
+    /**
+     * Finds a directory from which JLine can load its native library, and returns whether there is one. JLine extracts
+     * the library to a file, and hardened systems forbid execution in /tmp.
+     */
+    private static boolean configureNativeLibraryDir(Path home) {
+        for (Path dir : List.of(Path.of(System.getProperty("java.io.tmpdir")), home)) {
+            try {
+                Path file = Files.createTempFile(dir, "kvctl", "");
+                try {
+                    if (file.toFile().setExecutable(true) && Files.isExecutable(file)) {
+                        System.setProperty("jline.tmpdir", dir.toString());
+                        return true;
+                    }
+                } finally {
+                    Files.delete(file);
+                }
+            } catch (IOException e) {
+                // This directory is unusable, so try the next one.
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Returns the terminal type to use for a {@code TERM} value. A type that is missing from the terminfo database is
+     * assumed to be a recent, xterm-compatible terminal.
+     */
+    private static String resolveTerminalType(String name) {
+        if (name == null || name.isEmpty() || name.equals("unknown")) {
+            return Terminal.TYPE_DUMB;
+        }
+        try {
+            InfoCmp.getInfoCmp(name);
+            return name;
+        } catch (IOException e) {
+            return "xterm-256color";
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return name;
+        }
+    }
+
+    private static String runStty(String argument) {
+        try {
+            Process process = new ProcessBuilder("stty", argument)
+                    .redirectInput(Redirect.INHERIT)
+                    .redirectError(Redirect.DISCARD)
+                    .start();
+            String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
+            return process.waitFor() == 0 ? output : "";
+        } catch (IOException e) {
+            return ""; // stty is not available on this system.
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return "";
+        }
+    }
+
+    /** Restores the saved terminal settings. Must be called after JLine has closed its terminal. */
+    @Override
+    public void close() {
+        if (!savedSettings.isEmpty()) {
+            runStty(savedSettings);
+        }
+    }
+}

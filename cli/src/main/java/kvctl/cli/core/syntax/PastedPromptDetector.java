@@ -1,0 +1,78 @@
+package kvctl.cli.core.syntax;
+
+/**
+ * Detects the prompt, list number or bullet that precedes a command pasted from a terminal, a slide or a list.
+ * Stateless.
+ */
+public final class PastedPromptDetector {
+    /** The characters with which shell prompts end. */
+    private static final String PROMPT_TERMINATORS = "$%>#\u276f\u00bb";
+
+    private static final String BULLETS = "*-\u2013\u2022\u00b7\u25cf\u25aa\u2023\u25e6\u27a4\u279c";
+
+    /** The maximum number of tokens in a pasted prompt, as in {@code 1. [anna@host ~]$}. */
+    private static final int MAX_PROMPT_TOKENS = 3;
+
+    private PastedPromptDetector() {}
+
+    /**
+     * Returns the number of leading tokens that are certainly not part of the command: kvctl's own REPL prompt, the
+     * word {@code kvctl}, and a shell prompt, number or bullet before that word. At least one token always remains.
+     */
+    public static int countPrefixTokens(String... tokens) {
+        int first = countReplPromptTokens(tokens);
+        for (int i = first; i < tokens.length - 1 && i <= first + MAX_PROMPT_TOKENS; i++) {
+            if (tokens[i].equals("kvctl")) {
+                return i == first || isPromptOrListMarker(tokens[i - 1]) && !looksLikeCommandName(tokens[first])
+                        ? i + 1
+                        : first;
+            }
+        }
+        return first;
+    }
+
+    /** Returns whether the token could be a shell prompt, a list number or a bullet. */
+    public static boolean isPromptOrListMarker(String token) {
+        if (token.isEmpty()) {
+            return false;
+        }
+        char last = token.charAt(token.length() - 1);
+        int digits = token.length() - (".):".indexOf(last) >= 0 ? 1 : 0);
+        return PROMPT_TERMINATORS.indexOf(last) >= 0
+                || token.length() == 1 && BULLETS.indexOf(last) >= 0
+                || digits > 0 && token.chars().limit(digits).allMatch(c -> c >= '0' && c <= '9');
+    }
+
+    /** Returns whether the token looks like a command or option name. */
+    private static boolean looksLikeCommandName(String token) {
+        return token.length() > 1 && token.chars().allMatch(c -> c >= 'a' && c <= 'z' || c == '-');
+    }
+
+    /**
+     * Returns the number of leading tokens that form a kvctl REPL prompt: {@code demo 3/3 s16/16 !1> },
+     * {@code demo (not connected)> }, {@code ...> } or {@code kvctl> }.
+     */
+    private static int countReplPromptTokens(String... tokens) {
+        boolean isStatusPrompt = tokens.length > 3
+                && isPromptRatioToken(tokens[1], 0)
+                && tokens[2].startsWith("s")
+                && isPromptRatioToken(tokens[2], 1);
+        for (int i = 0; i < tokens.length - 1 && i < 6; i++) {
+            boolean isUnconnected = i > 0 && i < 3 && tokens[i].equals("connected)>") && tokens[i - 1].equals("(not");
+            boolean isPlain = i == 0 && (tokens[i].equals("kvctl>") || tokens[i].equals("...>"));
+            if (isUnconnected || isPlain || isStatusPrompt && i > 1 && tokens[i].endsWith(">")) {
+                return i + 1;
+            }
+        }
+        return 0;
+    }
+
+    /** Returns whether the token, starting at index {@code from}, has the form {@code 3/3} or {@code 3/3>}. */
+    private static boolean isPromptRatioToken(String token, int from) {
+        int slash = token.indexOf('/');
+        int end = token.endsWith(">") ? token.length() - 1 : token.length();
+        return slash > from
+                && slash < end - 1
+                && token.chars().limit(end).skip(from).allMatch(c -> c == '/' || c >= '0' && c <= '9');
+    }
+}

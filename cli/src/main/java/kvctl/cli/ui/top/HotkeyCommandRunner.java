@@ -1,0 +1,125 @@
+package kvctl.cli.ui.top;
+
+import java.io.ByteArrayOutputStream;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import kvctl.cli.core.output.Console;
+import kvctl.cli.core.shell.CommandRunner;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.text.UserException;
+
+/**
+ * Runs the commands triggered by key presses in {@code top}. They run one at a time on a background thread, so that the
+ * screen keeps updating.
+ */
+final class HotkeyCommandRunner implements AutoCloseable {
+    private static final long QUIET_WAIT_MS = 300;
+    private static final int MAX_RECENT_COMMANDS = 10;
+
+    private final Shell parentShell;
+    private final CommandRunner commands;
+    private final Settings settings;
+    private final String commandPrefix;
+    private final ExecutorService executor = Executors.newSingleThreadExecutor(HotkeyCommandRunner::newDaemonThread);
+    private final List<CommandStatus> recentCommands = new ArrayList<>();
+    private volatile Shell runningShell;
+
+    /**
+     * The status of a command that was triggered by a key press.
+     *
+     * @param command the command as it would be typed in a shell
+     * @param error the error message, or null if the command has not failed
+     */
+    record CommandStatus(String command, boolean isDone, String error) {}
+
+    /**
+     * Creates a runner for the commands of one cluster.
+     *
+     * @param parentShell the shell in which {@code top} is running
+     * @param settings the settings that select the cluster
+     * @param commandPrefix the start of a shell command that addresses this cluster, such as {@code kvctl -c demo}
+     */
+    HotkeyCommandRunner(Shell parentShell, CommandRunner commands, Settings settings, String commandPrefix) {
+        this.parentShell = parentShell;
+        this.commands = commands;
+        this.settings = settings;
+        this.commandPrefix = commandPrefix;
+    }
+
+    private static Thread newDaemonThread(Runnable body) {
+        Thread thread = new Thread(body, "kvctl-keys");
+        thread.setDaemon(true);
+        return thread;
+    }
+
+    synchronized List<CommandStatus> recentCommands() {
+        return List.copyOf(recentCommands);
+    }
+
+    void submit(String... args) {
+        String command = commandPrefix + " " + String.join(" ", args);
+        CommandStatus pending = new CommandStatus(command, false, null);
+        recordSubmitted(pending);
+        executor.execute(() -> recordFinished(pending, new CommandStatus(command, true, runAndCaptureError(args))));
+    }
+
+    private synchronized void recordSubmitted(CommandStatus status) {
+        recentCommands.add(status);
+        if (recentCommands.size() > MAX_RECENT_COMMANDS) {
+            recentCommands.remove(0);
+        }
+    }
+
+    private synchronized void recordFinished(CommandStatus pending, CommandStatus done) {
+        // Commands run in order, so among several identical pending commands, the first is the one that has finished.
+        int index = recentCommands.indexOf(pending);
+        if (index >= 0) {
+            recentCommands.set(index, done);
+        }
+    }
+
+    private String runAndCaptureError(String... args) {
+        ByteArrayOutputStream discarded = new ByteArrayOutputStream();
+        Console console = Console.withCapturedOutput(
+                discarded, discarded, parentShell.console().env());
+        try (Shell shell = new Shell(console, settings)) {
+            runningShell = shell;
+            shell.reserveStdin();
+            int code = commands.withShell(shell).run(args);
+            UserException error = shell.errorReporter().takeLastError();
+            String reason = error == null ? "exit code " + code : error.getMessage();
+            String hint = error == null || error.hint() == null ? "" : " hint: " + error.hint();
+            return code == 0 ? null : reason + hint;
+        } finally {
+            runningShell = null;
+        }
+    }
+
+    /**
+     * Waits for all submitted commands to finish. If the user cancels the wait with Ctrl-C, cancels the commands too.
+     */
+    @Override
+    public void close() {
+        executor.shutdown();
+        try {
+            if (!executor.awaitTermination(QUIET_WAIT_MS, TimeUnit.MILLISECONDS)) {
+                recentCommands().stream()
+                        .filter(status -> !status.isDone())
+                        .forEach(status -> parentShell.printInfo(status.command() + " ..."));
+            }
+            while (!executor.isTerminated()) {
+                parentShell.sleep(QUIET_WAIT_MS / 10);
+            }
+        } catch (InterruptedException | Shell.CancelledException e) {
+            executor.shutdownNow();
+            Shell inner = runningShell;
+            if (inner != null) {
+                inner.cancel();
+            }
+        }
+    }
+}

@@ -1,0 +1,228 @@
+package kvctl.cli.verify.check;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import kvctl.check.Operation;
+import kvctl.check.Verdict;
+import kvctl.cli.core.monitor.MessageFormatter;
+import kvctl.cli.core.monitor.MessageLogReader;
+import kvctl.cli.core.output.TextWidth;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cli.core.syntax.CliText;
+import kvctl.cli.verify.workload.Timeline;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.cluster.process.ExternalProgramCommand;
+import kvctl.node.external.ExternalProgramDiagnostic;
+import kvctl.node.external.LoggedMessage;
+import kvctl.node.topology.Topology;
+
+/**
+ * Reports the diagnostics and messages that were logged for a user's external program during a linearizability check.
+ * They supplement the history that the clients recorded.
+ */
+final class ExternalProgramReporter {
+    private static final int MAX_MESSAGES_SHOWN = 12;
+    private static final int MAX_LINE_WIDTH = 130;
+
+    /**
+     * Tolerance when matching logged messages to operations. A message is logged shortly before the client receives it,
+     * and the two clocks are aligned only to the millisecond.
+     */
+    private static final long CLOCK_TOLERANCE_US = 2_000;
+
+    private final Shell shell;
+    private final ProgramHostDir hostDir;
+    private final MessageLogReader messageLog;
+    private final boolean persistsData;
+    private final long startMs = System.currentTimeMillis();
+    private final long startNs = System.nanoTime();
+
+    ExternalProgramReporter(Shell shell) {
+        this.shell = shell;
+        ClusterDir dir = shell.connection().targetCluster().dir();
+        this.hostDir = ProgramHostDir.forCluster(dir);
+        this.messageLog = new MessageLogReader(hostDir.root());
+        Topology topology = StoredTopology.read(dir);
+        this.persistsData = topology.program().keepsData();
+        ExternalProgramCommand.findModifiedFile(dir, topology)
+                .ifPresent(file -> shell.printInfo(file + " has changed since the nodes were started; "
+                        + shell.commandPrefix() + " restart all runs the new one."));
+    }
+
+    /**
+     * Returns a new run number on each call, so that each linearizability check of this cluster uses different keys.
+     */
+    long nextRunNumber() {
+        try {
+            return hostDir.allocateConsistencyCheckId(startMs / 1000);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Returns the first violation of a Raft invariant since the check started, or null if there is none. */
+    ExternalProgramDiagnostic firstRaftViolation() {
+        return findDiagnosticSinceStart(ExternalProgramDiagnostic.Kind.RAFT);
+    }
+
+    private ExternalProgramDiagnostic findDiagnosticSinceStart(ExternalProgramDiagnostic.Kind kind) {
+        return hostDir.readDiagnostics(startMs).stream()
+                .filter(diagnostic -> diagnostic.kind() == kind)
+                .findFirst()
+                .orElse(null);
+    }
+
+    /**
+     * Combines the history's verdict with the program's diagnostics. A violated Raft invariant fails the check even if
+     * no client has observed it yet, and a program that has crashed cannot pass.
+     */
+    Verdict mergeDiagnosticsIntoVerdict(Verdict verdict, ExternalProgramDiagnostic raftViolation) {
+        ExternalProgramDiagnostic worst =
+                raftViolation != null ? raftViolation : findDiagnosticSinceStart(ExternalProgramDiagnostic.Kind.END);
+        if (worst == null || verdict.kind() == Verdict.Kind.VIOLATED) {
+            return verdict;
+        }
+        Verdict.Kind kind = raftViolation != null ? Verdict.Kind.VIOLATED : Verdict.Kind.UNKNOWN;
+        return new Verdict(
+                kind, null, worst.formatWithTime(), List.of(), List.of(), false, verdict.counts(), verdict.stale());
+    }
+
+    /**
+     * Prints the remaining diagnostics of the user's external program, notes on how conclusive the verdict is, and the
+     * messages that led to a violation.
+     */
+    void printDiagnostics(Verdict verdict, ExternalProgramDiagnostic raftViolation, CheckRun.Recording recording) {
+        Stream.concat(hostDir.readDiagnostics(0).stream(), hostDir.readDiagnostics(startMs).stream())
+                .distinct()
+                .filter(diagnostic -> !diagnostic.formatWithTime().equals(verdict.reason()))
+                .forEach(diagnostic -> shell.printInfo(
+                        (diagnostic.atMs() < startMs ? "Before this check: " : "") + diagnostic.formatWithTime()));
+        Timeline timeline = recording.timeline();
+        if (verdict.kind() == Verdict.Kind.OK) {
+            String elections = timeline.elections().isEmpty()
+                    ? ""
+                    : " and " + CliText.formatCount(timeline.elections().size(), "new leader");
+            shell.printInfo(
+                    "This run, with " + CliText.formatCount(timeline.faults().size(), "fault") + elections
+                            + ", found no bug. A rare one takes minutes to appear: try --for 5m --nemesis"
+                            + " isolate --every 3s.");
+        } else if (verdict.kind() == Verdict.Kind.UNKNOWN && recording.lastFailure() != null) {
+            shell.printInfo("The last request that failed: " + recording.lastFailure());
+        } else if (verdict.kind() == Verdict.Kind.VIOLATED) {
+            if (!persistsData
+                    && timeline.faults().stream().anyMatch(fault -> fault.text().startsWith("kill"))) {
+                shell.printInfo("Nodes were killed, and the program's command has no {data}, so they lost the"
+                        + " state that they had in memory.");
+            }
+            printMessagesBeforeViolation(verdict, raftViolation);
+        }
+    }
+
+    /**
+     * Prints the messages that preceded a violation. A violated Raft invariant takes precedence over an incorrect
+     * response, because it is closer to the root cause.
+     */
+    private void printMessagesBeforeViolation(Verdict verdict, ExternalProgramDiagnostic raftViolation) {
+        try {
+            if (raftViolation != null) {
+                printLastMessages(raftViolation.node(), raftViolation.atMs() * 1000 + 1000, List.of());
+            } else if (!verdict.operations().isEmpty()) {
+                List<LoggedMessage> exchange = findRequestAndReply(
+                        verdict.operations().get(verdict.operations().size() - 1));
+                if (!exchange.isEmpty()) {
+                    printLastMessages(exchange.get(1).from(), exchange.get(1).loggedUs(), exchange);
+                }
+            }
+        } catch (UncheckedIOException e) {
+            shell.printInfo("The messages before the violation can't be read: " + e.getMessage());
+        }
+    }
+
+    /**
+     * Returns the logged request and reply of an operation, or an empty list if the message log does not contain them.
+     */
+    private List<LoggedMessage> findRequestAndReply(Operation operation) {
+        long toUs = toWallClockUs(operation.endNs() == Operation.OPEN ? operation.startNs() : operation.endNs())
+                + CLOCK_TOLERANCE_US;
+        String type = operation.kind() == Operation.Kind.GET
+                ? "read"
+                : operation.kind() == Operation.Kind.PUT ? "write" : "cas";
+        List<LoggedMessage> candidates = new ArrayList<>();
+        messageLog.readForward(
+                messageLog.findPosition(toWallClockUs(operation.startNs()) - CLOCK_TOLERANCE_US),
+                message -> message.loggedUs() <= toUs && candidates.add(message));
+        candidates.removeIf(message -> !isClientMessage(message));
+        // Search newest first, because nodes that the client tried earlier may have rejected the request.
+        Collections.reverse(candidates);
+        for (LoggedMessage request : candidates) {
+            if (request.type().equals(type) && request.body().contains("\"key\":" + operation.key() + ",")) {
+                for (LoggedMessage reply : candidates) {
+                    if (isReplyTo(reply, request) && reply.body().contains(Objects.toString(operation.value(), ""))) {
+                        return List.of(request, reply);
+                    }
+                }
+            }
+        }
+        return List.of();
+    }
+
+    private static boolean isReplyTo(LoggedMessage reply, LoggedMessage request) {
+        return reply.to().equals(request.from())
+                && reply.body().matches("(?s).*\"in_reply_to\"\\s*:\\s*" + request.number() + "\\b.*");
+    }
+
+    /**
+     * Prints the last messages that a node sent or received up to the given time.
+     *
+     * @param clientMessages the client messages to include; all other client messages are omitted
+     */
+    private void printLastMessages(String node, long untilUs, List<LoggedMessage> clientMessages) {
+        ArrayDeque<LoggedMessage> last = new ArrayDeque<>();
+        messageLog.readBackward(messageLog.findPosition(untilUs + 1), message -> {
+            boolean isRelevant = (message.from().equals(node) || message.to().equals(node))
+                    && message.outcome() != LoggedMessage.Outcome.HELD
+                    && (!isClientMessage(message) || clientMessages.contains(message));
+            if (isRelevant && (last.isEmpty() || !isDuplicate(message, last.getFirst()))) {
+                last.addFirst(message);
+            }
+            return last.size() < MAX_MESSAGES_SHOWN;
+        });
+        if (!last.isEmpty()) {
+            shell.printInfo("The last messages of " + node + " until then:");
+            last.forEach(message -> shell.printInfo("  " + formatMessage(message)));
+            shell.printInfo("More of them: " + shell.commandPrefix() + " timeline --messages --until "
+                    + ExternalProgramDiagnostic.formatTimeOfDay(untilUs / 1000));
+        }
+    }
+
+    private static boolean isDuplicate(LoggedMessage message, LoggedMessage other) {
+        return message.from().equals(other.from())
+                && message.to().equals(other.to())
+                && message.outcome() == other.outcome()
+                && message.body().equals(other.body());
+    }
+
+    private static String formatMessage(LoggedMessage message) {
+        String fate = MessageFormatter.isLost(message) ? message.outcome().label() : "";
+        String route = "%3s > %-3s %-7s %s ".formatted(message.from(), message.to(), fate, message.type());
+        return ExternalProgramDiagnostic.formatTimeOfDay(message.loggedUs() / 1000) + "  "
+                + TextWidth.truncate(
+                        MessageFormatter.escape(route) + MessageFormatter.bodyWithoutType(message), MAX_LINE_WIDTH);
+    }
+
+    private static boolean isClientMessage(LoggedMessage message) {
+        return LoggedMessage.isClient(message.from()) || LoggedMessage.isClient(message.to());
+    }
+
+    private long toWallClockUs(long timeNs) {
+        return startMs * 1000 + (timeNs - startNs) / 1000;
+    }
+}

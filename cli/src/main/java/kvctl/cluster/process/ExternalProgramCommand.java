@@ -1,0 +1,215 @@
+package kvctl.cluster.process;
+
+import java.io.File;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.node.external.LoggedMessage;
+import kvctl.node.topology.Topology;
+
+/**
+ * The shell command that starts the external program of one node. It can also explain why the program exited.
+ *
+ * @param line the command line for {@code /bin/sh}
+ * @param workingDir the directory in which the command runs
+ */
+public record ExternalProgramCommand(String line, String workingDir) {
+    static final String HINT_SEPARATOR = "\nhint: ";
+
+    /**
+     * Matches a placeholder such as <code>{name}</code>. A preceding dollar sign is captured too, because it makes the
+     * text a shell variable instead.
+     */
+    private static final Pattern PLACEHOLDER = Pattern.compile("(\\$?)\\{([a-z]+)}");
+
+    private static final Pattern SHELL_TOKEN = Pattern.compile("'([^']*)'|\"([^\"]*)\"|(\\S+)");
+    private static final Pattern ERROR_LINE = Pattern.compile("(?i)^(?!\\s|note:).*(error|exception|panic|fatal)");
+    private static final int EXIT_NOT_EXECUTABLE = 126;
+    private static final int EXIT_NOT_FOUND = 127;
+    private static final int SIGNAL_EXIT_BASE = 128;
+    /** The tolerance for process start times, which the operating system reports only to the second. */
+    private static final long START_TOLERANCE_MS = 1_000;
+
+    private static final int MAX_FIRST_LINE_BYTES = 512;
+    private static final int MAX_EXCERPT_CHARS = 200;
+
+    /**
+     * Creates a node's command by substituting the placeholders in the topology's program command.
+     *
+     * @param hostValues placeholder values that only a running program host knows; placeholders without a value are
+     *     left unchanged
+     */
+    public static ExternalProgramCommand forNode(
+            ClusterDir dir, Topology topology, Topology.Node node, Map<String, String> hostValues) {
+        Map<String, String> values = new HashMap<>(hostValues);
+        values.put("name", node.name());
+        values.put("data", dir.dataDir(node.name()).toAbsolutePath().toString());
+        return new ExternalProgramCommand(
+                substitutePlaceholders(topology.program().command(), values),
+                topology.program().folder());
+    }
+
+    private static List<String> tokenize(String line) {
+        return SHELL_TOKEN
+                .matcher(line)
+                .results()
+                .map(token -> token.group(token.group(1) != null ? 1 : token.group(2) != null ? 2 : 3))
+                .toList();
+    }
+
+    /**
+     * Returns the executable or script at the start of the cluster's program command, if it was modified after a
+     * running node was started.
+     */
+    public static Optional<String> findModifiedFile(ClusterDir dir, Topology topology) {
+        long startMs = topology.nodes().stream()
+                .flatMap(node -> dir.run(node.name()).filter(run -> run.now().alive()).stream())
+                .mapToLong(run -> Math.min(run.sinceMs(), run.process().startMs() + START_TOLERANCE_MS))
+                .min()
+                .orElse(Long.MAX_VALUE);
+        return tokenize(topology.program().command()).stream()
+                .limit(2)
+                .filter(token -> {
+                    File file = token.startsWith("/")
+                            ? new File(token)
+                            : new File(topology.program().folder(), token);
+                    return file.isFile() && file.lastModified() > startMs;
+                })
+                .findFirst();
+    }
+
+    /**
+     * Replaces each placeholder that has a value, quoting the value so that the shell reads it literally even if the
+     * placeholder is inside quotes.
+     */
+    static String substitutePlaceholders(String command, Map<String, String> values) {
+        return PLACEHOLDER.matcher(command).replaceAll(placeholder -> {
+            String value = placeholder.group(1).isEmpty() ? values.get(placeholder.group(2)) : null;
+            char quote = findOpenQuote(command.substring(0, placeholder.start()));
+            String around = quote == 0 ? "" : String.valueOf(quote);
+            boolean isPlain = value == null || shellQuote(value).equals(value);
+            return Matcher.quoteReplacement(
+                    value == null ? placeholder.group() : isPlain ? value : around + shellQuote(value) + around);
+        });
+    }
+
+    /** Returns the shell quote character that is still open at the end of the text, or 0 if there is none. */
+    private static char findOpenQuote(String text) {
+        char open = 0;
+        boolean isEscaped = false;
+        for (int i = 0; i < text.length(); i++) {
+            char c = text.charAt(i);
+            if (!isEscaped && (c == open || open == 0 && (c == '\'' || c == '"'))) {
+                open = open == 0 ? c : 0;
+            }
+            isEscaped = !isEscaped && c == '\\' && open != '\'';
+        }
+        return open;
+    }
+
+    /** Quotes a string, if necessary, so that a shell reads it literally as one argument. */
+    public static String shellQuote(String value) {
+        return value.matches("[A-Za-z0-9_./:=,+@-]+") ? value : "'" + value.replace("'", "'\\''") + "'";
+    }
+
+    /**
+     * Describes why the program exited unexpectedly. The result is one line, followed by {@link #HINT_SEPARATOR} and a
+     * second line if a command can fix the problem.
+     *
+     * @param wasReady whether the program had become ready to accept requests
+     * @param log the last lines that the program wrote to standard error
+     */
+    String describeExit(String node, int code, boolean wasReady, List<String> log) {
+        String cause = wasReady ? null : findFileProblem(code);
+        if (cause != null) {
+            return node + " can't run: " + (cause.contains(HINT_SEPARATOR) ? cause : cause + ".");
+        }
+        String outcome = code > SIGNAL_EXIT_BASE
+                ? "was killed by signal " + (code - SIGNAL_EXIT_BASE)
+                : "exited with code " + code;
+        List<String> lines = log.stream().filter(each -> !each.isBlank()).toList();
+        String errorLine = lines.stream()
+                .filter(ERROR_LINE.asPredicate())
+                .reduce((earlier, later) -> later)
+                .orElse(lines.isEmpty() ? null : lines.get(lines.size() - 1));
+        return node + " " + outcome + (wasReady ? "" : " before it was ready")
+                + (errorLine == null
+                        ? ", and wrote nothing to standard error."
+                        : ". Last error output: " + excerpt(errorLine));
+    }
+
+    private static String excerpt(String text) {
+        return LoggedMessage.toPrintable(text.strip(), MAX_EXCERPT_CHARS);
+    }
+
+    /**
+     * Looks for a problem with the program's files that the shell's error message would obscure, such as Windows line
+     * endings. Returns a description, or null if none is found.
+     */
+    private String findFileProblem(int code) {
+        if (!Files.isDirectory(Path.of(workingDir))) {
+            return "its working directory " + workingDir + " no longer exists";
+        }
+        List<String> tokens = tokenize(line);
+        try {
+            for (String token : tokens.subList(0, Math.min(2, tokens.size()))) {
+                boolean isRunByShell = token.equals(tokens.get(0)) && token.contains("/") || token.endsWith(".sh");
+                if (isRunByShell && readFirstLine(token).endsWith("\r")) {
+                    return token + " has Windows line endings." + HINT_SEPARATOR + "perl -pi -e 's/\\r$//' "
+                            + shellQuote(token);
+                }
+            }
+            return (code == EXIT_NOT_EXECUTABLE || code == EXIT_NOT_FOUND) && !tokens.isEmpty()
+                    ? diagnoseExecutable(tokens.get(0), code)
+                    : null;
+        } catch (InvalidPathException e) {
+            return null;
+        }
+    }
+
+    private String diagnoseExecutable(String program, int code) {
+        Path file = Path.of(workingDir).resolve(program);
+        if (!program.contains("/")) {
+            return code == EXIT_NOT_FOUND && Files.isRegularFile(file)
+                    ? program + " is not on the PATH; write ./" + program + " for the file in this directory"
+                    : null;
+        } else if (Files.isDirectory(file)) {
+            return program + " is a directory, not a program";
+        } else if (!Files.exists(file)) {
+            return program.matches("[^~$=]*")
+                    ? "there is no " + program + (program.startsWith("/") ? "" : " in " + workingDir)
+                    : null;
+        } else if (!Files.isExecutable(file)) {
+            return program + " is not executable." + HINT_SEPARATOR + "chmod +x " + shellQuote(program);
+        }
+        String first = readFirstLine(program);
+        String interpreter = first.startsWith("#!") ? first.substring(2).strip().split("\\s")[0] : null;
+        return interpreter == null || Files.exists(Path.of(interpreter))
+                ? null
+                : "the first line of " + program + " names " + excerpt(interpreter) + ", which does not exist";
+    }
+
+    /** Returns the first line of a text file, or an empty string if the file is missing, unreadable or binary. */
+    private String readFirstLine(String name) {
+        Path file = Path.of(workingDir).resolve(name);
+        if (!Files.isRegularFile(file)) {
+            return "";
+        }
+        try (InputStream in = Files.newInputStream(file)) {
+            String head = new String(in.readNBytes(MAX_FIRST_LINE_BYTES), StandardCharsets.ISO_8859_1);
+            return head.indexOf(0) >= 0 ? "" : head.substring(0, Math.max(0, head.indexOf('\n')));
+        } catch (IOException e) {
+            return "";
+        }
+    }
+}

@@ -1,0 +1,226 @@
+package kvctl.cluster.process;
+
+import java.io.File;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.NodeRun;
+import kvctl.cluster.local.ProgramHostDir;
+import kvctl.node.external.ExternalProgramDiagnostic;
+import kvctl.node.external.ExternalProgramHost;
+import kvctl.node.external.ExternalProgramNode;
+import kvctl.node.topology.Topology;
+
+/**
+ * Supervises one run of an external program, from its start until it and all of its child processes have exited. The
+ * program leads its own process group. A guard shell kills that group as soon as its pipe from this JVM is closed,
+ * which the operating system does however this JVM exits.
+ */
+final class ExternalProgramSupervisor {
+    private static final String GUARD_SCRIPT = "read -r end; kill -s KILL -- \"-$1\" 2>/dev/null";
+
+    /** The size at which the program's log is rotated. The current and the previous file are kept. */
+    private static final long MAX_LOG_BYTES = 10 << 20;
+
+    /** The time that a script's child processes get to exit cleanly after the script has exited. */
+    private static final long CHILD_EXIT_GRACE_MS = 1_000;
+
+    private static final long HEALTH_CHECK_INTERVAL_MS = 2_000;
+    private static final int TAIL_LINES = 40;
+    private static final int MAX_COUNTED_FILES = 1_000;
+
+    private final ClusterDir dir;
+    private final String node;
+    private final ExternalProgramCommand command;
+    private final ExternalProgramHost host;
+    private final Process process;
+    private final Process guard;
+    private final InputStream logStream;
+    private final Thread logThread = new Thread(this::copyOutputToLog);
+
+    /** The line that separates this run's log output from that of the previous run. */
+    private final String restartMarker =
+            "--- started again at " + ExternalProgramDiagnostic.formatTimeOfDay(System.currentTimeMillis()) + " ---";
+
+    private volatile boolean hasLogged;
+    private volatile boolean finished;
+
+    private ExternalProgramSupervisor(
+            ClusterDir dir, String node, ExternalProgramCommand command, ExternalProgramHost host, boolean logsOutput)
+            throws IOException {
+        this.dir = dir;
+        this.node = node;
+        this.command = command;
+        this.host = host;
+        String script = "cd -- \"$1\" && exec /bin/sh -c \"$2\"";
+        this.process = processBuilderInNewSession(script, command.workingDir(), command.line())
+                .redirectErrorStream(logsOutput)
+                .start();
+        this.logStream = logsOutput ? process.getInputStream() : process.getErrorStream();
+        this.guard = processBuilderInNewSession(GUARD_SCRIPT, Long.toString(process.pid()))
+                .start();
+    }
+
+    private static ProcessBuilder processBuilderInNewSession(String script, String... arguments) {
+        ProcessBuilder builder =
+                new ProcessBuilder("/bin/sh", "-c", NodeLauncher.NEW_SESSION_SCRIPT, "sh", "/bin/sh", "-c", script);
+        builder.command().add("sh");
+        builder.command().addAll(List.of(arguments));
+        return builder;
+    }
+
+    /**
+     * Starts a node's program and records its process in the node's run file.
+     *
+     * @param hostValues the program host's values for placeholders in the command
+     */
+    static ExternalProgramSupervisor start(
+            ClusterDir dir,
+            Topology topology,
+            Topology.Node node,
+            Map<String, String> hostValues,
+            ExternalProgramHost host)
+            throws IOException {
+        ExternalProgramSupervisor run = new ExternalProgramSupervisor(
+                dir,
+                node.name(),
+                ExternalProgramCommand.forNode(dir, topology, node, hostValues),
+                host,
+                topology.program().hasPort());
+        NodeLauncher.recordStart(dir, node.name(), run.process);
+        run.logThread.setDaemon(true);
+        run.logThread.start();
+        Thread thread = new Thread(() -> run.supervise(topology.program().startMs()), node.name());
+        thread.setDaemon(true);
+        thread.start();
+        return run;
+    }
+
+    /**
+     * Returns true once the external program and all of its child processes have exited, so that the node can be
+     * started again.
+     */
+    boolean isFinished() {
+        return finished;
+    }
+
+    private void supervise(long startTimeoutMs) {
+        try {
+            ExternalProgramNode programNode = host.registerProcess(
+                    node, new ExternalProgramNode.ProcessInfo(process, this::isPaused, this::dataBytes));
+            String problem = programNode.bindWhenReady(startTimeoutMs);
+            boolean wasReady = problem == null && process.isAlive();
+            while (problem == null && !process.waitFor(HEALTH_CHECK_INTERVAL_MS, TimeUnit.MILLISECONDS)) {
+                problem = programNode.findTerminationReason();
+            }
+            if (problem != null) {
+                guard.getOutputStream().close();
+                process.destroyForcibly();
+            }
+            int code = process.waitFor();
+            boolean wasRequested = !recordedState().alive();
+            programNode.unregister();
+            logThread.join(CHILD_EXIT_GRACE_MS);
+            guard.getOutputStream().close();
+            guard.waitFor();
+            if (!wasRequested) {
+                reportExit(problem != null ? problem : command.describeExit(node, code, wasReady, readLastLogLines()));
+            }
+            Files.writeString(ProgramHostDir.forCluster(dir).exitCodeFile(node), process.pid() + " " + code + "\n");
+        } catch (IOException | UncheckedIOException | InterruptedException e) {
+            System.err.println("The exit of " + node + " could not be recorded: " + e);
+        } finally {
+            finished = true;
+        }
+    }
+
+    private NodeRun.State recordedState() {
+        return dir.run(node).map(NodeRun::state).orElse(NodeRun.State.STOPPED);
+    }
+
+    private boolean isPaused() {
+        try {
+            return recordedState() == NodeRun.State.PAUSED;
+        } catch (UncheckedIOException e) {
+            return false;
+        }
+    }
+
+    private long dataBytes() {
+        try (Stream<Path> files = Files.walk(dir.dataDir(node))) {
+            return files.limit(MAX_COUNTED_FILES)
+                    .map(Path::toFile)
+                    .filter(File::isFile)
+                    .mapToLong(File::length)
+                    .sum();
+        } catch (IOException | UncheckedIOException e) {
+            return 0; // The external program is modifying its files concurrently.
+        }
+    }
+
+    private List<String> readLastLogLines() throws IOException {
+        List<String> lines =
+                hasLogged ? new LogTail(NodeLauncher.logFile(dir, node)).readLastLines(TAIL_LINES) : List.of();
+        return lines.subList(lines.lastIndexOf(restartMarker) + 1, lines.size());
+    }
+
+    private void reportExit(String reason) throws IOException {
+        host.reportUnexpectedExit(node, reason.replace(ExternalProgramCommand.HINT_SEPARATOR, " Try: "));
+        Files.writeString(NodeLauncher.jvmOutputFile(dir, node), reason + "\n", StandardOpenOption.APPEND);
+    }
+
+    /**
+     * Copies the program's standard error to its log file, along with its standard output if the two streams are
+     * merged. If writing fails, the output is still read and discarded, because the program would otherwise block on a
+     * full pipe.
+     */
+    private void copyOutputToLog() {
+        Path file = NodeLauncher.logFile(dir, node);
+        try (InputStream in = logStream) {
+            try {
+                while (appendOutputUntilLogFull(file, in)) {
+                    Files.move(file, file.resolveSibling("node.1.log"), StandardCopyOption.REPLACE_EXISTING);
+                }
+            } catch (IOException e) {
+                in.transferTo(OutputStream.nullOutputStream());
+            }
+        } catch (IOException e) {
+            System.err.println("The log of " + node + " is incomplete: " + e);
+        }
+    }
+
+    /**
+     * Appends the program's output to the log file until the file reaches its size limit or the stream ends.
+     *
+     * @return true if the file is full, false if the stream has ended
+     */
+    private boolean appendOutputUntilLogFull(Path file, InputStream in) throws IOException {
+        byte[] chunk = new byte[1 << 16];
+        try (OutputStream out = Files.newOutputStream(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
+            for (long size = Files.size(file); size < MAX_LOG_BYTES; ) {
+                int length = in.read(chunk);
+                if (length < 0) {
+                    return false;
+                }
+                if (!hasLogged && size > 0) {
+                    out.write(("\n" + restartMarker + "\n").getBytes(StandardCharsets.UTF_8));
+                }
+                hasLogged = true;
+                out.write(chunk, 0, length);
+                size += length;
+            }
+            return true;
+        }
+    }
+}

@@ -1,0 +1,368 @@
+package kvctl.cluster.process;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import kvctl.client.Credentials;
+import kvctl.client.KvClient;
+import kvctl.client.KvException;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.Endpoints;
+import kvctl.cluster.local.NodeRun.State;
+import kvctl.cluster.view.Poll;
+import kvctl.cluster.view.Survey;
+import kvctl.cluster.view.Time;
+import kvctl.node.NodeMain;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.FaultStatus;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.text.Durations;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/** Starts local nodes in parallel and waits until they are ready to serve requests. */
+public final class NodeStartupCoordinator {
+    private static final long POLL_INTERVAL_MS = 25;
+    private static final int STATUS_TIMEOUT_MS = 300;
+    private static final int LIST_FAULTS_TIMEOUT_MS = 1_000;
+    private static final int TAIL_LINES = 10;
+    private static final long DIAGNOSIS_GRACE_MS = 10_000;
+
+    /**
+     * How long to wait for an external program to elect a leader. A program that elects none is left running, so that
+     * its author can find out why.
+     */
+    private static final long PROGRAM_ELECTION_WAIT_MS = 3_000;
+
+    /** Receives progress reports while nodes start. */
+    public interface ProgressListener {
+        /** Returns the time since the startup began, in milliseconds. */
+        long elapsedMs();
+
+        /** Reports that a node or group has reached a startup step. The same step may be reported more than once. */
+        void onStartupStep(String subject, String step);
+
+        /** Reports a message that is not a startup step, such as a log line of a failed node. */
+        void onMessage(String text);
+    }
+
+    private final ClusterDir dir;
+    private final NodeLauncher launcher;
+    private final ProgressListener progress;
+    private final Map<Topology.Node, StartedProcess> processes = new LinkedHashMap<>();
+    private final Map<Topology.Node, LogTail> outputTails = new LinkedHashMap<>();
+
+    private final Topology topology;
+    private int groupCount;
+
+    /** The elapsed time at which all started nodes had first responded, or a negative value if they have not yet. */
+    private long allRespondedAtMs = -1;
+
+    private List<String> obstacles = List.of();
+    private UserException readinessError;
+
+    /**
+     * The cached details of the active faults. They are valid as long as the nodes report the fault ids in
+     * {@code faultIdsByNode}.
+     */
+    private List<FaultStatus> cachedFaults = List.of();
+
+    private Map<Integer, List<String>> faultIdsByNode = Map.of();
+
+    public NodeStartupCoordinator(ClusterDir dir, Topology topology, NodeLauncher launcher, ProgressListener progress) {
+        this.dir = dir;
+        this.topology = topology;
+        this.groupCount = topology.groups().size();
+        this.launcher = launcher;
+        this.progress = progress;
+    }
+
+    /** Returns the processes that {@link #start} launched, by node. */
+    public Map<Topology.Node, StartedProcess> processes() {
+        return processes;
+    }
+
+    /**
+     * Returns the number of groups, excluding the controller. After waiting for the nodes, this is the number that they
+     * reported rather than the one in the topology.
+     */
+    public int groupCount() {
+        return groupCount;
+    }
+
+    public void start(List<Topology.Node> nodes) throws IOException {
+        for (Topology.Node node : nodes) {
+            LogTail out = new LogTail(NodeLauncher.jvmOutputFile(dir, node.name()));
+            out.skipToEnd();
+            outputTails.put(node, out);
+            StartedProcess process = launcher.start(topology, node);
+            processes.put(node, process);
+            progress.onStartupStep(node.name(), "started, pid " + process.pid());
+        }
+    }
+
+    /** Returns short descriptions of what prevents a leader election, if the wait for leaders was abandoned. */
+    public List<String> leaderElectionBlockers() {
+        return obstacles;
+    }
+
+    /**
+     * Returns the error to report if all started nodes respond but {@link #obstacles} leave a group without a reachable
+     * leader. Returns null otherwise.
+     */
+    public UserException readinessError() {
+        return readinessError;
+    }
+
+    /**
+     * Waits until every started node responds and follows a leader in each of its groups. The set of groups is taken
+     * from the nodes, because groups may have joined or left since the topology was written. If a group cannot get a
+     * leader because too few nodes are running or a fault is active, the wait ends after one election timeout.
+     *
+     * @param cancelled checked between polls; the wait ends when it returns true
+     * @return false if the wait was cancelled
+     * @throws UserException if a started node exits or does not respond in time, or if a group still has no leader at
+     *     the timeout and the cause is unknown
+     */
+    public boolean awaitReady(long waitMs, BooleanSupplier cancelled) throws IOException {
+        return pollUntil(survey -> canStopWaiting(survey, waitMs), waitMs, cancelled);
+    }
+
+    /**
+     * Waits until every started node responds, whether or not it has found its peers. Cancellation and node failures
+     * are handled as in {@link #awaitReady}.
+     */
+    public boolean awaitResponses(long waitMs, BooleanSupplier cancelled) throws IOException {
+        return pollUntil(survey -> unresponsiveNodes(survey).isEmpty(), waitMs, cancelled);
+    }
+
+    private boolean pollUntil(Predicate<Survey> isDone, long waitMs, BooleanSupplier cancelled) throws IOException {
+        Endpoints endpoints = dir.endpoints();
+        Credentials credentials = dir.credentials(endpoints);
+        Poll.CheckedSupplier<Boolean, IOException> poll = () -> {
+            checkAlive();
+            Survey survey = Survey.of(credentials, endpoints.clusterId(), endpoints.nodes(), STATUS_TIMEOUT_MS);
+            reportProgress(survey);
+            if (isDone.test(survey)) {
+                return true;
+            }
+            List<String> unresponsive = unresponsiveNodes(survey);
+            if (progress.elapsedMs() > Math.max(waitMs, programDiagnosisTimeoutMs()) && !unresponsive.isEmpty()) {
+                throw new UserException(
+                        ExitCode.UNREACHABLE,
+                        notReadyMessagePrefix(waitMs) + "no response from " + String.join(", ", unresponsive) + ".",
+                        logsHint(unresponsive.get(0) + " "));
+            }
+            return false;
+        };
+        return Poll.until(Time.FOREVER_MS, POLL_INTERVAL_MS, () -> cancelled.getAsBoolean() || poll.get())
+                && !cancelled.getAsBoolean();
+    }
+
+    /**
+     * Returns how long the program host (the process that runs external programs) may need to diagnose an unresponsive
+     * program, or 0 for ordinary nodes. The startup wait lasts at least this long, because the diagnosis is more useful
+     * than a plain timeout.
+     */
+    private long programDiagnosisTimeoutMs() {
+        return topology.program() == null ? 0 : topology.program().startMs() + DIAGNOSIS_GRACE_MS;
+    }
+
+    private List<String> startedNodeNames() {
+        return processes.keySet().stream().map(Topology.Node::name).toList();
+    }
+
+    private List<String> unresponsiveNodes(Survey survey) {
+        return startedNodeNames().stream()
+                .filter(name -> !survey.answers().containsKey(name))
+                .toList();
+    }
+
+    /**
+     * Returns true if the wait can end: all started nodes respond, and each of their groups either has a leader or
+     * cannot get one in time.
+     */
+    private boolean canStopWaiting(Survey survey, long waitMs) {
+        ShardMap map = survey.mapOr(topology);
+        groupCount = map.dataGroups().size();
+        for (ShardMap.Group group : map.dataGroups()) {
+            String leader = survey.leader(group.name());
+            if (leader != null) {
+                progress.onStartupStep(group.name(), "leader " + leader);
+            }
+        }
+        if (!unresponsiveNodes(survey).isEmpty()) {
+            return false;
+        }
+        ReadinessTracker readiness =
+                new ReadinessTracker(survey, map, Set.copyOf(startedNodeNames()), runningNodes(map));
+        if (readiness.groupsNotYetReady().isEmpty()) {
+            return true;
+        }
+        long nowMs = progress.elapsedMs();
+        allRespondedAtMs = allRespondedAtMs < 0 ? nowMs : allRespondedAtMs;
+        if (topology.program() != null) {
+            return nowMs - allRespondedAtMs > PROGRAM_ELECTION_WAIT_MS;
+        }
+        boolean timedOut = nowMs > waitMs;
+        if (!timedOut && nowMs - allRespondedAtMs <= maxElectionTimeoutMs()) {
+            return false;
+        }
+        obstacles = readiness.findElectionBlockers(fetchActiveFaults(survey), timedOut);
+        if (!timedOut && obstacles.isEmpty()) {
+            return false;
+        }
+        if (obstacles.isEmpty()) {
+            throw new UserException(
+                    ExitCode.NO_QUORUM,
+                    notReadyMessagePrefix(waitMs) + readiness.describeUnmetConditions() + ".",
+                    logsHint(""));
+        }
+        readinessError = new UserException(
+                ExitCode.NO_QUORUM,
+                notReadyMessagePrefix(nowMs) + String.join("; ", obstacles) + ".",
+                "kvctl -c " + dir.name() + " status shows more");
+        return true;
+    }
+
+    private Set<String> runningNodes(ShardMap map) {
+        return map.nodes().stream()
+                .map(ShardMap.Node::name)
+                .filter(name -> dir.state(name) == State.RUNNING)
+                .collect(Collectors.toSet());
+    }
+
+    private int maxElectionTimeoutMs() {
+        return topology.present().stream()
+                .mapToInt(node -> node.settings().electionMaxMs())
+                .max()
+                .orElse(0);
+    }
+
+    /**
+     * Returns the faults that the nodes enforce. The details are cached and fetched again only when the reported fault
+     * ids change.
+     */
+    private List<FaultStatus> fetchActiveFaults(Survey survey) {
+        Map<Integer, List<String>> reportedIds = new TreeMap<>();
+        survey.answers().values().stream()
+                .filter(status -> !status.faults().isEmpty())
+                .forEach(status -> reportedIds.put(status.nodeId(), status.faults()));
+        if (reportedIds.equals(faultIdsByNode)) {
+            return cachedFaults;
+        }
+        Endpoints endpoints = dir.endpoints();
+        List<FaultStatus> fetched = new ArrayList<>();
+        try (KvClient client = KvClient.builder()
+                .endpoints(
+                        endpoints.nodes().stream().map(Endpoints.Node::address).toList())
+                .clusterId(endpoints.clusterId())
+                .credentials(dir.credentials(endpoints))
+                .name("kvctl start")
+                .giveUpWhenAllRefuse(true)
+                .build()) {
+            for (int nodeId : reportedIds.keySet()) {
+                Response response =
+                        client.await(client.faultsAsync(nodeId, new Request.ListFaults(), LIST_FAULTS_TIMEOUT_MS));
+                fetched.addAll(((Response.FaultsReply) response).faults());
+            }
+        } catch (KvException e) {
+            return fetched; // Do not cache a partial result, so that the next poll retries.
+        }
+        faultIdsByNode = reportedIds;
+        cachedFaults = fetched;
+        return cachedFaults;
+    }
+
+    private void reportProgress(Survey survey) {
+        for (Topology.Node node : processes.keySet()) {
+            if (survey.joined(node.name())) {
+                progress.onStartupStep(node.name(), "joined");
+            } else if (survey.answers().containsKey(node.name())) {
+                progress.onStartupStep(node.name(), "listening on " + node.address());
+            }
+        }
+    }
+
+    private void checkAlive() throws IOException {
+        for (Map.Entry<Topology.Node, StartedProcess> started : processes.entrySet()) {
+            OptionalInt code = started.getValue().awaitExitCode(0);
+            if (code.isPresent()) {
+                throw startupFailure(started.getKey().name(), code.getAsInt(), outputTails.get(started.getKey()));
+            }
+        }
+    }
+
+    /**
+     * Creates the error for a node that exited during startup. A node that refuses to start prints the reason as a
+     * single line, which becomes the error message. Otherwise the last lines of its output are shown.
+     */
+    private UserException startupFailure(String node, int exitCode, LogTail out) throws IOException {
+        List<String> output = out.readNewLines();
+        if (topology.program() != null && !output.isEmpty()) {
+            String[] messageAndHint = String.join("\n", output).split(ExternalProgramCommand.HINT_SEPARATOR, 2);
+            boolean hasLog = NodeLauncher.logFile(dir, node).toFile().length() > 0;
+            String logsCommand = hasLog ? "kvctl cluster logs " + node + " -c " + dir.name() : null;
+            return new UserException(
+                    ExitCode.CONFIG, messageAndHint[0], messageAndHint.length > 1 ? messageAndHint[1] : logsCommand);
+        } else if (output.size() == 1) {
+            String line = output.get(0);
+            return new UserException(
+                    ExitCode.CONFIG, node + " did not start: " + line, hintToStartRemainingNodes(node));
+        }
+        List<String> lines = new ArrayList<>(output);
+        if (lines.isEmpty()) {
+            lines.addAll(new LogTail(NodeLauncher.logFile(dir, node)).readLastLines(TAIL_LINES));
+        }
+        lines.subList(Math.max(0, lines.size() - TAIL_LINES), lines.size())
+                .forEach(line -> progress.onMessage(node + " | " + line));
+        return new UserException(
+                ExitCode.CONFIG,
+                node + " stopped with exit code " + exitCode + " while starting.",
+                "kvctl cluster logs " + node + " -c " + dir.name());
+    }
+
+    /**
+     * Returns a hint on how to start the other nodes without the failed one, because a command that starts all nodes
+     * stops them all if one fails. Returns null if only some nodes were being started, or if no group has a majority
+     * without the node.
+     */
+    private String hintToStartRemainingNodes(String node) {
+        List<String> others = topology.present().stream()
+                .map(Topology.Node::name)
+                .filter(name -> !name.equals(node) && !NodeMain.hasLostData(dir.dataDir(name)))
+                .toList();
+        boolean isStartingAll = processes.size() == topology.present().size();
+        boolean hasMajority = topology.shardMap().dataGroups().stream()
+                .anyMatch(group -> group.nodeIds().stream()
+                                .filter(id -> others.contains(topology.node(id).name()))
+                                .count()
+                        >= group.majority());
+        return isStartingAll && hasMajority
+                ? "kvctl start " + String.join(" ", others) + " -c " + dir.name() + " starts the others without it"
+                : null;
+    }
+
+    private String notReadyMessagePrefix(long waitedMs) {
+        return "Cluster '" + dir.name() + "' is not ready after " + Durations.format(waitedMs) + ": ";
+    }
+
+    /**
+     * Returns a hint that suggests reading the logs or waiting longer.
+     *
+     * @param nodeArg a node name followed by a space, or an empty string for the logs of all nodes
+     */
+    private String logsHint(String nodeArg) {
+        return "kvctl cluster logs " + nodeArg + "-c " + dir.name() + " may show why; --wait 5m waits longer";
+    }
+}

@@ -1,0 +1,82 @@
+package kvctl.cluster.view;
+
+import java.util.Collection;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import kvctl.client.KvClient;
+import kvctl.protocol.Fault;
+import kvctl.protocol.FaultStatus;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.text.Bytes;
+
+/** Stateless helpers that determine which injected faults prevent nodes from communicating with each other. */
+public final class NetworkPartitions {
+    private NetworkPartitions() {}
+
+    /** Fetches the faults that the given nodes enforce. Nodes that do not respond are skipped. */
+    static CompletableFuture<List<FaultStatus>> fetchFaults(
+            KvClient client, List<Integer> nodeIds, long nodeTimeoutMs) {
+        List<CompletableFuture<List<FaultStatus>>> futures = nodeIds.stream()
+                .map(id -> client.faultsAsync(id, new Request.ListFaults(), nodeTimeoutMs)
+                        .thenApply(reply -> ((Response.FaultsReply) reply).faults())
+                        .exceptionally(error -> List.of()))
+                .toList();
+        return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done ->
+                        futures.stream().flatMap(each -> each.join().stream()).toList());
+    }
+
+    /**
+     * Returns the rules of the given faults that block all messages on a link.
+     *
+     * @param includeSlowdowns true to return all rules, including those that only slow things down
+     */
+    public static List<Fault> blockingRules(Collection<FaultStatus> faults, boolean includeSlowdowns) {
+        return faults.stream()
+                .flatMap(fault -> fault.rules().stream())
+                .map(FaultStatus.Rule::fault)
+                .filter(rule -> includeSlowdowns || blocksAllMessages(rule))
+                .toList();
+    }
+
+    private static boolean blocksAllMessages(Fault rule) {
+        return rule instanceof Fault.Cut
+                || rule instanceof Fault.Clog
+                || rule instanceof Fault.Drop drop && drop.chance() == Fault.CERTAIN;
+    }
+
+    /**
+     * Returns true if one of the blocking rules applies to the link from node {@code from} to node {@code to}, so that
+     * no message gets through.
+     */
+    static boolean isLinkBlocked(Collection<Fault> rules, int from, int to) {
+        return rules.stream()
+                .anyMatch(rule -> rule instanceof Fault.OfLink link && link.from() == from && link.to() == to);
+    }
+
+    /** Returns the faults that prevent some of the given nodes from reaching each other. */
+    public static List<FaultStatus> faultsBetween(
+            List<FaultStatus> faults, boolean includeSlowdowns, Collection<Integer> nodeIds) {
+        return faults.stream()
+                .filter(fault -> blockingRules(List.of(fault), includeSlowdowns).stream()
+                        .anyMatch(rule ->
+                                nodeIds.stream().anyMatch(a -> nodeIds.stream().anyMatch(b -> rule.parts(a, b)))))
+                .toList();
+    }
+
+    /** Returns a message that lists the active faults and explains how to remove them. It has no final period. */
+    public static String describeActiveFaults(Collection<FaultStatus> faults) {
+        List<String> names = faults.stream()
+                .map(fault -> fault.id()
+                        + (fault.description().isEmpty()
+                                ? ""
+                                : " (" + Bytes.toPrintable(Bytes.of(fault.description()), false) + ")"))
+                .distinct()
+                .toList();
+        boolean isOne = names.size() == 1;
+        String pronoun = isOne ? "it" : "them";
+        return (isOne ? "active fault: " : "active faults: ") + String.join(", ", names) + ". 'kvctl faults' lists "
+                + pronoun + ", 'kvctl heal' removes " + pronoun;
+    }
+}

@@ -1,0 +1,62 @@
+package kvctl.cluster.view;
+
+import java.util.List;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.node.NodeMain;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.Role;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+
+/** Detects nodes whose data directory was deleted, and provides the error message and recovery hint for them. */
+public final class WipedNodeDetector {
+    private WipedNodeDetector() {}
+
+    /** Returns true if the node is running with an empty data directory and its peers have not yet readmitted it. */
+    public static boolean isWiped(NodeStatus status) {
+        return status.replicas().stream().anyMatch(replica -> replica.is(Role.WIPED));
+    }
+
+    /**
+     * Returns true if the node is running with an empty data directory and is waiting for peers that may know whether
+     * the cluster has already been bootstrapped.
+     */
+    public static boolean isAwaitingBootstrap(NodeStatus status) {
+        return status.replicas().stream().anyMatch(replica -> replica.is(Role.NEW));
+    }
+
+    /**
+     * Returns the names of the nodes that are down and cannot start because they have lost their data directory.
+     *
+     * @param dir the cluster's local state directory, or null for a remote cluster
+     */
+    public static List<String> findWipedNodes(ClusterView view, ClusterDir dir) {
+        return view.nodes().stream()
+                .filter(node -> !node.isUp()
+                        && dir != null
+                        && NodeMain.hasLostData(dir.dataDir(node.info().name())))
+                .map(node -> node.info().name())
+                .toList();
+    }
+
+    public static String dataLossMessage(String node) {
+        return node + " has lost its data directory.";
+    }
+
+    public static String recoveryHint(String node) {
+        return "if the directory was moved, move it back and start " + node
+                + " again; if it is lost, kvctl node replace " + node + " makes it copy everything from the others";
+    }
+
+    /**
+     * Returns the message that a node has lost its data directory and the recovery hint on two lines, to be shown in
+     * addition to a command's normal output.
+     */
+    public static String messageWithHint(String node) {
+        return dataLossMessage(node) + "\n" + recoveryHint(node);
+    }
+
+    public static UserException toException(ExitCode code, String node) {
+        return new UserException(code, dataLossMessage(node), recoveryHint(node));
+    }
+}

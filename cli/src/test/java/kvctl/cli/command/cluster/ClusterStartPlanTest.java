@@ -1,0 +1,220 @@
+package kvctl.cli.command.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import kvctl.cluster.local.Launch;
+import kvctl.cluster.local.NodeRun;
+import kvctl.cluster.local.ProcessRef;
+import kvctl.cluster.process.DiscoveredNodeProcess;
+import kvctl.node.topology.Topology;
+import kvctl.text.ExitCode;
+import kvctl.text.UserException;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests how {@link ClusterStartPlan} resolves and validates the options of {@code cluster up}. */
+class ClusterStartPlanTest {
+    private static final ClusterStartPlan.ClusterUpOptions EMPTY_REQUEST =
+            new ClusterStartPlan.ClusterUpOptions(null, null, null, null, null, null);
+
+    @TempDir
+    Path home;
+
+    @Test
+    void defaultPlanHasThreeNodesOnFixedPorts() {
+        ClusterStartPlan plan = ClusterStartPlan.fromRequest(home, EMPTY_REQUEST);
+        assertThat(plan.dir().name()).isEqualTo("demo");
+        assertThat(plan.existing()).isFalse();
+        assertThat(plan.topology().nodes()).extracting(Topology.Node::port).containsExactly(7101, 7102, 7103);
+        assertThat(home).isEmptyDirectory();
+    }
+
+    @Test
+    void existingClusterKeepsItsPorts() throws IOException {
+        ClusterStartPlan first =
+                ClusterStartPlan.fromRequest(home, new ClusterStartPlan.ClusterUpOptions(null, null, 2, 1, 7300, null));
+        first.persist(Launch.PLAIN);
+        ClusterStartPlan again = ClusterStartPlan.fromRequest(home, EMPTY_REQUEST);
+        assertThat(again.existing()).isTrue();
+        assertThat(again.topology()).isEqualTo(first.topology());
+        ClusterStartPlan sameShape = ClusterStartPlan.fromRequest(
+                home, new ClusterStartPlan.ClusterUpOptions(null, null, 2, null, null, null));
+        assertThat(sameShape.topology().nodes().get(1).port()).isEqualTo(7301);
+        assertThat(sameShape.matchesStoredTopology()).isTrue();
+        ClusterStartPlan moved = ClusterStartPlan.fromRequest(
+                home, new ClusterStartPlan.ClusterUpOptions(null, null, null, null, 7400, null));
+        assertThat(moved.topology().nodes().get(1).port()).isEqualTo(7401);
+        assertThat(moved.matchesStoredTopology()).isFalse();
+    }
+
+    @Test
+    void existingClusterRejectsDifferentNodeCount() throws IOException {
+        ClusterStartPlan.fromRequest(home, EMPTY_REQUEST).persist(Launch.PLAIN);
+        assertThatThrownBy(() -> ClusterStartPlan.fromRequest(
+                        home, new ClusterStartPlan.ClusterUpOptions(null, null, 5, null, null, null)))
+                .hasMessageContaining(
+                        "Cluster 'demo' was created with different nodes (n1, n2, n3; now n1, n2, n3, " + "n4, n5)")
+                .satisfies(ClusterStartPlanTest::assertConfigError);
+        assertThat(ClusterStartPlan.fromRequest(
+                                home, new ClusterStartPlan.ClusterUpOptions(null, "other", 5, null, null, null))
+                        .existing())
+                .isFalse();
+    }
+
+    /** The option that deletes the data must be listed last and carry a warning. */
+    @Test
+    void mismatchHintListsOptionsThatKeepDataFirst() throws IOException {
+        String three =
+                "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}, c: {port: 7203}}\ngroups: {g: [a, b, c]}\n";
+        Path file = Files.writeString(home.resolve("my lab.yaml"), three);
+        ClusterStartPlan.ClusterUpOptions request =
+                new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null);
+        ClusterStartPlan first = ClusterStartPlan.fromRequest(home, request);
+        first.persist(Launch.PLAIN);
+        Files.writeString(file, three.replace("}}", "}, d: {port: 7204}}"));
+        assertThat(errorHint(request).lines())
+                .satisfiesExactly(
+                        keep -> assertThat(keep)
+                                .isEqualTo(
+                                        "kvctl cluster up lab starts it unchanged, with its data; then kvctl cluster "
+                                                + "up -f '" + file + "' --apply changes its nodes and groups to "
+                                                + "match the file"),
+                        secondCluster -> assertThat(secondCluster.strip())
+                                .isEqualTo("kvctl cluster up --name lab2 -f '" + file
+                                        + "' starts a new, empty cluster alongside it"),
+                        purge -> assertThat(purge.strip())
+                                .startsWith("kvctl cluster down lab --purge deletes all data of 'lab' permanently"));
+        first.dir().write("a", new NodeRun(ProcessRef.self(), NodeRun.State.RUNNING, 0));
+        assertThat(errorHint(request))
+                .startsWith("it keeps running unchanged: kvctl -c lab status")
+                .contains("so first stop the old one, which keeps its data: kvctl cluster down lab");
+        assertThat(errorHint(new ClusterStartPlan.ClusterUpOptions(null, "lab", 4, null, null, null)))
+                .contains("kvctl cluster up --name lab2 --nodes 4 --groups 1 --base-port 7204 ");
+    }
+
+    /**
+     * The cluster can be started both from its original topology file and from the file that was last applied to it.
+     */
+    @Test
+    void clusterStartsFromItsFileAfterMembershipChanges() throws IOException {
+        String two = "cluster: lab\nnodes: {a: {port: 7201}, b: {port: 7202}}\ngroups: {g: [a, b]}\n";
+        Path file = Files.writeString(home.resolve("lab.yaml"), two);
+        ClusterStartPlan.ClusterUpOptions request =
+                new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null);
+        ClusterStartPlan first = ClusterStartPlan.fromRequest(home, request);
+        Topology grown =
+                first.topology().adding(3, "c", "127.0.0.1", 7203).removing(1).adding(4, "a", "127.0.0.1", 7204);
+        new ClusterStartPlan(first.dir(), grown, true).persist(Launch.PLAIN);
+        Files.writeString(file, two.replace("7202", "7302"));
+        assertThat(ClusterStartPlan.fromRequest(home, request).topology().present())
+                .extracting(Topology.Node::address)
+                .containsExactly("127.0.0.1:7302", "127.0.0.1:7203", "127.0.0.1:7204");
+        new ClusterStartPlan(first.dir(), grown.removing(4), true).persist(Launch.PLAIN);
+
+        String after = "cluster: lab\nnodes: {b: {port: 7402}, c: {port: 7203}}\ngroups: {g: [b, c]}\n";
+        Files.writeString(first.dir().appliedFile(), after);
+        Files.writeString(file, after);
+        assertThat(ClusterStartPlan.fromRequest(home, request).topology().present())
+                .extracting(Topology.Node::address)
+                .containsExactly("127.0.0.1:7402", "127.0.0.1:7203");
+    }
+
+    private String errorHint(ClusterStartPlan.ClusterUpOptions request) {
+        return assertThrows(UserException.class, () -> ClusterStartPlan.fromRequest(home, request))
+                .hint();
+    }
+
+    @Test
+    void emptyRequestUsesCurrentClusterIfOneExists() throws IOException {
+        ClusterStartPlan.fromRequest(home, new ClusterStartPlan.ClusterUpOptions(null, "lab", 2, 1, 7300, null))
+                .persist(Launch.PLAIN);
+        ClusterStartPlan again = ClusterStartPlan.fromRequest(home, EMPTY_REQUEST);
+        assertThat(again.dir().name()).isEqualTo("lab");
+        assertThat(again.existing()).isTrue();
+        assertThat(ClusterStartPlan.fromRequest(
+                                home, new ClusterStartPlan.ClusterUpOptions(null, null, 3, null, null, null))
+                        .dir()
+                        .name())
+                .isEqualTo("demo");
+    }
+
+    @Test
+    void clusterNameFromFileAppliesUnlessOverridden() throws IOException {
+        Path file = Files.writeString(
+                home.resolve("t.yaml"), "cluster: filed\nnodes: {a: {port: 7201}}\ngroups: {g: [a]}\n");
+        assertThat(ClusterStartPlan.fromRequest(
+                                home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null))
+                        .dir()
+                        .name())
+                .isEqualTo("filed");
+        ClusterStartPlan named = ClusterStartPlan.fromRequest(
+                home, new ClusterStartPlan.ClusterUpOptions(file, "mine", null, null, null, null));
+        assertThat(named.dir().name()).isEqualTo("mine");
+        assertThat(named.topology().cluster()).isEqualTo("mine");
+        assertThatThrownBy(() -> ClusterStartPlan.fromRequest(
+                        home, new ClusterStartPlan.ClusterUpOptions(file, null, 3, null, null, null)))
+                .satisfies(e -> assertThat(((UserException) e).code()).isEqualTo(ExitCode.USAGE));
+    }
+
+    @Test
+    void allTopologyFileErrorsAreReportedTogether() throws IOException {
+        Path file = Files.writeString(
+                home.resolve("t.yaml"), "cluster: x\nnodez: {}\nnodes: {a: {prot: 1}}\ngroups: {g: [a]}\n");
+        assertThatThrownBy(() -> ClusterStartPlan.fromRequest(
+                        home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null)))
+                .hasMessageContaining("nodez")
+                .hasMessageContaining("prot")
+                .satisfies(ClusterStartPlanTest::assertConfigError);
+    }
+
+    @Test
+    void portInUseErrorNamesOwningProcess() throws IOException {
+        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+            ClusterStartPlan plan = ClusterStartPlan.fromRequest(
+                    home, new ClusterStartPlan.ClusterUpOptions(null, null, 1, 1, socket.getLocalPort(), null));
+            assertThatThrownBy(() -> plan.checkResourcesAvailable(Launch.PLAIN))
+                    .hasMessage(
+                            "Port %d for n1 is in use by pid %d (java).",
+                            socket.getLocalPort(), ProcessHandle.current().pid())
+                    .satisfies(ClusterStartPlanTest::assertConfigError);
+        }
+    }
+
+    @Test
+    void nonLoopbackAddressIsRejectedWithoutTlsAndTokens() throws IOException {
+        for (String host : List.of("0.0.0.0", "192.0.2.7")) {
+            Path file = Files.writeString(
+                    home.resolve("t.yaml"),
+                    "cluster: x\nnodes: {a: {port: 7201, host: " + host + "}}\ngroups: {g: [a]}\n");
+            ClusterStartPlan plan = ClusterStartPlan.fromRequest(
+                    home, new ClusterStartPlan.ClusterUpOptions(file, null, null, null, null, null));
+            assertThatThrownBy(() -> plan.checkResourcesAvailable(Launch.PLAIN))
+                    .hasMessageContaining(host + ":7201")
+                    .satisfies(ClusterStartPlanTest::assertConfigError);
+        }
+    }
+
+    @Test
+    void nodeProcessIsRecognizedByItsCommandLine() {
+        String[] command = {
+            "/usr/bin/java", "-Xmx1", "-jar", "/x/kvctl", "node", "run", "--node", "a b", "--data", "/d/x y"
+        };
+        assertThat(DiscoveredNodeProcess.parseDataDir(command)).contains(Path.of("/d/x y"));
+        assertThat(DiscoveredNodeProcess.parseDataDir(new String[] {"vi", "node", "--data", "/d"}))
+                .isEmpty();
+        assertThat(DiscoveredNodeProcess.parseDataDir(new String[] {"kvctl", "node", "run", "--data"}))
+                .isEmpty();
+    }
+
+    private static void assertConfigError(Throwable e) {
+        assertThat(((UserException) e).code()).isEqualTo(ExitCode.CONFIG);
+    }
+}

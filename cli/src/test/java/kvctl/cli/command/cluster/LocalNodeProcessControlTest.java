@@ -1,0 +1,43 @@
+package kvctl.cli.command.cluster;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import kvctl.cli.TestConsole;
+import kvctl.cli.core.shell.Settings;
+import kvctl.cli.core.shell.Shell;
+import kvctl.cluster.local.ClusterDir;
+import kvctl.cluster.local.StoredTopology;
+import kvctl.node.topology.Topology;
+import kvctl.text.UserException;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests how {@link LocalNodeProcessControl} reports errors. */
+final class LocalNodeProcessControlTest {
+    @TempDir
+    Path home;
+
+    /**
+     * An I/O failure must surface as a {@code UserException}, as it does in every command, so that code that repairs a
+     * cluster can continue with the next node.
+     */
+    @Test
+    void unusableLockFileIsReportedAsUserException() throws Exception {
+        TestConsole kv = new TestConsole();
+        kv.env.put("KVCTL_HOME", home.toString());
+        ClusterDir dir = ClusterDir.of(home, "demo");
+        Topology topology = Topology.defaults("demo", 1, 1, 7101);
+        StoredTopology.write(dir, topology);
+        dir.write(StoredTopology.toEndpoints(topology, 1));
+        Files.createDirectory(dir.root().resolve("lock"));
+        try (Shell shell =
+                new Shell(kv.console(), Settings.fromEnvironment(kv.env).withCluster("demo"))) {
+            assertThatThrownBy(() -> new LocalNodeProcessControl(shell).kill(List.of("n1")))
+                    .isInstanceOf(UserException.class)
+                    .hasMessageContaining("lock");
+        }
+    }
+}

@@ -1,0 +1,60 @@
+package kvctl.cluster.view;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import kvctl.cli.FakeNode;
+import kvctl.client.KvClient;
+import kvctl.protocol.NodeStatus;
+import kvctl.protocol.ShardMap;
+import org.junit.jupiter.api.Test;
+
+/** Tests the detection of groups in which too many replicas lost their data, and the recovery hints. */
+final class QuorumLossTest {
+    /**
+     * Evaluates a three-node group whose replicas have the given roles. A null role means that the node does not
+     * respond.
+     */
+    private static QuorumLoss detectLossGivenRoles(String... roles) {
+        List<ShardMap.Node> mapNodes = new ArrayList<>();
+        List<ClusterView.Node> nodes = new ArrayList<>();
+        for (int id = 1; id <= roles.length; id++) {
+            String role = roles[id - 1];
+            mapNodes.add(new ShardMap.Node(id, "n" + id, "127.0.0.1", 7100 + id));
+            var replica = new NodeStatus.Replica(1, "g1", "" + role, 3, 0, 9, 9, 9, 1, 5, 2, List.of());
+            var status =
+                    new NodeStatus(id, "n" + id, 40, 1, 1, 1, 1, FakeNode.STORE_STATUS, List.of(replica), List.of());
+            nodes.add(
+                    role == null
+                            ? new ClusterView.Node(
+                                    mapNodes.get(id - 1), null, KvClient.failure(new IOException("refused")))
+                            : new ClusterView.Node(mapNodes.get(id - 1), status, null));
+        }
+        ShardMap.Group group = new ShardMap.Group(1, "g1", List.of(1, 2, 3), 0);
+        return QuorumLoss.detect(new ClusterView(
+                new ShardMap(1, 1, "id", new int[] {1}, new int[1], List.of(group), mapNodes, ShardMap.Steering.FREE),
+                nodes));
+    }
+
+    @Test
+    void lossIsNotPermanentWhileNodeIsUnresponsive() {
+        QuorumLoss lost = detectLossGivenRoles("wiped", "forgetful", null);
+        assertThat(lost.isPermanent()).isFalse();
+        assertThat(lost.describe())
+                .isEqualTo("g1 has lost most of its disks. Start n3 first: it may still have the data.");
+        assertThat(lost.recoveryHint("demo")).isEqualTo("kvctl start n3");
+        assertThat(lost.recoveryHint("db1:7101")).isEqualTo("start n3 on its machine");
+    }
+
+    @Test
+    void messageNamesNodeThatStillHasCopy() {
+        assertThat(detectLossGivenRoles("wiped", "wiped", "candidate").describe())
+                .isEqualTo("g1 has lost most of its disks. n3 still has a copy, perhaps without the latest writes.");
+        assertThat(detectLossGivenRoles("wiped", "wiped", "forgetful").describe())
+                .startsWith("The data of g1 is permanently lost");
+        assertThat(detectLossGivenRoles("wiped", "follower", "candidate").isEmpty())
+                .isTrue();
+    }
+}

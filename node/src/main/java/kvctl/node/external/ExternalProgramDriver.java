@@ -1,0 +1,94 @@
+package kvctl.node.external;
+
+import java.io.IOException;
+import java.util.function.Consumer;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.protocol.Response.Code;
+
+/**
+ * The protocol-specific part of a {@link ExternalProgramHost}: sends requests to external programs and carries the traffic
+ * between them. Methods are called on the program host's thread unless documented otherwise.
+ */
+public interface ExternalProgramDriver {
+    /**
+     * How long to keep waiting for an external program's reply after the request's deadline, so that the client times
+     * out first and reports its own error.
+     */
+    long REPLY_GRACE_MS = 100;
+
+    /** Called after a program's process has been started. */
+    void onProcessStarted(ExternalProgramNode programNode);
+
+    /**
+     * Blocks until the program accepts requests. Must not be called on the program host's thread.
+     *
+     * @return null if the program is ready or has exited; otherwise one or two sentences that explain why it is not
+     *     ready
+     */
+    String awaitReady(ExternalProgramNode programNode, long timeoutMs) throws InterruptedException;
+
+    /**
+     * Returns a sentence that explains why a program must be terminated, or null if it may keep running. Called every
+     * few seconds from outside the program host's thread.
+     */
+    default String findTerminationReason(ExternalProgramNode programNode) {
+        return null;
+    }
+
+    /** Called after a program's process has exited. The node's faults end with the process. */
+    void onProcessExited(ExternalProgramNode programNode);
+
+    /** Called after the active faults of a node have changed. */
+    void onFaultsChanged(ExternalProgramNode programNode);
+
+    /**
+     * Sends a key-value request to a program.
+     *
+     * @param deadlineMs the deadline according to {@link kvctl.node.loop.RealClock}
+     * @param callback receives the response exactly once, at the latest shortly after the deadline; it receives a
+     *     definite rejection only if the request had no effect
+     */
+    void sendRequest(ExternalProgramNode programNode, Request request, long deadlineMs, Consumer<Response> callback);
+
+    /** Performs periodic maintenance. Called about twenty times per second. */
+    void tick() throws IOException;
+
+    /**
+     * Creates kvctl responses for the replies of an external program, independent of its protocol. The keys of external
+     * programs have no versions.
+     */
+    final class ProgramResponseFactory {
+        public static final Response NOT_FOUND = new Response.NotFound(0, ExternalProgramHost.GROUP_ID, 0);
+        public static final Response NO_REPLY = errorResponse(Code.LOST_LEADERSHIP, "no reply in time");
+        public static final Response INVALID_REPLY =
+                errorResponse(Code.LOST_LEADERSHIP, "its reply does not match the request");
+
+        private static final int MAX_ERROR_CHARS = 200;
+
+        private ProgramResponseFactory() {}
+
+        public static Response valueResponse(byte[] value) {
+            return new Response.Value(value, 0, ExternalProgramHost.GROUP_ID, 0);
+        }
+
+        public static Response writtenResponse(int valueBytes) {
+            return new Response.Written(0, valueBytes, ExternalProgramHost.GROUP_ID, 0);
+        }
+
+        public static Response unchangedResponse(boolean keyExists) {
+            return new Response.Unchanged(keyExists ? 1 : 0, 0, ExternalProgramHost.GROUP_ID, 0);
+        }
+
+        /**
+         * Creates an error response from a program's error message.
+         *
+         * @param errorText the program's message, of any length; it is truncated and escaped
+         */
+        public static Response errorResponse(Code code, String errorText) {
+            String text = LoggedMessage.toPrintable(errorText, MAX_ERROR_CHARS);
+            return new Response.Refused(
+                    code, code == Code.BAD_REQUEST ? "The program rejected the request: " + text + "." : text, 0);
+        }
+    }
+}

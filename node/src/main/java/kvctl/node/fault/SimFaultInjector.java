@@ -1,0 +1,169 @@
+package kvctl.node.fault;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import kvctl.node.core.ReplicaClock;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+
+/**
+ * Fault injection for one simulated process. As in a real node, commands inject faults through a
+ * {@link FaultRequestHandler}, and the same rules and random sources apply them.
+ */
+public final class SimFaultInjector {
+    /** The simulated process, which provides a virtual clock, timers and network callbacks. */
+    public interface SimulatedProcess extends FaultRegistry.Timer, FaultRegistry.NetworkListener {}
+
+    private final SimulatedProcess host;
+    private final FaultRegistry faults;
+    private final FaultRequestHandler requestHandler;
+    private final Map<Integer, SimulatedLink> nodeLinks = new TreeMap<>();
+    private final List<SimulatedLink> linksWithDelayedMessages = new ArrayList<>();
+
+    /** The clock that the replicas use, or null if they use the process clock directly. */
+    private ReplicaClock clock;
+
+    private long sleptMs;
+
+    /**
+     * Creates the fault injection state of a simulated node.
+     *
+     * @param maxNodeId the highest node id in the cluster
+     */
+    public SimFaultInjector(int nodeId, String name, int maxNodeId, SimulatedProcess host) {
+        this.host = host;
+        this.faults = new FaultRegistry(nodeId, maxNodeId, true);
+        this.requestHandler = new FaultRequestHandler(name, faults);
+        faults.start(host, new FaultRegistry.NetworkListener() {
+            @Override
+            public void onFaultsChanged() {
+                List.copyOf(linksWithDelayedMessages).forEach(SimulatedLink::deliverDueMessages);
+                host.onFaultsChanged();
+            }
+
+            @Override
+            public void sendProbe(int to, long number) {
+                host.sendProbe(to, number);
+            }
+        });
+    }
+
+    public FaultRegistry faultRegistry() {
+        return faults;
+    }
+
+    public void handleRequest(Request.OfFaults request, Consumer<Response> callback) {
+        requestHandler.handle(request, callback);
+    }
+
+    // --- network link faults ---
+
+    /** Returns the link that carries messages to another node. */
+    public SimulatedLink linkToNode(int nodeId) {
+        return nodeLinks.computeIfAbsent(nodeId, to -> new SimulatedLink(() -> faults.messageRulesTo(to)));
+    }
+
+    /** Creates a link for the requests of a client that is co-located with the given node. */
+    public SimulatedLink newClientRequestLink(int nodeId) {
+        return new SimulatedLink(() -> faults.inboundRulesFrom(nodeId));
+    }
+
+    /** Creates a link for the responses to a client that is co-located with the given node. */
+    public SimulatedLink newClientResponseLink(int nodeId) {
+        return new SimulatedLink(() -> faults.outboundRulesTo(nodeId));
+    }
+
+    /** One direction of a simulated link, which applies the active faults to its messages. */
+    public final class SimulatedLink {
+        private final Supplier<LinkFaultRules> rules;
+        private final DelayedMessageQueue<Runnable> delayed = new DelayedMessageQueue<>(faults);
+        private long scheduledDueMs;
+
+        private SimulatedLink(Supplier<LinkFaultRules> rules) {
+            this.rules = rules;
+        }
+
+        /**
+         * Sends a message over the link.
+         *
+         * @param delivery delivers the message; depending on the faults it runs immediately, later, more than once or
+         *     never
+         */
+        public void send(int bytes, Runnable delivery) {
+            LinkFaultRules currentRules = rules.get();
+            if (currentRules == null) {
+                delivery.run();
+            } else {
+                delayed.enqueue(currentRules, delivery, bytes, host.nowMs());
+                deliverDueMessages();
+            }
+        }
+
+        private void deliverDueMessages() {
+            delayed.deliverDue(rules.get(), host.nowMs(), Runnable::run);
+            linksWithDelayedMessages.remove(this);
+            if (!delayed.isEmpty()) {
+                linksWithDelayedMessages.add(this);
+            }
+            long dueMs = delayed.nextDueMs(rules.get());
+            if (dueMs != Long.MAX_VALUE && dueMs != scheduledDueMs) {
+                scheduledDueMs = dueMs;
+                host.schedule(Math.max(1, dueMs - host.nowMs()), this::deliverDueMessages);
+            }
+        }
+    }
+
+    // --- clock faults ---
+
+    /**
+     * Gives the replicas the same clock as in a real node, which is subject to clock faults and does not count process
+     * pauses.
+     */
+    public void enableReplicaClock() {
+        clock = new ReplicaClock(host.nowMs(), 0, faults::applyClockSkew);
+    }
+
+    /** Returns the current time as the replicas see it. */
+    public long replicaTimeMs() {
+        if (clock == null) {
+            return host.nowMs();
+        }
+        long nowMs = clock.advanceAndGetMs(host.nowMs(), sleptMs);
+        sleptMs = 0;
+        return nowMs;
+    }
+
+    /**
+     * Returns and resets the elapsed time that the replicas' clock has not counted, such as process pauses. See
+     * {@link ReplicaClock#takeSkippedMs}.
+     */
+    public long takeUncountedTimeMs() {
+        return clock == null ? 0 : clock.takeSkippedMs();
+    }
+
+    /**
+     * Records that the node's loop is about to sleep for the given time, so that the sleep is not mistaken for a
+     * process pause.
+     *
+     * @return the process time at which the loop wakes up
+     */
+    public long recordPlannedSleep(long ms) {
+        sleptMs = ms;
+        return host.nowMs() + ms;
+    }
+
+    // --- disk faults ---
+
+    /** Returns the extra time that slow-disk faults add to each sync. */
+    public long syncDelayMs() {
+        return faults.diskFaultInjector().syncDelayMs();
+    }
+
+    public boolean shouldFailSyncs() {
+        return faults.diskFaultInjector().isFailing();
+    }
+}

@@ -1,0 +1,127 @@
+package kvctl.node.kv;
+
+import java.util.ArrayList;
+import java.util.List;
+import kvctl.node.kv.command.ShardChunk;
+import kvctl.protocol.BytesReader;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.KeyEvent;
+import kvctl.protocol.ProtocolException;
+
+/**
+ * Encodes and decodes the payload of a {@link ShardChunk}, which follows its CRC32C. The payload is a sequence of
+ * records. A key or session record consists of the record type (1 byte), the key without its shard prefix and, unless
+ * it was deleted, the row; key and row are each preceded by their length as a varint.
+ *
+ * <p>Rows are sent exactly as they are stored, including their own CRC32C. The receiver adds the shard prefix to the
+ * keys, so a chunk cannot modify another shard.
+ */
+final class MigrationChunkCodec {
+    /** The record type codes are stored in logs on disk, so a code must never be reused. */
+    private static final int KEY = 1;
+
+    private static final int DELETED_KEY = 2;
+    private static final int SESSION = 3;
+    private static final int DELETED_SESSION = 4;
+    private static final int COUNTERS = 5;
+    private static final int TIME = 6;
+    private static final int UPGRADED = 7;
+
+    /** The maximum size of the recent watch events that migrate with a shard. */
+    private static final int MAX_EVENT_BYTES = 256 << 10;
+
+    /**
+     * Receives the decoded records of a chunk. A {@code plainKey} has no shard prefix, and a null {@code row} means
+     * that the row was deleted.
+     */
+    interface ChunkRecordVisitor {
+        void visitKey(byte[] plainKey, byte[] row);
+
+        void visitSession(byte[] plainKey, byte[] row);
+
+        /**
+         * Receives the shard's counters: its version, key count, size, session count and session floor (the highest
+         * evicted session id).
+         */
+        void visitCounters(BytesReader counters) throws ProtocolException;
+
+        /**
+         * Receives the shard clock and the recent watch events of a shard that has used timestamps or TTLs. This record
+         * follows the counters.
+         */
+        void visitClockAndEvents(long timeMs, WatchEventBuffer.RecentEventBatch events);
+
+        /**
+         * Receives the shard's version floor, the minimum key version set by a checkpoint restore. Only shards in the
+         * format of protocol version 6 have this record, which follows the counters.
+         */
+        void visitMinKeyVersion(long versionFloor);
+    }
+
+    private MigrationChunkCodec() {}
+
+    static void writeKey(BytesWriter out, byte[] key, byte[] row) {
+        writeRecord(out, row == null ? DELETED_KEY : KEY, key, row);
+    }
+
+    static void writeSession(BytesWriter out, byte[] key, byte[] row) {
+        writeRecord(out, row == null ? DELETED_SESSION : SESSION, key, row);
+    }
+
+    static void writeShardMetadata(BytesWriter out, Shard shard) {
+        out.u8(COUNTERS);
+        shard.writeCounters(out);
+        if (shard.isUpgraded) {
+            out.u8(UPGRADED);
+            out.varint(shard.versionFloor);
+        }
+        if (shard.hasUsedTimestampsOrTtls()) {
+            WatchEventBuffer.RecentEventBatch tail = shard.events.recentEventBatch(MAX_EVENT_BYTES);
+            out.u8(TIME);
+            out.varint(shard.timeMs);
+            out.varint(tail.completeAfter());
+            out.varint(tail.events().size());
+            tail.events().forEach(event -> event.write(out));
+        }
+    }
+
+    private static WatchEventBuffer.RecentEventBatch readEvents(BytesReader in) throws ProtocolException {
+        long completeAfter = in.varint();
+        List<KeyEvent> events = new ArrayList<>();
+        for (int remaining = in.count(4); remaining > 0; remaining--) {
+            events.add(KeyEvent.read(in));
+        }
+        return new WatchEventBuffer.RecentEventBatch(events, completeAfter);
+    }
+
+    private static void writeRecord(BytesWriter out, int kind, byte[] key, byte[] row) {
+        out.u8(kind);
+        out.varint(key.length - Shard.PREFIX_BYTES);
+        out.raw(key, Shard.PREFIX_BYTES, key.length - Shard.PREFIX_BYTES);
+        if (row != null) {
+            out.bytes(row);
+        }
+    }
+
+    /**
+     * Decodes the payload of a chunk and passes each record to the visitor.
+     *
+     * @throws ProtocolException if the payload is malformed
+     */
+    static void read(byte[] rows, ChunkRecordVisitor visitor) throws ProtocolException {
+        BytesReader in = new BytesReader(rows, ShardChunk.CRC_BYTES, rows.length);
+        while (in.remaining() > 0) {
+            int kind = in.u8();
+            switch (kind) {
+                case KEY -> visitor.visitKey(in.bytes(), in.bytes());
+                case DELETED_KEY -> visitor.visitKey(in.bytes(), null);
+                case SESSION -> visitor.visitSession(in.bytes(), in.bytes());
+                case DELETED_SESSION -> visitor.visitSession(in.bytes(), null);
+                case COUNTERS -> visitor.visitCounters(in);
+                case TIME -> visitor.visitClockAndEvents(in.varint(), readEvents(in));
+                case UPGRADED -> visitor.visitMinKeyVersion(in.varint());
+                default -> throw new ProtocolException("unknown chunk record type " + kind);
+            }
+        }
+    }
+}

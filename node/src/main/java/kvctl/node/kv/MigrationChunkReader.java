@@ -1,0 +1,170 @@
+package kvctl.node.kv;
+
+import java.util.Arrays;
+import kvctl.node.kv.command.ShardChunk;
+import kvctl.protocol.BytesWriter;
+import kvctl.storage.GroupTables;
+
+/**
+ * Reads a migrating shard in chunks: first its rows in key order, then the rows that were modified in the meantime, in
+ * change log order (HAZARDS G6, G14).
+ *
+ * <p>Each chunk may come from any replica that has applied the COPY command, even one that lags behind the replica that
+ * supplied the previous chunk. A row that is older than the target's copy, or that missed a write, is corrected by a
+ * later chunk, because the row's last change is copied afterwards and is read from a state that includes it. A chunk is
+ * marked as the last one only if its replica has applied the FREEZE command and has nothing left to send.
+ */
+final class MigrationChunkReader {
+    private final GroupTables.Table kv;
+    private final GroupTables.Table sessions;
+    private final MigrationChangeLog changeLog;
+    private final KvRowCodec rows;
+
+    MigrationChunkReader(
+            GroupTables.Table kv, GroupTables.Table sessions, MigrationChangeLog changeLog, KvRowCodec rows) {
+        this.kv = kv;
+        this.sessions = sessions;
+        this.changeLog = changeLog;
+        this.rows = rows;
+    }
+
+    /** Returns the single, final chunk of a shard that had no previous owner and is therefore empty. */
+    static ShardChunk createEmptyShardChunk(int shardId, long configNumber) {
+        BytesWriter rows = new BytesWriter();
+        rows.u32(0);
+        MigrationChunkCodec.writeShardMetadata(rows, new Shard(shardId));
+        return new ShardChunk(
+                        shardId,
+                        configNumber,
+                        MigrationCursor.START,
+                        MigrationCursor.END,
+                        rows.toBytes(),
+                        true,
+                        0,
+                        0,
+                        0)
+                .fillChecksum();
+    }
+
+    /**
+     * Reads the chunk that starts at the cursor {@code from}.
+     *
+     * @param before the encoded form of {@code from}
+     */
+    ShardChunk read(Shard shard, MigrationCursor from, byte[] before, int maxBytes) {
+        BytesWriter out = new BytesWriter();
+        out.u32(0);
+        MigrationCursor cursor = from;
+        if (cursor.phase() != MigrationCursor.Phase.CHANGES) {
+            // Changes that this replica has already applied need not be copied again, unless an earlier chunk was read
+            // from an older state.
+            cursor = cursor.withChangeNumber(Math.min(cursor.changeNumber(), shard.lastChangeNumber));
+        }
+        if (cursor.phase() == MigrationCursor.Phase.KEYS) {
+            cursor = copyKeys(out, shard, cursor, maxBytes);
+        }
+        if (cursor.phase() == MigrationCursor.Phase.SESSIONS) {
+            cursor = copySessions(out, shard, cursor, maxBytes);
+        }
+        if (cursor.phase() == MigrationCursor.Phase.CHANGES) {
+            cursor = copyChanges(out, shard, cursor, maxBytes);
+        }
+        boolean copyingRows = cursor.phase() != MigrationCursor.Phase.CHANGES;
+        long changesLeft =
+                copyingRows ? Integer.MAX_VALUE : Math.max(0, shard.lastChangeNumber - cursor.changeNumber());
+        boolean last = changesLeft == 0 && shard.status == ShardState.Status.FROZEN;
+        if (last) {
+            MigrationChunkCodec.writeShardMetadata(out, shard);
+        }
+        long copied = cursor.phase() == MigrationCursor.Phase.KEYS
+                ? Math.min(cursor.copiedBytes(), shard.sizeBytes)
+                : shard.sizeBytes;
+        return new ShardChunk(
+                        shard.id,
+                        shard.configNumber,
+                        before,
+                        cursor.toBytes(),
+                        out.toBytes(),
+                        last,
+                        (int) Math.min(Integer.MAX_VALUE, changesLeft),
+                        copied,
+                        shard.sizeBytes)
+                .fillChecksum();
+    }
+
+    private MigrationCursor copyKeys(BytesWriter out, Shard shard, MigrationCursor cursor, int maxBytes) {
+        byte[][] nextKey = new byte[1][];
+        long[] copied = {cursor.copiedBytes()};
+        kv.scan(Shard.rowKey(shard.id, cursor.position()), (key, row) -> {
+            if (!shard.ownsKey(key)) {
+                return false;
+            }
+            int start = out.size();
+            MigrationChunkCodec.writeKey(out, key, rows.verify(key, row));
+            if (rollBackIfTooLarge(out, start, maxBytes)) {
+                nextKey[0] = key;
+                return false;
+            }
+            copied[0] += KvRowCodec.sizeBytes(key, row.length);
+            return true;
+        });
+        return nextKey[0] == null
+                ? cursor.startPhase(MigrationCursor.Phase.SESSIONS, 0)
+                : cursor.withPosition(copied[0], stripShardPrefix(nextKey[0]));
+    }
+
+    private MigrationCursor copySessions(BytesWriter out, Shard shard, MigrationCursor cursor, int maxBytes) {
+        byte[][] nextKey = new byte[1][];
+        sessions.scan(Shard.rowKey(shard.id, cursor.position()), (key, row) -> {
+            if (!shard.ownsKey(key)) {
+                return false;
+            }
+            int start = out.size();
+            MigrationChunkCodec.writeSession(out, key, rows.verify(key, row));
+            if (rollBackIfTooLarge(out, start, maxBytes)) {
+                nextKey[0] = key;
+                return false;
+            }
+            return true;
+        });
+        return nextKey[0] == null
+                ? cursor.startPhase(MigrationCursor.Phase.CHANGES, 0)
+                : cursor.withPosition(0, stripShardPrefix(nextKey[0]));
+    }
+
+    private MigrationCursor copyChanges(BytesWriter out, Shard shard, MigrationCursor cursor, int maxBytes) {
+        long lastCopied = cursor.changeNumber();
+        for (MigrationChangeLog.Change change : changeLog.changesAfter(shard, lastCopied, maxBytes)) {
+            int start = out.size();
+            byte[] key = change.rowKey();
+            byte[] row = (change.isSession() ? sessions : kv).get(key);
+            byte[] verifiedRow = row == null ? null : rows.verify(key, row);
+            if (change.isSession()) {
+                MigrationChunkCodec.writeSession(out, key, verifiedRow);
+            } else {
+                MigrationChunkCodec.writeKey(out, key, verifiedRow);
+            }
+            if (rollBackIfTooLarge(out, start, maxBytes)) {
+                break;
+            }
+            lastCopied = change.number();
+        }
+        return cursor.withChangeNumber(lastCopied);
+    }
+
+    /**
+     * Removes the record written at {@code start} and returns true if that record makes the chunk exceed
+     * {@code maxBytes}. The first record of a chunk is never removed.
+     */
+    private static boolean rollBackIfTooLarge(BytesWriter out, int start, int maxBytes) {
+        boolean tooLarge = start > ShardChunk.CRC_BYTES && out.size() > maxBytes;
+        if (tooLarge) {
+            out.truncate(start);
+        }
+        return tooLarge;
+    }
+
+    private static byte[] stripShardPrefix(byte[] key) {
+        return Arrays.copyOfRange(key, Shard.PREFIX_BYTES, key.length);
+    }
+}

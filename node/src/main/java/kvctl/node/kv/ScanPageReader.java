@@ -1,0 +1,93 @@
+package kvctl.node.kv;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import kvctl.protocol.Limits;
+import kvctl.protocol.Response;
+import kvctl.storage.RowVisitor;
+
+/**
+ * Collects or counts the rows of one scan page. The page contains only keys with the given prefix, and ends with the
+ * row that reaches its row or byte limit. Expired keys are skipped.
+ */
+final class ScanPageReader implements RowVisitor {
+    private static final byte[] EMPTY = new byte[0];
+
+    /** The bytes counted against a page's skip limit for each expired row, in addition to the row's size. */
+    private static final int SKIPPED_ROW_OVERHEAD_BYTES = 200;
+
+    final List<Response.Row> pageRows = new ArrayList<>();
+    int count;
+
+    /** The key at which the next page starts, or empty if there are no more keys. */
+    byte[] nextKey = EMPTY;
+
+    private final KvRowCodec rows;
+    private final byte[] prefix;
+    private final PageLimits bounds;
+    private final long expiryCutoffMs;
+    private final long timeMs;
+    private final long versionFloor;
+    private long bytes;
+    private long skippedBytes;
+
+    /**
+     * The limits of one scan page.
+     *
+     * @param maxSkippedBytes the maximum size of the expired rows that may be skipped
+     * @param countOnly whether rows are only counted and not collected
+     */
+    record PageLimits(int maxRows, long maxSkippedBytes, boolean countOnly) {}
+
+    /**
+     * Creates a reader for one scan page.
+     *
+     * @param prefix the key prefix, including the shard prefix
+     * @param expiryCutoffMs keys whose expiry time is at or before this time are skipped
+     * @param timeMs the shard time from which remaining TTLs are calculated
+     */
+    ScanPageReader(
+            KvRowCodec rows, byte[] prefix, PageLimits bounds, long expiryCutoffMs, long timeMs, long versionFloor) {
+        this.rows = rows;
+        this.prefix = prefix;
+        this.bounds = bounds;
+        this.expiryCutoffMs = expiryCutoffMs;
+        this.timeMs = timeMs;
+        this.versionFloor = versionFloor;
+    }
+
+    @Override
+    public boolean visitRow(byte[] key, byte[] row) {
+        if (!startsWith(key, prefix)) {
+            return false;
+        }
+        if (count == bounds.maxRows || bytes >= Limits.TARGET_PAGE_BYTES || skippedBytes >= bounds.maxSkippedBytes) {
+            nextKey = Arrays.copyOfRange(key, Shard.PREFIX_BYTES, key.length);
+            return false;
+        }
+        if (KvRowCodec.expiryMs(rows.verify(key, row)) <= expiryCutoffMs) {
+            skippedBytes += SKIPPED_ROW_OVERHEAD_BYTES + row.length;
+            return true;
+        }
+        count++;
+        bytes += KvRowCodec.sizeBytes(key, row.length);
+        if (!bounds.countOnly) {
+            byte[] plainKey = Arrays.copyOfRange(key, Shard.PREFIX_BYTES, key.length);
+            pageRows.add(new Response.Row(
+                    plainKey,
+                    KvRowCodec.value(row),
+                    KvRowCodec.version(row, versionFloor),
+                    KvRowCodec.ttlMs(row, timeMs)));
+        }
+        return true;
+    }
+
+    boolean hasMore() {
+        return nextKey.length > 0;
+    }
+
+    private static boolean startsWith(byte[] key, byte[] prefix) {
+        return key.length >= prefix.length && Arrays.equals(key, 0, prefix.length, prefix, 0, prefix.length);
+    }
+}

@@ -1,0 +1,176 @@
+package kvctl.node.kv;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Iterator;
+import java.util.List;
+import kvctl.protocol.KeyEvent;
+import kvctl.protocol.Limits;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+
+/**
+ * A bounded buffer of the recent key events of all shards on a node, from which watches are served. The events are held
+ * only in memory and are not part of the replicated state. Every replica records them as it applies entries, so a new
+ * leader has them too. Each shard tracks the version after which its events are complete, so a watch never silently
+ * skips a gap (HAZARDS T5).
+ */
+public final class WatchEventBuffer {
+    /** The estimated memory use of an event, excluding its key and value. */
+    private static final int EVENT_OVERHEAD_BYTES = 96;
+
+    /** The factor by which the buffer's capacity grows once a client has started a watch on this node. */
+    private static final int WATCHED_CAPACITY_FACTOR = 4;
+
+    private final ArrayDeque<BufferedEvent> allEvents = new ArrayDeque<>();
+    private final long baseCapacityBytes;
+    private boolean isWatched;
+    private long bytes;
+
+    /**
+     * A buffered event. To avoid copying, it shares the arrays that the write has already allocated.
+     *
+     * @param rowKey the key, including the shard prefix
+     * @param row an array that contains the value, starting at {@code valueOffset}
+     */
+    private record BufferedEvent(
+            ShardEventBuffer shard, KeyEvent.Kind kind, byte[] rowKey, byte[] row, int valueOffset, long version) {
+        int sizeBytes() {
+            return EVENT_OVERHEAD_BYTES + rowKey.length + row.length;
+        }
+
+        KeyEvent toKeyEvent() {
+            byte[] key = Arrays.copyOfRange(rowKey, Shard.PREFIX_BYTES, rowKey.length);
+            return new KeyEvent(kind, key, Arrays.copyOfRange(row, valueOffset, row.length), version);
+        }
+    }
+
+    /**
+     * The most recent events of a shard, in version order.
+     *
+     * @param completeAfter the version after which no event is missing
+     */
+    record RecentEventBatch(List<KeyEvent> events, long completeAfter) {}
+
+    /**
+     * Creates an empty event buffer.
+     *
+     * @param baseCapacityBytes the capacity until the first watch is started
+     */
+    public WatchEventBuffer(long baseCapacityBytes) {
+        this.baseCapacityBytes = baseCapacityBytes;
+    }
+
+    /**
+     * Records an event, and evicts the node's oldest events if the buffer is over capacity. The newest event is always
+     * retained, however large it is.
+     */
+    void add(Shard shard, KeyEvent.Kind kind, byte[] rowKey, byte[] row, int valueOffset, long version) {
+        BufferedEvent buffered = new BufferedEvent(shard.events, kind, rowKey, row, valueOffset, version);
+        shard.events.buffered.add(buffered);
+        shard.events.lastVersion = version;
+        allEvents.add(buffered);
+        bytes += buffered.sizeBytes();
+        while (bytes > (isWatched ? WATCHED_CAPACITY_FACTOR : 1) * baseCapacityBytes && allEvents.size() > 1) {
+            BufferedEvent oldest = allEvents.remove();
+            bytes -= oldest.sizeBytes();
+            oldest.shard.completeAfter = oldest.shard.buffered.remove().version;
+        }
+    }
+
+    void markWatched() {
+        isWatched = true;
+    }
+
+    /** The buffered watch events of one shard. */
+    static final class ShardEventBuffer {
+        private final ArrayDeque<BufferedEvent> buffered = new ArrayDeque<>(0);
+
+        /** All events with a version higher than this one are buffered. */
+        private long completeAfter;
+
+        private long lastVersion;
+
+        /**
+         * Creates an empty buffer for a shard that reached this version without producing events on this node, that is,
+         * through a restart, a snapshot, a migration or a restore.
+         */
+        ShardEventBuffer(long version) {
+            completeAfter = version;
+            lastVersion = version;
+        }
+
+        long completeAfterVersion() {
+            return completeAfter;
+        }
+
+        long lastVersion() {
+            return lastVersion;
+        }
+
+        /**
+         * Returns about one page of the events after {@code version} that match the watch, or a CONFLICT rejection if
+         * that version is outside the buffered range.
+         */
+        Response readPage(Request.Watch watch, long version, int groupId, long index) {
+            if (version < completeAfter || version > lastVersion) {
+                String problem = version > lastVersion
+                        ? ("is only at version %d, so version %d is from another cluster, or from before a"
+                                        + " restore")
+                                .formatted(lastVersion, version)
+                        : "was restored, or no longer keeps the events after version %d, only those after %d"
+                                .formatted(version, completeAfter);
+                String message = "Shard %d %s. Start a new watch first, and then read the keys again."
+                        .formatted(watch.shardId(), problem);
+                return new Response.Refused(Response.Code.CONFLICT, message, 0);
+            }
+            List<KeyEvent> events = new ArrayList<>();
+            long pageBytes = 0;
+            long upTo = version;
+            for (BufferedEvent each : newestEvents(version, Long.MAX_VALUE)) {
+                if (pageBytes >= Limits.TARGET_PAGE_BYTES && each.version != upTo) {
+                    break;
+                }
+                upTo = each.version;
+                if (watch.scope().covers(watch.watched(), each.kind, each.rowKey, Shard.PREFIX_BYTES)) {
+                    events.add(each.toKeyEvent());
+                    pageBytes += each.sizeBytes();
+                }
+            }
+            return new Response.Events(events, upTo, groupId, index);
+        }
+
+        /**
+         * Returns the newest events that fit into {@code maxBytes}, to be sent to the group to which the shard
+         * migrates.
+         */
+        RecentEventBatch recentEventBatch(int maxBytes) {
+            ArrayDeque<BufferedEvent> tail = newestEvents(completeAfter, maxBytes);
+            // If older events were cut off to fit the size limit, the oldest remaining version may be incomplete, so it
+            // is left out.
+            boolean isComplete = tail.size() == buffered.size();
+            long after = isComplete ? completeAfter : tail.isEmpty() ? lastVersion : tail.element().version;
+            return new RecentEventBatch(
+                    tail.stream()
+                            .filter(each -> each.version > after)
+                            .map(BufferedEvent::toKeyEvent)
+                            .toList(),
+                    after);
+        }
+
+        private ArrayDeque<BufferedEvent> newestEvents(long afterVersion, long maxBytes) {
+            ArrayDeque<BufferedEvent> newest = new ArrayDeque<>();
+            long remainingBytes = maxBytes;
+            for (Iterator<BufferedEvent> iterator = buffered.descendingIterator(); iterator.hasNext(); ) {
+                BufferedEvent each = iterator.next();
+                remainingBytes -= each.sizeBytes();
+                if (each.version <= afterVersion || remainingBytes < 0) {
+                    break;
+                }
+                newest.addFirst(each);
+            }
+            return newest;
+        }
+    }
+}

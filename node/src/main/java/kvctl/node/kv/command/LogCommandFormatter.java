@@ -1,0 +1,95 @@
+package kvctl.node.kv.command;
+
+import java.util.Arrays;
+import java.util.stream.Collectors;
+import kvctl.protocol.Request;
+import kvctl.protocol.Txn;
+import kvctl.text.Bytes;
+import kvctl.text.Durations;
+
+/** Formats the commands in a group's log as short, human-readable summaries. */
+public final class LogCommandFormatter {
+    private static final int MAX_KEY_BYTES = 24;
+    private static final int MAX_VALUE_BYTES = 24;
+    private static final int MAX_WRITES_SHOWN = 2;
+
+    /**
+     * The number of leading bytes of a write command that are decoded. It covers all fields before the value and the
+     * displayed part of the value, so a large value is not copied.
+     */
+    private static final int MAX_DECODED_BYTES = 2048;
+
+    private LogCommandFormatter() {}
+
+    /**
+     * Returns a summary of an encoded command that is safe to print, such as {@code city=Delhi}, {@code log+=x},
+     * {@code delete city} or {@code freeze shard 3}.
+     */
+    public static String summarize(byte[] command) {
+        if (MigrationCommand.matchesOpcode(command)) {
+            return MigrationCommand.summarize(command);
+        } else if (RestoreCommand.matchesOpcode(command)) {
+            return "restore";
+        } else if (ShardUpgradeCommand.matchesOpcode(command)) {
+            return summarize(ShardUpgradeCommand.unwrap(command));
+        } else if (RaiseKeyVersionsCommand.matchesOpcode(command)) {
+            return "raise versions";
+        } else if (ClockTickCommand.matchesOpcode(command)) {
+            return "time passes";
+        } else if (TxnCommand.matchesOpcode(command)) {
+            return summarize(TxnCommand.decode(command).txn());
+        }
+        return summarize(WriteCommand.decode(Arrays.copyOf(command, Math.min(command.length, MAX_DECODED_BYTES)))
+                .write());
+    }
+
+    /** Returns a summary of a single write, such as {@code city=Delhi} or {@code delete city}. */
+    public static String summarize(Request.Write write) {
+        String key = abbreviate(write.key(), MAX_KEY_BYTES);
+        return switch (write.op()) {
+            case DELETE -> "delete " + key;
+            case APPEND -> key + "+=" + abbreviate(write.value(), MAX_VALUE_BYTES);
+            case CAS -> key + "=" + abbreviate(write.value(), MAX_VALUE_BYTES) + " if v" + write.expectedVersion();
+            default -> key + "=" + abbreviate(write.value(), MAX_VALUE_BYTES);
+        };
+    }
+
+    /**
+     * Returns a summary of the first writes of a transaction, such as {@code lock=ann for 30 s if lock …} or
+     * {@code a=1, b=2, …}.
+     */
+    public static String summarize(Txn txn) {
+        String writes = txn.writes().stream()
+                .limit(MAX_WRITES_SHOWN)
+                .map(LogCommandFormatter::summarize)
+                .collect(Collectors.joining(", "));
+        String text =
+                txn.writes().isEmpty() ? "nothing" : txn.writes().size() > MAX_WRITES_SHOWN ? writes + ", …" : writes;
+        return txn.conditions().isEmpty() ? text : text + " if " + abbreviate(txn.firstKey(), MAX_KEY_BYTES) + " …";
+    }
+
+    private static String summarize(Txn.Write write) {
+        String key = abbreviate(write.key(), MAX_KEY_BYTES);
+        String value = abbreviate(write.value(), MAX_VALUE_BYTES);
+        String ttlSuffix = write.number() > 0 ? " for " + Durations.format(write.number()) : "";
+        return switch (write.action()) {
+            case PUT -> key + "=" + value + ttlSuffix;
+            case APPEND -> key + "+=" + value;
+            case DELETE -> "delete " + key;
+            case INCR -> "incr " + key + (write.number() == 1 ? "" : " " + write.number());
+            case EXPIRE -> (write.number() == 0 ? "persist " : "keep ") + key + ttlSuffix;
+            case PUBLISH -> "publish " + key + " " + value;
+        };
+    }
+
+    private static String abbreviate(byte[] bytes, int maxBytes) {
+        if (bytes.length <= maxBytes) {
+            return Bytes.toPrintable(bytes, false);
+        }
+        int end = maxBytes;
+        while (end > maxBytes - 3 && (bytes[end] & 0xc0) == 0x80) { // Do not cut in the middle of a UTF-8 character.
+            end--;
+        }
+        return Bytes.toPrintable(Arrays.copyOf(bytes, end), false) + "…";
+    }
+}

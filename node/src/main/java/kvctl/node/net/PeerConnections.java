@@ -1,0 +1,655 @@
+package kvctl.node.net;
+
+import io.netty.bootstrap.Bootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoop;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.handler.ssl.SslHandler;
+import java.net.InetSocketAddress;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
+import javax.net.ssl.SSLException;
+import kvctl.node.auth.NodeIdentity;
+import kvctl.node.control.ControlMessage;
+import kvctl.node.core.NodeCore;
+import kvctl.node.fault.DelayedMessageQueue;
+import kvctl.node.fault.FaultRegistry;
+import kvctl.node.fault.LinkFaultRules;
+import kvctl.node.fault.PartitionFilter;
+import kvctl.node.loop.InboundMessage;
+import kvctl.node.loop.RealClock;
+import kvctl.node.topology.Topology;
+import kvctl.protocol.BytesWriter;
+import kvctl.protocol.Frame;
+import kvctl.protocol.FrameDecoder;
+import kvctl.protocol.FrameEncoder;
+import kvctl.protocol.Frames;
+import kvctl.protocol.Hello;
+import kvctl.protocol.HelloReply;
+import kvctl.protocol.Limits;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Tls;
+import kvctl.protocol.Vitals;
+import kvctl.raft.Message;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Manages the outbound connections to all other nodes. This node opens one connection to each peer and uses it only for
+ * sending. {@link #send} and {@link #flush} must be called by the main loop; they never block, and drop messages that
+ * do not fit in the send queue (HAZARDS A1, A2).
+ */
+public final class PeerConnections implements NodeCore.PeerTransport {
+    private static final Logger LOG = LoggerFactory.getLogger(PeerConnections.class);
+
+    /**
+     * The limit on queued bytes across all peers beyond which large messages are dropped. It is fixed, because the
+     * process has no more memory with many peers than with two.
+     */
+    private static final long MAX_TOTAL_LOG_QUEUE_BYTES = 2 * MAX_LOG_QUEUE_BYTES;
+
+    /**
+     * The limit on queued bytes for one peer beyond which all messages are dropped. The margin above the limit for log
+     * entries is reserved for votes, replies and heartbeats (HAZARDS A3).
+     */
+    private static final long MAX_QUEUE_BYTES = MAX_LOG_QUEUE_BYTES + (2 << 20);
+
+    private static final int FRAME_SOFT_LIMIT_BYTES = 2 << 20;
+    private static final long STALL_TIMEOUT_MS = 5000;
+    private static final long NEVER_MS = Long.MAX_VALUE / 2;
+    private static final long HELLO_TIMEOUT_MS = 2000;
+    private static final int CONNECT_TIMEOUT_MS = 2000;
+    private static final int MIN_BACKOFF_MS = 25;
+    private static final int MAX_BACKOFF_MS = 500;
+    private static final int REJECTED_BACKOFF_MS = 2000;
+
+    private final NodeIdentity self;
+    private final Executor blockingExecutor;
+    private final FaultRegistry faults;
+    private final Runnable wakeMainLoop;
+    private final ArrayBlockingQueue<Probe> probes = new ArrayBlockingQueue<>(Limits.MAX_RETAINED_PROBES);
+    private final AtomicLong totalQueuedBytes = new AtomicLong();
+    private final EventLoopGroup eventLoops;
+    /** The links indexed by node id. An element is null if there is no peer with that id. */
+    private volatile Link[] links = new Link[0];
+
+    private volatile boolean started;
+    private volatile boolean notAdmitted;
+    private volatile boolean closed;
+
+    private record Probe(int to, long number) {}
+
+    /**
+     * Creates a link to every other node of the topology. Nothing is connected until {@link #start} is called.
+     *
+     * @param blockingExecutor resolves host names, which may block
+     * @param faults the injected faults that apply to the links
+     * @param wakeMainLoop makes the main loop call {@link #flush} soon
+     */
+    public PeerConnections(
+            NodeIdentity self,
+            EventLoopGroup eventLoops,
+            Executor blockingExecutor,
+            FaultRegistry faults,
+            Runnable wakeMainLoop) {
+        this.self = self;
+        this.blockingExecutor = blockingExecutor;
+        this.faults = faults;
+        this.wakeMainLoop = wakeMainLoop;
+        this.eventLoops = eventLoops;
+        link(self.topology().present());
+    }
+
+    public void start() {
+        started = true;
+        forEachLink(link -> link.eventLoop.execute(link::startConnecting));
+    }
+
+    @Override
+    public void updatePeers(List<ShardMap.Node> nodes, SortedMap<Integer, Long> incarnations, boolean isNotAdmitted) {
+        Map<Integer, String> names = new TreeMap<>();
+        nodes.forEach(node -> names.put(node.nodeId(), node.name()));
+        boolean hasLostData = isNotAdmitted && isRejectedByPeer();
+        self.knownPeers()
+                .updateMembership(names, incarnations, hasLostData || !names.containsKey(self.nodeId()), isNotAdmitted);
+        notAdmitted = isNotAdmitted;
+        link(nodes.stream().map(self::toTopologyNode).toList());
+    }
+
+    /** Ensures that there is a link to each of the given nodes, and closes the links to all others. */
+    private void link(List<Topology.Node> nodes) {
+        Link[] old = links;
+        int highest = nodes.stream().mapToInt(Topology.Node::id).max().orElse(0);
+        Link[] all = new Link[Math.max(old.length, highest + 1)];
+        for (Topology.Node node : nodes) {
+            Link existing = link(node.id());
+            all[node.id()] =
+                    existing != null || node.id() == self.nodeId() ? existing : new Link(node, eventLoops.next());
+        }
+        faults.raiseMaxNodeId(highest);
+        links = all;
+        for (int id = 0; id < all.length; id++) {
+            Link previous = id < old.length ? old[id] : null;
+            if (all[id] == null && previous != null) {
+                previous.eventLoop.execute(previous::closePermanently);
+            } else if (all[id] != null && previous == null && started) {
+                all[id].eventLoop.execute(all[id]::startConnecting);
+            }
+        }
+    }
+
+    /** Returns the link to a peer, or null if there is no other node with that id. */
+    private Link link(int nodeId) {
+        Link[] all = links;
+        return nodeId < all.length ? all[nodeId] : null;
+    }
+
+    /** Buffers a Raft message for a peer. A message for a node that has been removed is dropped. */
+    @Override
+    public void send(int groupId, int to, Message message) {
+        Link link = link(to);
+        if (link != null) {
+            link.bufferMessage(groupId, message);
+        }
+    }
+
+    @Override
+    public void send(int to, ControlMessage controlMessage) {
+        Link link = link(to);
+        if (link != null) {
+            link.bufferMessage(controlMessage);
+        }
+    }
+
+    /** Writes the messages that were buffered since the last flush, in one batch per peer. */
+    public void flush() {
+        if (faults.isEnabled()) {
+            for (Probe next = probes.poll(); next != null; next = probes.poll()) {
+                send(next.to(), new ControlMessage.Probe(next.number()));
+            }
+        }
+        forEachLink(Link::flush);
+    }
+
+    /** Updates all links after the active faults have changed. It must be called on the event loop. */
+    public void onFaultsChanged() {
+        forEachLink(Link::onFaultsChanged);
+        wakeMainLoop.run();
+    }
+
+    /**
+     * Queues a probe message for a peer, or drops it if the probe queue is full. It is sent like any other control
+     * (non-Raft) message. Any thread may call this.
+     */
+    public void sendProbe(int to, long number) {
+        probes.offer(new Probe(to, number));
+        wakeMainLoop.run();
+    }
+
+    /**
+     * Connects to a peer without waiting for the backoff. It is called when that peer has just connected to this node
+     * and is therefore likely to be up.
+     */
+    public void connectNow(int nodeId) {
+        Link link = link(nodeId);
+        if (link != null) {
+            link.eventLoop.execute(link::startConnecting);
+        }
+    }
+
+    /** Records that a message has arrived on the peer's own connection to this node. Any thread may call this. */
+    public void recordPeerActivity(int nodeId) {
+        links[nodeId].receivedSinceLastCheck = true;
+    }
+
+    /** Returns the bytes that were written to a peer's link but not yet accepted by the operating system. */
+    long queuedBytes(int nodeId) {
+        return links[nodeId].out.pendingBytes();
+    }
+
+    @Override
+    public boolean isRejectedByPeer() {
+        return Stream.of(links).anyMatch(link -> link != null && link.incarnationRejected);
+    }
+
+    /** Returns the current state of each link. Any thread may call this. */
+    public List<Vitals.Link> linkStates() {
+        return Stream.of(links).filter(link -> link != null).map(Link::state).toList();
+    }
+
+    @Override
+    public boolean hasHandshakedWith(int nodeId) {
+        Link link = link(nodeId);
+        return link != null && link.identityConfirmed;
+    }
+
+    public boolean isConnected(int nodeId) {
+        Link link = link(nodeId);
+        return link != null && link.channel != null;
+    }
+
+    @Override
+    public boolean isConnectedWithOtherIncarnation(int nodeId, long incarnation) {
+        return isConnected(nodeId) && self.knownPeers().hasOtherIncarnation(nodeId, incarnation);
+    }
+
+    @Override
+    public String findOutdatedNode(int protocolVersion, boolean connectedOnly) {
+        for (Link link : links) {
+            boolean isRelevant = link != null && (link.channel != null || !connectedOnly);
+            if (isRelevant && link.protocolVersion != 0 && link.protocolVersion < protocolVersion) {
+                return link.peer.name();
+            }
+        }
+        return null;
+    }
+
+    @Override
+    public boolean allNodesSupport(int protocolVersion) {
+        return Stream.of(links).allMatch(link -> link == null || link.protocolVersion >= protocolVersion);
+    }
+
+    public void close() {
+        closed = true;
+        forEachLink(link -> link.eventLoop.execute(link::closeChannel));
+    }
+
+    private void forEachLink(java.util.function.Consumer<Link> action) {
+        for (Link link : links) {
+            if (link != null) {
+                action.accept(link);
+            }
+        }
+    }
+
+    /**
+     * The outbound link to one peer. The main loop encodes messages and the event loop manages the connection; the
+     * volatile {@code channel} field is the handoff between them.
+     */
+    private final class Link {
+        private final Topology.Node peer;
+        private final EventLoop eventLoop;
+
+        private volatile Channel channel;
+        private volatile String rejectionReason = "";
+
+        /**
+         * True if the peer knows, or knew, this node with a different data directory, for example from before this
+         * node's disk was wiped.
+         */
+        private volatile boolean incarnationRejected;
+
+        /**
+         * True once the handshake has confirmed both identities: the peer recognizes this node's data directory as the
+         * original one (not wiped), and is itself the expected node.
+         */
+        private volatile boolean identityConfirmed;
+
+        /** True if a message has arrived from the peer since the last responsiveness check. */
+        private volatile boolean receivedSinceLastCheck;
+
+        /**
+         * The time of the oldest request that the peer has not replied to, or {@link #NEVER_MS} if no reply is
+         * outstanding.
+         */
+        private long awaitingReplySinceMs = NEVER_MS;
+
+        private final OutboundQueue out = new OutboundQueue(totalQueuedBytes);
+
+        private BytesWriter controlBuffer = new BytesWriter(4 << 10);
+        private BytesWriter logBuffer = new BytesWriter(16 << 10);
+        private int controlFrameStart = -1;
+        private int logFrameStart = -1;
+
+        private final DelayedMessageQueue<DelayedMessage> delayedMessages = new DelayedMessageQueue<>(faults);
+        private long timerDueMs;
+
+        private Channel openChannel;
+        private boolean connecting;
+        private int backoffMs = MIN_BACKOFF_MS;
+        private boolean disconnectLogged;
+        private boolean removed;
+
+        /** The protocol version used with the peer, or 0 if it is not known yet. */
+        private volatile int protocolVersion;
+
+        Link(Topology.Node peer, EventLoop eventLoop) {
+            this.peer = peer;
+            this.eventLoop = eventLoop;
+        }
+
+        Vitals.Link state() {
+            return new Vitals.Link(peer.name(), channel != null, rejectionReason);
+        }
+
+        void bufferMessage(int groupId, Message message) {
+            if (awaitingReplySinceMs == NEVER_MS && InboundMessage.expectsReply(message)) {
+                awaitingReplySinceMs = RealClock.nowMs();
+            }
+            boolean bulk = InboundMessage.requiresOrderedDelivery(message);
+            boolean large = bulk && !InboundMessage.isHeartbeat(message);
+            LinkFaultRules rules = faults.messageRulesTo(peer.id());
+            if (rules != null || !delayedMessages.isEmpty()) {
+                BytesWriter encoded = new BytesWriter();
+                PeerCodec.write(encoded, groupId, message);
+                applyFaults(rules, new DelayedMessage(bulk, large, encoded.toBytes()));
+            } else if (hasQueueCapacity(large)) {
+                PeerCodec.write(bulk ? openLogFrame() : openControlFrame(), groupId, message);
+            }
+        }
+
+        /**
+         * Buffers a control (non-Raft) message together with the bulk log traffic, so that a chunk of a migrating shard
+         * cannot delay votes and heartbeats (HAZARDS A3).
+         */
+        void bufferMessage(ControlMessage controlMessage) {
+            LinkFaultRules rules = faults.messageRulesTo(peer.id());
+            if (rules != null || !delayedMessages.isEmpty()) {
+                BytesWriter encoded = new BytesWriter();
+                PeerCodec.write(encoded, controlMessage);
+                applyFaults(rules, new DelayedMessage(true, true, encoded.toBytes()));
+            } else if (hasQueueCapacity(true)) {
+                PeerCodec.write(openLogFrame(), controlMessage);
+            }
+        }
+
+        /**
+         * Applies the injected faults to a message that would otherwise have been sent. Unless they drop it, the
+         * message is sent with the next flush or a later one.
+         */
+        private void applyFaults(LinkFaultRules rules, DelayedMessage message) {
+            if (rules == null) {
+                delayedMessages.deliverDue(null, 0, this::appendToLane);
+                appendToLane(message);
+            } else if (rules.isCut()) {
+                rules.recordBlockedByCut();
+            } else if (channel != null) {
+                delayedMessages.enqueue(rules, message, message.bytes().length, RealClock.nowMs());
+            }
+        }
+
+        private void appendToLane(DelayedMessage message) {
+            if (hasQueueCapacity(message.large())) {
+                (message.bulk() ? openLogFrame() : openControlFrame()).raw(message.bytes(), 0, message.bytes().length);
+            }
+        }
+
+        private void deliverDueMessages() {
+            long nowMs = RealClock.nowMs();
+            LinkFaultRules rules = faults.messageRulesTo(peer.id());
+            delayedMessages.deliverDue(rules, nowMs, this::appendToLane);
+            long dueMs = delayedMessages.nextDueMs(rules);
+            if (dueMs != Long.MAX_VALUE && dueMs != timerDueMs) {
+                timerDueMs = dueMs;
+                eventLoop.schedule(wakeMainLoop, Math.max(1, dueMs - nowMs), TimeUnit.MILLISECONDS);
+            }
+        }
+
+        private boolean hasQueueCapacity(boolean large) {
+            long queuedBytes = out.pendingBytes() + controlBuffer.size() + logBuffer.size();
+            boolean full = queuedBytes >= MAX_LOG_QUEUE_BYTES || totalQueuedBytes.get() >= MAX_TOTAL_LOG_QUEUE_BYTES;
+            return channel != null && queuedBytes < MAX_QUEUE_BYTES && !(full && large);
+        }
+
+        private BytesWriter openControlFrame() {
+            controlFrameStart =
+                    controlFrameStart < 0 ? Frames.startFrame(controlBuffer, Frames.KIND_PEER) : controlFrameStart;
+            return controlBuffer;
+        }
+
+        private BytesWriter openLogFrame() {
+            if (logFrameStart >= 0 && logBuffer.size() - logFrameStart > FRAME_SOFT_LIMIT_BYTES) {
+                Frames.finishFrame(logBuffer, logFrameStart);
+                logFrameStart = -1;
+            }
+            logFrameStart = logFrameStart < 0 ? Frames.startFrame(logBuffer, Frames.KIND_PEER) : logFrameStart;
+            return logBuffer;
+        }
+
+        void flush() {
+            if (!delayedMessages.isEmpty()) {
+                deliverDueMessages();
+            }
+            if (controlBuffer.size() == 0 && logBuffer.size() == 0) {
+                return;
+            }
+            Channel current = channel;
+            if (current != null) {
+                if (controlFrameStart >= 0) {
+                    Frames.finishFrame(controlBuffer, controlFrameStart);
+                }
+                if (logFrameStart >= 0) {
+                    Frames.finishFrame(logBuffer, logFrameStart);
+                }
+                long nowMs = RealClock.nowMs();
+                if (out.stalledMs(nowMs) > STALL_TIMEOUT_MS || isUnresponsive(nowMs)) {
+                    current.close();
+                }
+                write(current, controlBuffer);
+                write(current, logBuffer);
+            }
+            controlBuffer = OutboundQueue.resetBuffer(controlBuffer);
+            logBuffer = OutboundQueue.resetBuffer(logBuffer);
+            controlFrameStart = -1;
+            logFrameStart = -1;
+        }
+
+        private void write(Channel target, BytesWriter frames) {
+            if (protocolVersion >= Hello.SEALS) {
+                Frames.addLengthChecks(frames);
+            }
+            if (frames.size() > 0) {
+                out.write(target, frames);
+            }
+        }
+
+        /**
+         * Returns whether a reply from the peer is long overdue, and restarts the measurement where appropriate. The
+         * network path may have failed silently. After it recovers, TCP's retransmission backoff could last as long as
+         * the outage did, so the caller opens a new connection instead.
+         */
+        private boolean isUnresponsive(long nowMs) {
+            boolean isFaultActive = faults.isLinkCutFrom(peer.id()) || faults.messageRulesTo(peer.id()) != null;
+            boolean isUnresponsive =
+                    !receivedSinceLastCheck && !isFaultActive && nowMs - awaitingReplySinceMs > STALL_TIMEOUT_MS;
+            if (receivedSinceLastCheck || isFaultActive || isUnresponsive) {
+                receivedSinceLastCheck = false;
+                awaitingReplySinceMs = NEVER_MS;
+            }
+            return isUnresponsive;
+        }
+
+        private void startConnecting() {
+            if (closed || removed || connecting || openChannel != null || faults.isLinkCutTo(peer.id())) {
+                return;
+            }
+            connecting = true;
+            blockingExecutor.execute(() -> {
+                InetSocketAddress address = new InetSocketAddress(peer.host(), peer.port());
+                if (!closed) {
+                    eventLoop.execute(() -> connect(address));
+                }
+            });
+        }
+
+        private void connect(InetSocketAddress address) {
+            if (address.isUnresolved()) {
+                onDisconnected("host " + peer.host() + " is unknown", MAX_BACKOFF_MS, false);
+                return;
+            }
+            new Bootstrap()
+                    .group(eventLoop)
+                    .channel(NioSocketChannel.class)
+                    .option(ChannelOption.ALLOCATOR, Server.ALLOCATOR)
+                    .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, CONNECT_TIMEOUT_MS)
+                    .option(ChannelOption.TCP_NODELAY, true)
+                    .option(ChannelOption.SO_KEEPALIVE, true)
+                    .handler(new ChannelInitializer<Channel>() {
+                        @Override
+                        protected void initChannel(Channel newChannel) {
+                            if (faults.isEnabled()) {
+                                newChannel.pipeline().addLast(PartitionFilter.forOutboundConnection(faults, peer.id()));
+                            }
+                            if (self.tls() != null) {
+                                newChannel
+                                        .pipeline()
+                                        .addLast(new SslHandler(self.tls().dialling(peer.host(), peer.port())));
+                            }
+                            newChannel
+                                    .pipeline()
+                                    .addLast(new FrameDecoder(HELLO_TIMEOUT_MS))
+                                    .addLast(new FrameEncoder())
+                                    .addLast(new HandshakeHandler(Link.this));
+                        }
+                    })
+                    .connect(address)
+                    .addListener(done -> {
+                        if (!done.isSuccess()) {
+                            onDisconnected(done.cause().getMessage(), backoffMs, false);
+                        }
+                    });
+        }
+
+        private void onConnected(Channel connected) {
+            backoffMs = MIN_BACKOFF_MS;
+            disconnectLogged = false;
+            receivedSinceLastCheck = true;
+            channel = connected;
+            rejectionReason = "";
+            LOG.info("{}: connected", peer.name());
+        }
+
+        /** Handles a lost connection or a failed connection attempt by scheduling a reconnect. */
+        private void onDisconnected(String reason, int delayMs, boolean isRejection) {
+            rejectionReason = isRejection ? reason : "";
+            channel = null;
+            openChannel = null;
+            connecting = false;
+            if (closed || removed) {
+                return;
+            }
+            if (!disconnectLogged) {
+                disconnectLogged = true;
+                LOG.info("{}: not connected: {}", peer.name(), reason);
+            }
+            backoffMs = Math.min(MAX_BACKOFF_MS, backoffMs * 2);
+            int jitteredMs = delayMs / 2 + ThreadLocalRandom.current().nextInt(delayMs / 2 + 1);
+            eventLoop.schedule(this::startConnecting, jitteredMs, TimeUnit.MILLISECONDS);
+        }
+
+        /**
+         * Updates this link after the active faults have changed. A link that was cut has already been closed by its
+         * {@link PartitionFilter}; a link that was healed reconnects immediately.
+         */
+        void onFaultsChanged() {
+            if (faults.isLinkCutTo(peer.id())) {
+                channel = null;
+                return;
+            }
+            if (faults.isLinkCutFrom(peer.id()) && openChannel != null && channel == null) {
+                openChannel.close(); // The connection is waiting for a hello reply that an injected partition blocks.
+            }
+            backoffMs = MIN_BACKOFF_MS;
+            startConnecting();
+        }
+
+        /** Closes the link permanently because the peer has been removed from the cluster. */
+        private void closePermanently() {
+            removed = true;
+            closeChannel();
+        }
+
+        private void closeChannel() {
+            if (openChannel != null) {
+                openChannel.close();
+            }
+        }
+    }
+
+    /**
+     * Performs the handshake on an outbound peer connection: it sends this node's hello and validates the reply. After
+     * that, the connection carries only this node's messages.
+     */
+    private final class HandshakeHandler extends SimpleChannelInboundHandler<Frame> {
+        private final Link link;
+        private String closeReason = "connection closed";
+        private int reconnectDelayMs;
+        private boolean isTlsFailure;
+
+        HandshakeHandler(Link link) {
+            this.link = link;
+            this.reconnectDelayMs = link.backoffMs;
+        }
+
+        @Override
+        public void channelActive(ChannelHandlerContext ctx) {
+            link.openChannel = ctx.channel();
+            if (closed || faults.isLinkCutTo(link.peer.id())) {
+                ctx.close();
+                return;
+            }
+            Hello hello = self.createHello(link.peer);
+            ctx.writeAndFlush(notAdmitted ? hello.fromLate() : hello);
+            if (faults.isLinkCutFrom(link.peer.id())) {
+                // Only traffic from the peer is blocked: no hello reply can arrive, but sending to the peer must keep
+                // working. The peer's identity is then unverified, but messages from it are accepted only on the
+                // connection that it opens itself.
+                ctx.pipeline().get(FrameDecoder.class).completeHandshake();
+                link.onConnected(ctx.channel());
+            }
+        }
+
+        @Override
+        protected void channelRead0(ChannelHandlerContext ctx, Frame frame) {
+            if (frame instanceof HelloReply reply && link.channel == null) {
+                String problem = self.validateHelloReply(reply, link.peer);
+                if (problem == null) {
+                    ctx.pipeline().get(FrameDecoder.class).completeHandshake();
+                    link.protocolVersion = ((HelloReply.Accepted) reply).version();
+                    link.onConnected(ctx.channel());
+                    link.incarnationRejected = ((HelloReply.Accepted) reply).map() != null;
+                    if (!link.identityConfirmed && !link.incarnationRejected) {
+                        link.identityConfirmed = true;
+                        wakeMainLoop.run(); // Cluster bootstrap may have been waiting for this peer.
+                    }
+                    return;
+                }
+                link.incarnationRejected = reply instanceof HelloReply.Refused rejection
+                        && rejection.code() == HelloReply.Code.WRONG_IDENTITY;
+                if (link.incarnationRejected && notAdmitted) {
+                    self.knownPeers().markNotAdmitted();
+                }
+                closeReason = problem;
+                reconnectDelayMs = REJECTED_BACKOFF_MS;
+            } else {
+                closeReason = frame instanceof Frame.Failure failure ? failure.message() : "unexpected response";
+            }
+            ctx.close();
+        }
+
+        @Override
+        public void channelInactive(ChannelHandlerContext ctx) {
+            link.onDisconnected(closeReason, reconnectDelayMs, isTlsFailure || reconnectDelayMs == REJECTED_BACKOFF_MS);
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
+            isTlsFailure = cause.getCause() instanceof SSLException;
+            closeReason = isTlsFailure ? Tls.problem(cause) : String.valueOf(cause.getMessage());
+            ctx.close();
+        }
+    }
+}

@@ -1,0 +1,407 @@
+package kvctl.node.sim;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import kvctl.check.TxnHistory;
+import kvctl.node.control.DiskWatermarks;
+import kvctl.node.core.ReplicaClock;
+import kvctl.node.sim.FaultCoverage.Operation;
+import kvctl.protocol.Change;
+import kvctl.protocol.ShardMap;
+import kvctl.sim.ChaosInjector;
+import kvctl.sim.Fault;
+import kvctl.sim.FaultSchedule;
+import kvctl.sim.LinkFaults;
+import kvctl.sim.SimNetwork;
+import kvctl.sim.SimProcess;
+import kvctl.sim.Simulation;
+import kvctl.storage.MemoryDisk;
+
+/**
+ * Injects cluster-level faults into a simulated cluster. It reconfigures the cluster and partitions clients at the
+ * rates given by a {@link ClusterRunParameters}, while {@link ChaosInjector} injects faults into the nodes. At the end of the run it
+ * removes all faults.
+ */
+final class ClusterFaultInjector implements ChaosInjector.Target {
+    /**
+     * Number of groups at which a planned join is replaced by a leave. The limit is raised to the initial group count
+     * plus one if that is larger.
+     */
+    private static final int MAX_GROUPS = 4;
+
+    private static final int CLIENT_PARTITION_MS = 700;
+    private static final int CLOCK_JUMP_INTERVAL_MS = 700;
+    private static final int MAX_DISK_FULL_US = 3_000_000;
+    private static final int DEFAULT_DISK_LATENCY_US = 300;
+
+    /** Smallest mean delay on client connections that counts as an injected fault. */
+    private static final int MIN_CLIENT_DELAY_FAULT_MS = 5;
+
+    private final SimKvCluster cluster;
+    private final Simulation simulation;
+    private final ClusterRunParameters swarm;
+    private final FaultCoverageTracker coverage;
+    private final ChaosInjector chaos;
+    private final RandomGenerator random;
+    private final List<SimKvCluster.Client> adminClients = new ArrayList<>();
+    private final List<PendingChange> pendingChanges = new ArrayList<>();
+    private final List<TxnHistory.Jump> clockJumps = new ArrayList<>();
+    private int lastGroupNumber;
+
+    /** A configuration change that the controller has committed, but whose shard migrations may still be running. */
+    private record PendingChange(Operation reconfigurationFault, long number) {}
+
+    /**
+     * Creates the fault injector for a cluster.
+     *
+     * @param replay the recorded fault schedule to replay, or null to generate random faults from the seed
+     */
+    ClusterFaultInjector(SimKvCluster cluster, ClusterRunParameters swarm, ChaosInjector.ReplaySelection replay) {
+        this.cluster = cluster;
+        this.simulation = cluster.simulation();
+        this.swarm = swarm;
+        this.coverage = cluster.coverageTracker();
+        this.chaos = new ChaosInjector(simulation, this, swarm.links(), swarm.faults(), replay);
+        chaos.setListener(coverage);
+        cluster.invariantChecker().setChangeListener(this::finishCompletedChanges);
+        this.random = simulation.newRandom("changes");
+        this.lastGroupNumber = swarm.groups();
+        adminClients.add(cluster.newClient());
+        adminClients.add(cluster.newClient());
+    }
+
+    /** Returns the number of faults injected so far, excluding link faults. */
+    int faultCount() {
+        return chaos.faultCount();
+    }
+
+    /** Returns the schedule of all faults and admin requests issued so far. */
+    FaultSchedule faultSchedule() {
+        return chaos.schedule();
+    }
+
+    /** Gives every node its own clock offset and drift. Must be called before the nodes start. */
+    void randomizeClocks() {
+        chaos.randomizeClocks();
+    }
+
+    void start() {
+        chaos.start();
+        applyClientLinkFaults();
+        chaos.injectPeriodically(swarm.changeMs(), this::newReconfigurationFault);
+        chaos.injectPeriodically(swarm.steerMs(), this::newMigrationControlFault);
+        chaos.injectPeriodically(swarm.clientCutMs(), this::newClientPartitionFault);
+        RandomGenerator disks = simulation.newRandom("full disks");
+        chaos.injectPeriodically(disks, disks.nextInt(3) == 0 ? swarm.clientCutMs() : 0, () -> newFullDiskFault(disks));
+    }
+
+    /** Starts injecting forward clock jumps, in half of all seeds. Must be called after {@link #startIfDown}. */
+    void startClockJumps() {
+        RandomGenerator clocks = simulation.newRandom("jumps");
+        chaos.injectPeriodically(
+                clocks, clocks.nextBoolean() ? CLOCK_JUMP_INTERVAL_MS : 0, () -> newClockJumpFault(clocks));
+    }
+
+    /** Returns the clock jumps injected so far. */
+    List<TxnHistory.Jump> clockJumps() {
+        return clockJumps;
+    }
+
+    private Fault newClockJumpFault(RandomGenerator rng) {
+        int nodeId = rng.nextInt(1, nodeIds().size() + 1);
+        // A replica limits each forward step of its clock to MAX_STEP_MS, so a longer jump would have no further
+        // effect.
+        long ms = rng.nextLong(1, ReplicaClock.MAX_STEP_MS + 1);
+        return Fault.createWithoutRepair(
+                Fault.Kind.CLOCK, "clock of %s jumps %d ms ahead".formatted(nodeName(nodeId), ms), target -> {
+                    long nowNs = clusterOf(target).simulation().nowUs() * 1000;
+                    ((ClusterFaultInjector) target).clockJumps.add(new TxnHistory.Jump(nowNs, nowNs, ms));
+                    target.process(nodeId).advanceClock(ms);
+                    return Fault.NO_REPAIR;
+                });
+    }
+
+    private void applyClientLinkFaults() {
+        boolean drops = chaos.registerPermanentFault(
+                Fault.Kind.CLIENT_DROP,
+                swarm.clientLoss() > 0,
+                "clients: 1 in %.0f requests and responses breaks the connection".formatted(1 / swarm.clientLoss()));
+        boolean delays = chaos.registerPermanentFault(
+                Fault.Kind.CLIENT_DELAY,
+                swarm.clientDelayMs() >= MIN_CLIENT_DELAY_FAULT_MS,
+                "clients: requests and responses take about " + swarm.clientDelayMs() + " ms");
+        boolean normalDelay = swarm.clientDelayMs() < MIN_CLIENT_DELAY_FAULT_MS;
+        long meanUs = (delays || normalDelay ? swarm.clientDelayMs() * 1000L : 0) + 200;
+        LinkFaults links = new LinkFaults(100, meanUs, drops ? swarm.clientLoss() : 0, 0, 0, 0, 0);
+        cluster.clients().forEach(client -> client.transport().setLinkFaults(links));
+    }
+
+    /** Stops injecting faults and heals all links, disks and processes. */
+    void stopAndHeal() {
+        cluster.healLinks();
+        cluster.servers().forEach(server -> server.disk().setFreeBytes(Long.MAX_VALUE));
+        resumeMigrations();
+        chaos.stopAndHeal();
+        coverage.stop();
+    }
+
+    /**
+     * Resumes and unthrottles shard migrations. This repeats periodically, because an earlier pause request may still
+     * be in flight.
+     */
+    private void resumeMigrations() {
+        if (!cluster.shardMap().steering().equals(ShardMap.Steering.FREE)) {
+            adminClients.get(0).kv().steerMovesAsync(false, 0);
+        }
+        simulation.schedule(100_000, this::resumeMigrations);
+    }
+
+    // --- configuration changes ---
+
+    private Fault newReconfigurationFault() {
+        Change change = randomConfigChange();
+        int adminIndex = random.nextInt(2);
+        return newAdminRequestFault(describeChange(change), target -> target.requestConfigChange(adminIndex, change));
+    }
+
+    private void requestConfigChange(int adminIndex, Change change) {
+        Operation operation = change instanceof Change.Join
+                ? Operation.JOIN
+                : change instanceof Change.Leave ? Operation.LEAVE : Operation.MOVE;
+        coverage.operationStarted(operation);
+        adminClients.get(adminIndex).kv().reconfigureAsync(change, 0, false).whenComplete((reply, thrown) -> {
+            if (thrown == null) {
+                pendingChanges.add(new PendingChange(operation, reply.after().number()));
+                finishCompletedChanges();
+            } else {
+                coverage.operationFinished(operation);
+            }
+        });
+    }
+
+    /** Reports a configuration change as finished to the coverage tracker once all of its shards have migrated. */
+    private void finishCompletedChanges() {
+        ShardMap newest = cluster.shardMap();
+        pendingChanges.removeIf(each -> {
+            boolean finished = newest.number() > each.number || newest.number() == each.number && newest.moves() == 0;
+            if (finished) {
+                coverage.operationFinished(each.reconfigurationFault);
+            }
+            return finished;
+        });
+    }
+
+    /** Counts the operation as in progress, for coverage, until its request completes. */
+    private void trackOperation(Operation operation, CompletableFuture<?> request) {
+        coverage.operationStarted(operation);
+        request.whenComplete((reply, thrown) -> coverage.operationFinished(operation));
+    }
+
+    private static Fault newAdminRequestFault(String text, Consumer<ClusterFaultInjector> action) {
+        return Fault.createWithoutRepair(Fault.Kind.ASKED, text, target -> {
+            action.accept((ClusterFaultInjector) target);
+            return Fault.NO_REPAIR;
+        });
+    }
+
+    private String describeChange(Change change) {
+        if (change instanceof Change.Join join) {
+            return "join "
+                    + join.groups().stream()
+                            .map(group -> group.name() + " on " + chaos.formatNodeNames(group.nodeIds()))
+                            .collect(Collectors.joining(", "));
+        } else if (change instanceof Change.Leave leave) {
+            return "leave " + String.join(", ", leave.groups());
+        }
+        Change.Move move = (Change.Move) change;
+        return "move " + move.shardId() + " " + move.group();
+    }
+
+    private Change randomConfigChange() {
+        List<ShardMap.Group> groups = cluster.shardMap().dataGroups();
+        String groupName = groups.get(random.nextInt(groups.size())).name();
+        switch (random.nextInt(5)) {
+            case 0, 1 -> {
+                if (groups.size() < Math.max(MAX_GROUPS, swarm.groups() + 1)) {
+                    return new Change.Join(List.of(newGroup()));
+                }
+                return new Change.Leave(List.of(groupName));
+            }
+            case 2, 3 -> {
+                if (groups.size() > 1) {
+                    return new Change.Leave(List.of(groupName));
+                }
+                return new Change.Join(List.of(newGroup(), newGroup()));
+            }
+            default -> {
+                return new Change.Move(random.nextInt(swarm.shards()), groupName);
+            }
+        }
+    }
+
+    private Change.NewGroup newGroup() {
+        List<Integer> nodes = chaos.shuffledNodeIds();
+        int size = random.nextInt(4) == 0 ? 1 : 3;
+        return new Change.NewGroup("g" + ++lastGroupNumber, nodes.subList(0, size), 1 + random.nextInt(2));
+    }
+
+    private Fault newMigrationControlFault() {
+        long bytesPerS = random.nextBoolean() ? 0 : 200_000;
+        int adminIndex = random.nextInt(2);
+        boolean pause = random.nextInt(3) == 0;
+        String rate = bytesPerS == 0 ? "" : ", throttled to " + bytesPerS / 1000 + " kB/s";
+        String text = (pause ? "migrate pause" : "migrate resume") + rate;
+        return newAdminRequestFault(
+                text,
+                target -> target.trackOperation(
+                        Operation.STEER,
+                        target.adminClients.get(adminIndex).kv().steerMovesAsync(pause, bytesPerS)));
+    }
+
+    private Fault newClientPartitionFault() {
+        int number = random.nextInt(cluster.clients().size());
+        List<Integer> order = chaos.shuffledNodeIds();
+        Set<Integer> from = new TreeSet<>(order.subList(0, 1 + random.nextInt(order.size())));
+        String text = "client " + number + " is cut off from " + chaos.formatNodeNames(List.copyOf(from));
+        return Fault.singleStep(
+                Fault.Kind.CLIENT_CUT, text, Fault.randomDurationGenerator(CLIENT_PARTITION_MS), target -> {
+                    SimTransport client =
+                            clusterOf(target).clients().get(number).transport();
+                    client.partitionFromNodes(from);
+                    return () -> client.partitionFromNodes(Set.of());
+                });
+    }
+
+    private static SimKvCluster clusterOf(ChaosInjector.Target target) {
+        return ((ClusterFaultInjector) target).cluster;
+    }
+
+    // --- fault injection target ---
+
+    @Override
+    public List<Integer> nodeIds() {
+        return cluster.nodeIds();
+    }
+
+    @Override
+    public SimProcess process(int nodeId) {
+        return cluster.server(nodeId);
+    }
+
+    @Override
+    public SimNetwork<?> network() {
+        return cluster.network();
+    }
+
+    /** Returns the leader of a randomly chosen group, or 0 if that group has none. */
+    @Override
+    public int findLeader(RandomGenerator rng) {
+        return cluster.leader(randomGroup(rng).groupId());
+    }
+
+    private ShardMap.Group randomGroup(RandomGenerator rng) {
+        List<ShardMap.Group> groups = cluster.shardMap().groups();
+        return groups.get(rng.nextInt(groups.size()));
+    }
+
+    @Override
+    public void crash(int nodeId) {
+        cluster.crash(nodeId);
+    }
+
+    @Override
+    public Fault createRollbackFault(int nodeId, RandomGenerator rng) {
+        if (!canRollBackDisk(nodeId)) {
+            return null;
+        }
+        int commits = 1 + rng.nextInt(10);
+        String text = "kill %s and roll its disk back by %d commits".formatted(nodeName(nodeId), commits);
+        Fault.Step part = ChaosInjector.createStopAndRestartStep(nodeId, target -> {
+            boolean allowed = ((ClusterFaultInjector) target).canRollBackDisk(nodeId);
+            if (allowed) {
+                clusterOf(target).server(nodeId).crashAndRollBackDisk(commits);
+            }
+            return allowed;
+        });
+        return new Fault(Fault.Kind.ROLLBACK, text, List.of(part));
+    }
+
+    /**
+     * Returns whether the node's disk may be rolled back without losing committed data. Data survives only while a
+     * majority still has it, so only one node at a time may be recovering, and never the only member of a group.
+     */
+    private boolean canRollBackDisk(int nodeId) {
+        boolean soleMember = cluster.shardMap().groups().stream()
+                .anyMatch(group -> group.nodeIds().equals(List.of(nodeId)));
+        return !soleMember && cluster.servers().stream().noneMatch(this::mayBeRecovering);
+    }
+
+    private String nodeName(int nodeId) {
+        return chaos.formatNodeNames(List.of(nodeId));
+    }
+
+    /**
+     * Returns whether the node may still be recovering from a disk rollback. A stopped node cannot be inspected, so it
+     * is assumed to be. A running node may have hard state for a group that it has not learned about yet, so its
+     * storage is checked too.
+     */
+    private boolean mayBeRecovering(SimServer server) {
+        return !server.isUp()
+                || cluster.shardMap().groups().stream()
+                        .anyMatch(group -> server.storage().isRecovering(group.groupId()))
+                || server.core().localGroupIds().stream()
+                        .anyMatch(groupId -> server.core().status(groupId).recovering());
+    }
+
+    @Override
+    public Fault createDiskErrorFault(int nodeId, RandomGenerator rng) {
+        int n = 1 + rng.nextInt(20);
+        boolean write = rng.nextBoolean();
+        String text = "disk of %s fails at %s %d from now".formatted(nodeName(nodeId), write ? "write" : "sync", n);
+        return Fault.createWithoutRepair(Fault.Kind.DISK_ERROR, text, target -> {
+            if (write) {
+                clusterOf(target).server(nodeId).disk().failNthWrite(n);
+            } else {
+                clusterOf(target).server(nodeId).disk().failNthSync(n);
+            }
+            return Fault.NO_REPAIR;
+        });
+    }
+
+    private Fault newFullDiskFault(RandomGenerator rng) {
+        int nodeId = rng.nextInt(1, nodeIds().size() + 1);
+        boolean full = rng.nextBoolean();
+        String text = "disk of %s %s full".formatted(nodeName(nodeId), full ? "is" : "is nearly");
+        return Fault.singleStep(Fault.Kind.FULL_DISK, text, each -> each.nextLong(MAX_DISK_FULL_US), target -> {
+            MemoryDisk disk = clusterOf(target).server(nodeId).disk();
+            disk.setFreeBytes(full ? 0 : DiskWatermarks.DISK_LOW_WATERMARK_BYTES - 1);
+            return () -> disk.setFreeBytes(Long.MAX_VALUE);
+        });
+    }
+
+    @Override
+    public void onDiskFailure(Consumer<SimProcess> reaction) {
+        cluster.onDiskFailure(reaction);
+    }
+
+    @Override
+    public void setDiskLatency(int nodeId, long meanUs) {
+        cluster.server(nodeId).setDiskLatency(meanUs == 0 ? DEFAULT_DISK_LATENCY_US : meanUs);
+    }
+
+    @Override
+    public Fault createLeadershipTransferAction(RandomGenerator rng) {
+        ShardMap.Group group = randomGroup(rng);
+        int to = group.nodeIds().get(rng.nextInt(group.nodeIds().size()));
+        return newAdminRequestFault(
+                "transfer leadership of " + group.name() + " to " + nodeName(to),
+                target -> target.trackOperation(
+                        Operation.TRANSFER, target.adminClients.get(0).kv().transferAsync(group.groupId(), to)));
+    }
+}

@@ -1,0 +1,219 @@
+package kvctl.node.sim;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import kvctl.sim.ChaosInjector;
+import kvctl.sim.FaultSchedule;
+import kvctl.sim.SeedResult;
+import kvctl.sim.Simulation;
+
+/**
+ * Runs the whole-cluster simulation for one seed, in two phases. In the first, faults and configuration changes are
+ * injected while clients send requests, and no invariant may be violated. In the second, all faults are removed:
+ * migrations must finish, replicas must converge, every client must get a response, and the history must be
+ * linearizable.
+ *
+ * <p>A seed fully determines the run, so a failing seed is run a second time to record its trace.
+ */
+public final class ClusterSimulationRun {
+    /**
+     * Time allowed for convergence after all faults are removed. A client may first have to wait for its request
+     * timeout, and a node for its next poll of the shard map.
+     */
+    private static final long CONVERGENCE_TIMEOUT_MS = 30_000;
+
+    private static final int REPORT_TRACE_ROWS = 120;
+
+    private final Options options;
+    private final Simulation simulation;
+    private final ClusterRunParameters swarm;
+    private final SimKvCluster cluster;
+    private final SimWorkload load;
+
+    /** The transactional workload, which runs instead of the plain one. Null in a run without transactions. */
+    private final SimTxnWorkload txnWorkload;
+
+    private final ClusterFaultInjector chaos;
+
+    /**
+     * The parameters of one simulation run.
+     *
+     * @param txn whether the clients use transactions, TTLs and watches, and clock jumps are injected
+     * @param faultNumbers the faults to inject, by their numbers in the seed's {@link FaultSchedule}, or null for all
+     *     of them
+     */
+    public record Options(long seed, ClusterSize size, boolean txn, Set<Integer> withOnlyFaults) {
+        /** Returns options that run the seed with all of its faults and without transactions. */
+        public static Options of(long seed, ClusterSize size) {
+            return new Options(seed, size, false, null);
+        }
+
+        public Options withTxnWorkload(boolean newTxn) {
+            return new Options(seed, size, newTxn, withOnlyFaults);
+        }
+
+        public Options withOnlyFaults(Collection<Integer> numbers) {
+            return new Options(seed, size, txn, Set.copyOf(numbers));
+        }
+
+        /** Returns the command line that replays this run. The caller appends the seed number. */
+        String replayCommandLine() {
+            String faults = withOnlyFaults == null
+                    ? ""
+                    : "--only "
+                            + (withOnlyFaults.isEmpty()
+                                    ? "none"
+                                    : withOnlyFaults.stream()
+                                            .sorted()
+                                            .map(String::valueOf)
+                                            .collect(Collectors.joining(",")))
+                            + " ";
+            return "kvctl simulate --trace " + (txn ? "--txn " : "") + size.toCommandLineOptions() + faults + "--seed ";
+        }
+    }
+
+    /**
+     * Sets up the cluster, the workload and the fault injector for a run.
+     *
+     * @param replay the recorded fault schedule to replay, or null to generate random faults from the seed
+     */
+    private ClusterSimulationRun(Options options, FaultSchedule replay) {
+        this.options = options;
+        this.simulation = new Simulation(options.seed());
+        this.swarm = ClusterRunParameters.generate(simulation.newRandom("swarm"), options.size());
+        this.cluster = new SimKvCluster(simulation, swarm.topology(), swarm.pace(), true);
+        cluster.withClientTimeout(swarm.patienceMs());
+        this.load = new SimWorkload(cluster, swarm.load())
+                .withDirectReads(swarm.faults().areLeasesSafe());
+        this.txnWorkload = options.txn() ? new SimTxnWorkload(cluster, swarm, load.clients()) : null;
+        this.chaos = new ClusterFaultInjector(
+                cluster,
+                swarm,
+                replay == null ? null : new ChaosInjector.ReplaySelection(replay, options.withOnlyFaults()));
+    }
+
+    private static ClusterSimulationRun of(Options options) {
+        return new ClusterSimulationRun(
+                options, options.withOnlyFaults() == null ? null : recordFaultSchedule(options));
+    }
+
+    /**
+     * Runs the seed with all of its faults and returns their schedule. If the seed fails, the schedule ends at the
+     * failure.
+     */
+    public static FaultSchedule recordFaultSchedule(Options options) {
+        ClusterSimulationRun fullRun = new ClusterSimulationRun(
+                Options.of(options.seed(), options.size()).withTxnWorkload(options.txn()), null);
+        fullRun.run(0);
+        return fullRun.chaos.faultSchedule();
+    }
+
+    /**
+     * Runs a seed with a cluster size that the seed chooses. If the run fails, the outcome includes the end of the
+     * trace.
+     */
+    public static SeedResult run(long seed) {
+        return run(Options.of(seed, ClusterSize.RANDOM), new FaultCoverage());
+    }
+
+    /**
+     * Runs a seed and adds the pairs of operation and fault that overlapped to {@code coverage}. If the run fails, the
+     * outcome includes the end of the trace.
+     */
+    public static SeedResult run(Options options, FaultCoverage coverage) {
+        ClusterSimulationRun run = of(options);
+        SeedResult outcome = run.run(0);
+        coverage.addRun(run.cluster.coverageTracker());
+        return outcome.violation() == null ? outcome : runWithTrace(options, REPORT_TRACE_ROWS);
+    }
+
+    /** Runs a seed and returns an outcome that includes the last {@code rows} rows of its trace. */
+    public static SeedResult runWithTrace(Options options, int rows) {
+        return of(options).run(rows);
+    }
+
+    /**
+     * Replays the faults that {@code options} selects from a schedule that was recorded with the same seed and cluster
+     * size.
+     */
+    static SeedResult replay(Options options, FaultSchedule schedule) {
+        return new ClusterSimulationRun(options, schedule).run(0);
+    }
+
+    private SeedResult run(int rows) {
+        if (rows > 0) {
+            cluster.enableTraceRecording();
+        }
+        RuleViolationException violation = null;
+        try {
+            start();
+            cluster.runFor(swarm.chaosMs());
+            healAndVerify();
+        } catch (RuleViolationException e) {
+            violation = e;
+        }
+        return new SeedResult(
+                options.seed(),
+                swarm,
+                violation,
+                simulation.eventCount(),
+                simulation.nowUs() / 1000,
+                simulation.trace().hash(),
+                reportCounters(),
+                options.replayCommandLine(),
+                rows > 0 ? simulation.trace().truncateAndFormat(rows) : "");
+    }
+
+    private List<SeedResult.Counter> reportCounters() {
+        List<SeedResult.Counter> counts = new ArrayList<>();
+        counts.add(new SeedResult.Counter(
+                "configurations", cluster.invariantChecker().configurationCount()));
+        counts.add(new SeedResult.Counter("moves", cluster.invariantChecker().completedMigrationCount()));
+        if (txnWorkload == null) {
+            counts.add(new SeedResult.Counter("requests done", load.completedCount()));
+            counts.add(new SeedResult.Counter("unknown", load.unknownOutcomeCount()));
+        }
+        counts.add(new SeedResult.Counter("faults", chaos.faultCount()));
+        counts.addAll(
+                txnWorkload == null
+                        ? List.of(new SeedResult.Counter("direct reads", load.directReadCount()))
+                        : txnWorkload.reportCounters());
+        return counts;
+    }
+
+    private void start() {
+        chaos.randomizeClocks();
+        cluster.startAll();
+        if (swarm.filler() > 0) {
+            load.preload(swarm.filler(), swarm.fillerBytes());
+        }
+        chaos.start();
+        if (txnWorkload == null) {
+            load.start();
+        } else {
+            chaos.startClockJumps();
+            txnWorkload.start(
+                    options.withOnlyFaults() != null && options.withOnlyFaults().isEmpty());
+        }
+    }
+
+    private void healAndVerify() {
+        load.stop();
+        if (txnWorkload != null) {
+            txnWorkload.stop();
+        }
+        chaos.stopAndHeal();
+        simulation.trace().addComment(simulation.nowUs(), () -> "all faults are healed");
+        if (txnWorkload == null) {
+            cluster.awaitQuiescenceAndVerify(CONVERGENCE_TIMEOUT_MS);
+        } else {
+            txnWorkload.verify(chaos.clockJumps(), CONVERGENCE_TIMEOUT_MS);
+        }
+        load.clients().forEach(client -> client.kv().setRequestTimeoutMs(CONVERGENCE_TIMEOUT_MS));
+        load.verify();
+        cluster.awaitQuiescenceAndVerify(CONVERGENCE_TIMEOUT_MS);
+    }
+}

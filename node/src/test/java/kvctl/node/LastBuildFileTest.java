@@ -1,0 +1,38 @@
+package kvctl.node;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import kvctl.protocol.Build;
+import kvctl.storage.StorageException;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests that a storage error at startup names the build of kvctl that last opened the data directory. */
+final class LastBuildFileTest {
+    private final StorageException failure = new StorageException("use the newer release");
+
+    @TempDir
+    Path data;
+
+    @Test
+    void storageErrorNamesBuildThatLastOpenedData() throws IOException {
+        Files.writeString(data.resolve("build"), "9.0.0+28bc628d\n");
+        assertThat(new LastBuildFile(data).addBuildInfo(failure))
+                .hasMessage(
+                        "use the newer release (kvctl 9.0.0+28bc628d opened the data last; this is %s)",
+                        Build.CURRENT.name());
+        new LastBuildFile(data).recordCurrentBuild();
+        assertThat(data.resolve("build")).hasContent(Build.CURRENT.name());
+        assertThat(new LastBuildFile(data).addBuildInfo(failure)).isSameAs(failure);
+    }
+
+    @Test
+    void missingOrCorruptBuildFileLeavesErrorUnchanged() throws IOException {
+        assertThat(new LastBuildFile(data).addBuildInfo(failure)).isSameAs(failure);
+        Files.writeString(data.resolve("build"), "9.0.0+28b");
+        assertThat(new LastBuildFile(data).addBuildInfo(failure)).isSameAs(failure);
+    }
+}

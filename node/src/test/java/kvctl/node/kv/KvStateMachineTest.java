@@ -1,0 +1,578 @@
+package kvctl.node.kv;
+
+import static kvctl.node.kv.KvFixture.GROUP;
+import static kvctl.node.kv.KvFixture.append;
+import static kvctl.node.kv.KvFixture.bytes;
+import static kvctl.node.kv.KvFixture.cas;
+import static kvctl.node.kv.KvFixture.delete;
+import static kvctl.node.kv.KvFixture.put;
+import static kvctl.node.kv.KvFixture.requestId;
+import static kvctl.node.kv.KvFixture.shardOf;
+import static kvctl.node.kv.KvFixture.unchangedResponse;
+import static kvctl.node.kv.KvFixture.writtenResponse;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import kvctl.protocol.Limits;
+import kvctl.protocol.Request;
+import kvctl.protocol.Response;
+import kvctl.raft.Entry;
+import kvctl.storage.GroupTables;
+import org.junit.jupiter.api.Test;
+
+/** Tests the reads, writes, versions, deduplication and durability of a single {@link KvStateMachine}. */
+class KvStateMachineTest {
+    private KvFixture replica = new KvFixture();
+
+    @Test
+    void putAppendCasAndDeleteUpdateOneKey() {
+        assertThat(replica.get("a")).isEqualTo(new Response.NotFound(0, GROUP, 0));
+        assertThat(replica.applyOne(put(requestId(1, 1), "a", "1"))).isEqualTo(writtenResponse(1, 1, 1));
+        assertThat(replica.applyOne(append(requestId(1, 2), "a", "2"))).isEqualTo(writtenResponse(2, 2, 2));
+        assertThat(replica.getString("a")).isEqualTo("12");
+        assertThat(replica.applyOne(cas(requestId(1, 3), "a", 1, "no"))).isEqualTo(unchangedResponse(2, 2, 3));
+        assertThat(replica.applyOne(cas(requestId(1, 4), "a", 2, "yes"))).isEqualTo(writtenResponse(3, 3, 4));
+        assertThat(replica.get("a"))
+                .usingRecursiveComparison()
+                .isEqualTo(new Response.Value(bytes("yes"), 3, GROUP, 4));
+        assertThat(replica.applyOne(delete(requestId(1, 5), "a"))).isEqualTo(writtenResponse(4, 0, 5));
+        assertThat(replica.applyOne(delete(requestId(1, 6), "a"))).isEqualTo(unchangedResponse(0, 4, 6));
+        assertThat(replica.get("a")).isEqualTo(new Response.NotFound(4, GROUP, 6));
+        assertThat(replica.applyOne(append(requestId(1, 7), "a", "x"))).isEqualTo(writtenResponse(5, 1, 7));
+        assertThat(replica.getString("a")).isEqualTo("x");
+    }
+
+    @Test
+    void casWithVersionZeroCreatesAndNeverOverwrites() {
+        assertThat(replica.applyOne(cas(requestId(1, 1), "a", 0, "first"))).isEqualTo(writtenResponse(1, 5, 1));
+        assertThat(replica.applyOne(cas(requestId(1, 2), "a", 0, "second"))).isEqualTo(unchangedResponse(1, 1, 2));
+        assertThat(replica.applyOne(cas(requestId(1, 3), "b{a}", 5, "x"))).isEqualTo(unchangedResponse(0, 1, 3));
+        assertThat(replica.getString("a")).isEqualTo("first");
+        assertThat(replica.getString("b{a}")).isNull();
+    }
+
+    @Test
+    void deleteWithWrongVersionChangesNothing() {
+        replica.apply(put(requestId(1, 1), "a", "1"), put(requestId(1, 2), "a", "2"));
+        assertThat(replica.applyOne(new Request.Delete(requestId(1, 3), bytes("a"), 1)))
+                .isEqualTo(unchangedResponse(2, 2, 3));
+        assertThat(replica.applyOne(new Request.Delete(requestId(1, 4), bytes("b"), 1)))
+                .isEqualTo(unchangedResponse(0, 0, 4));
+        assertThat(replica.getString("a")).isEqualTo("2");
+        assertThat(replica.applyOne(new Request.Delete(requestId(1, 5), bytes("a"), 2)))
+                .isEqualTo(writtenResponse(3, 0, 5));
+    }
+
+    @Test
+    void emptyValueIsDistinctFromMissingKey() {
+        replica.apply(put(requestId(1, 1), "a", ""));
+        assertThat(replica.getString("a")).isEmpty();
+        replica.apply(append(requestId(1, 2), "a", ""), append(requestId(1, 3), "a", "z"));
+        assertThat(replica.getString("a")).isEqualTo("z");
+    }
+
+    @Test
+    void versionsKeepIncreasingAcrossDeleteRestartAndSnapshot() {
+        replica.apply(put(requestId(1, 1), "a", "1"), delete(requestId(1, 2), "a"));
+        replica.restart();
+        assertThat(replica.applyOne(put(requestId(1, 3), "a", "1"))).isEqualTo(writtenResponse(3, 1, 3));
+        replica.apply(delete(requestId(1, 4), "a"));
+        KvFixture other = new KvFixture();
+        other.installSnapshotFrom(replica, 10);
+        assertThat(other.applyOne(put(requestId(1, 5), "a", "1"))).isEqualTo(writtenResponse(5, 1, 5));
+    }
+
+    @Test
+    void eachShardHasItsOwnVersionCounter() {
+        assertThat(replica.apply(
+                        put(requestId(1, 1), "{a}1", "x"),
+                        put(requestId(1, 2), "{a}2", "x"),
+                        put(requestId(1, 3), "{b}", "x")))
+                .containsExactly(writtenResponse(1, 1, 1), writtenResponse(2, 1, 2), writtenResponse(1, 1, 3));
+        assertThat(shardOf("{a}1")).isNotEqualTo(shardOf("{b}"));
+    }
+
+    @Test
+    void noOpEntriesOnlyAdvanceLastApplied() {
+        assertThat(replica.apply(List.of(Entry.noop(1, 3)))).containsExactly((Object) null);
+        assertThat(replica.machine().lastApplied()).isEqualTo(1);
+        assertThat(replica.machine().lastAppliedTerm()).isEqualTo(3);
+        assertThat(replica.applyOne(put(requestId(1, 1), "a", "1"))).isEqualTo(writtenResponse(1, 1, 2));
+    }
+
+    @Test
+    void gapInLogIndexesThrows() {
+        List<Entry> gap = List.of(Entry.noop(2, 1));
+        assertThatThrownBy(() -> replica.inTransaction(() -> replica.machine().apply(gap)))
+                .hasStackTraceContaining("entries follow each other");
+    }
+
+    @Test
+    void E1_sameWriteProposedThroughTwoLeadersTakesEffectOnce() {
+        Request.Write write = append(requestId(1, 1), "a", "x");
+        Response first = replica.applyOne(write);
+        replica.setTerm(2);
+        assertThat(replica.applyOne(write)).isEqualTo(first);
+        assertThat(replica.apply(write, write)).containsExactly(first, first);
+        assertThat(replica.getString("a")).isEqualTo("x");
+        assertThat(replica.machine().lastApplied()).isEqualTo(4);
+    }
+
+    @Test
+    void E1_writeWithIdempotencyKeyTakesEffectOnce() {
+        Response first = replica.applyOne(append(Request.Tag.named(-7, 1, 1000), "k", "x"));
+        assertThat(first).isEqualTo(writtenResponse(1, 1, 1));
+        replica.restart();
+        assertThat(replica.applyOne(append(Request.Tag.named(-7, 1, 999_000), "k", "x")))
+                .isEqualTo(first);
+        for (int other : new int[] {0, 2, 2000}) {
+            assertThat(replica.applyOne(append(Request.Tag.named(-7, other, 2000), "k", "y")))
+                    .isInstanceOfSatisfying(
+                            Response.Refused.class,
+                            refused -> assertThat(refused.code()).isEqualTo(Response.Code.BAD_REQUEST));
+        }
+        replica.apply(append(Request.Tag.named(8, 1, 1000), "k", "z"));
+        assertThat(replica.getString("k")).isEqualTo("xz");
+    }
+
+    @Test
+    void E6_idempotencyKeysAreEvictedWithOldestSessions() {
+        replica = new KvFixture(3);
+        for (int i = 1; i <= 20; i++) {
+            replica.apply(append(Request.Tag.named(i, 0, 1000 + i), "k", "x"));
+            replica.apply(append(Request.Tag.named(i, 0, 5000), "k", "x"));
+            replica.apply(append(requestId(1000 + i, 1), "k", "y"));
+        }
+        assertThat(replica.getString("k")).isEqualTo("xy".repeat(20));
+        replica.apply(append(Request.Tag.named(21, 0, 1), "k", "z"), append(Request.Tag.named(21, 0, 2), "k", "z"));
+        assertThat(replica.getString("k"))
+                .as("writes from a client whose clock is behind")
+                .isEqualTo("xy".repeat(20) + "z");
+        int[] rows = new int[1];
+        replica.tables().table("sessions").scan(new byte[0], 100, (key, row) -> ++rows[0] > 0);
+        assertThat(rows[0]).as("session rows plus idempotency key rows").isBetween(3, 6);
+    }
+
+    /**
+     * If the idempotency key's session started at the client's lagging time, it would have the lowest id and be evicted
+     * next.
+     */
+    @Test
+    void E1_idempotencyKeyIsRetainedWhenClientClockIsBehind() {
+        replica = new KvFixture(3);
+        for (int i = 1; i <= 5; i++) {
+            replica.apply(put(requestId(1_000_000 + i, 1), "k", ""));
+        }
+        Request.Write named = append(Request.Tag.named(7, 0, 1000), "k", "x");
+        Response first = replica.applyOne(named);
+        for (int i = 6; i <= 7; i++) {
+            replica.apply(put(requestId(1_000_000 + i, 1), "k", ""));
+            assertThat(replica.applyOne(named)).isEqualTo(first);
+        }
+    }
+
+    @Test
+    void E2_retryGetsOriginalResponseDespiteLaterWrites() {
+        List<Request.Write> writes = List.of(
+                put(requestId(1, 1), "a", "1"),
+                cas(requestId(1, 2), "a", 77, "no"),
+                delete(requestId(1, 3), "{a}missing"),
+                cas(requestId(1, 4), "a", 1, "yes"),
+                delete(requestId(1, 5), "a"),
+                append(requestId(1, 6), "a", "123"),
+                append(requestId(1, 7), "a", "45"));
+        List<Object> first = new ArrayList<>();
+        writes.forEach(write -> first.add(replica.applyOne(write)));
+        replica.apply(put(requestId(2, 1), "a", "other"), put(requestId(2, 2), "{a}missing", "there now"));
+
+        for (int round = 0; round < 2; round++) {
+            for (int i = 0; i < writes.size(); i++) {
+                assertThat(replica.applyOne(writes.get(i))).isEqualTo(first.get(i));
+            }
+            replica.restart();
+        }
+        assertThat(first)
+                .containsExactly(
+                        writtenResponse(1, 1, 1),
+                        unchangedResponse(1, 1, 2),
+                        unchangedResponse(0, 1, 3),
+                        writtenResponse(2, 3, 4),
+                        writtenResponse(3, 0, 5),
+                        writtenResponse(4, 3, 6),
+                        writtenResponse(5, 5, 7));
+        assertThat(replica.getString("a")).isEqualTo("other");
+    }
+
+    @Test
+    void E3_writesOfOneSessionMayArriveInAnyOrder() {
+        assertThat(replica.apply(
+                        append(requestId(1, 3), "a", "3"),
+                        append(requestId(1, 1), "a", "1"),
+                        append(requestId(1, 2), "a", "2")))
+                .containsExactly(writtenResponse(1, 1, 1), writtenResponse(2, 2, 2), writtenResponse(3, 3, 3));
+        assertThat(replica.apply(
+                        append(requestId(1, 1), "a", "1"),
+                        append(requestId(1, 2), "a", "2"),
+                        append(requestId(1, 3), "a", "3")))
+                .containsExactly(writtenResponse(2, 2, 2), writtenResponse(3, 3, 3), writtenResponse(1, 1, 1));
+        assertThat(replica.getString("a")).isEqualTo("312");
+    }
+
+    @Test
+    void E3_retryThatFellOutOfSessionWindowIsRejected() {
+        int window = Limits.MAX_SESSION_IN_FLIGHT;
+        for (int seq = 1; seq <= window; seq++) {
+            replica.apply(append(requestId(1, seq), "a", "."));
+        }
+        assertThat(replica.applyOne(append(requestId(1, 1), "a", "."))).isEqualTo(writtenResponse(1, 1, 1));
+        replica.apply(append(requestId(1, window + 1), "a", "."));
+        assertExpired(replica.applyOne(append(requestId(1, 1), "a", ".")));
+        assertThat(replica.applyOne(append(requestId(1, 2), "a", "."))).isEqualTo(writtenResponse(2, 2, 2));
+        assertThat(replica.getString("a")).hasSize(window + 1);
+    }
+
+    @Test
+    void E4_acknowledgedWriteIsNotExecutedAgain() {
+        replica.apply(append(requestId(1, 1), "a", "1"), append(requestId(1, 2, 2), "a", "2"));
+        assertExpired(replica.applyOne(append(requestId(1, 1), "a", "1")));
+        replica.restart();
+        assertExpired(replica.applyOne(append(requestId(1, 1), "a", "1")));
+        assertThat(replica.applyOne(append(requestId(1, 2, 2), "a", "2"))).isEqualTo(writtenResponse(2, 2, 2));
+        assertThat(replica.getString("a")).isEqualTo("12");
+    }
+
+    @Test
+    void E4_writeFromEvictedSessionIsRejectedWithUnknownOutcome() {
+        KvFixture small = new KvFixture(2);
+        small.apply(
+                append(requestId(10, 1), "a", "x"),
+                append(requestId(20, 1), "a", "y"),
+                append(requestId(30, 1), "a", "z"));
+
+        assertExpired(small.applyOne(append(requestId(10, 1), "a", "x")));
+        small.restart();
+        assertExpired(small.applyOne(append(requestId(10, 1), "a", "x")));
+        assertExpired(small.applyOne(append(requestId(10, 2), "a", "new")));
+        assertExpired(
+                small.applyOne(append(requestId(5, 1), "a", "never seen, but older than one that was forgotten")));
+        assertThat(small.apply(append(requestId(20, 1), "a", "y"), append(requestId(30, 1), "a", "z")))
+                .containsExactly(writtenResponse(2, 2, 2), writtenResponse(3, 3, 3));
+        assertThat(small.getString("a")).isEqualTo("xyz");
+    }
+
+    @Test
+    void E4_lowestSessionIdIsEvictedFirstAndOnlyFromItsShard() {
+        KvFixture small = new KvFixture(2);
+        small.apply(
+                append(requestId(30, 1), "{a}", "3"),
+                append(requestId(10, 1), "{a}", "1"),
+                append(requestId(10, 1), "{b}", "1"));
+        assertThat(small.applyOne(append(requestId(20, 1), "{a}", "2"))).isEqualTo(writtenResponse(3, 3, 4));
+        assertExpired(small.applyOne(append(requestId(10, 1), "{a}", "1")));
+        assertThat(small.applyOne(append(requestId(10, 1), "{b}", "1"))).isEqualTo(writtenResponse(1, 1, 3));
+        // Sessions that started in the same millisecond are ordered by their random part, compared as an unsigned
+        // number.
+        small.apply(
+                append(new Request.Tag(50, -1, 1, 1), "{a}", "4"),
+                append(new Request.Tag(50, 1, 1, 1), "{a}", "5"),
+                append(new Request.Tag(60, 1, 1, 1), "{a}", "6"));
+        assertExpired(small.applyOne(append(new Request.Tag(50, 1, 1, 1), "{a}", "5")));
+        assertThat(small.applyOne(append(new Request.Tag(50, -1, 1, 1), "{a}", "4")))
+                .isEqualTo(writtenResponse(4, 4, 7));
+    }
+
+    @Test
+    void E4_sessionExpiredResponseReportsUsableSessionStartTime() {
+        KvFixture small = new KvFixture(2);
+        long futureMs = 4_000_000_000_000L;
+        for (int i = 0; i < 3; i++) {
+            small.apply(put(requestId(futureMs + i, 1), "a", "x"));
+        }
+        Response.Refused refused = (Response.Refused) small.applyOne(put(requestId(futureMs / 2, 1), "a", "y"));
+        assertThat(refused.rememberedFromMs()).isBetween(futureMs, futureMs + 60_000);
+        assertThat(small.applyOne(put(requestId(refused.rememberedFromMs(), 1), "a", "y")))
+                .isInstanceOf(Response.Written.class);
+    }
+
+    @Test
+    void E4_newSessionMayStartWithAnySequenceNumber() {
+        assertThat(replica.applyOne(append(requestId(1, 500, 490), "a", "x"))).isEqualTo(writtenResponse(1, 1, 1));
+        assertExpired(replica.applyOne(append(requestId(1, 489, 480), "a", "x")));
+        assertThat(replica.applyOne(append(requestId(1, 495, 480), "a", "y"))).isEqualTo(writtenResponse(2, 2, 3));
+    }
+
+    @Test
+    void E6_memoryDoesNotGrowWithTheNumberOfClients() {
+        for (int batch = 0; batch < 200; batch++) {
+            Request.Write[] writes = new Request.Write[100];
+            for (int i = 0; i < writes.length; i++) {
+                writes[i] = put(requestId(1 + batch * 100 + i, 1), "{a}" + i, "x");
+            }
+            replica.apply(writes);
+        }
+        assertThat(replica.machine().cachedSessionCount()).isEqualTo(4096);
+        assertThat(replica.applyOne(put(requestId(1, 1), "{a}0", "x"))).isEqualTo(writtenResponse(1, 1, 1));
+        assertThat(replica.machine().cachedSessionCount()).isEqualTo(4096);
+    }
+
+    @Test
+    void E8_deduplicationIsIndependentPerShard() {
+        assertThat(shardOf("{a}")).isNotEqualTo(shardOf("{b}"));
+        replica.apply(append(requestId(1, 9, 9), "{a}", "x"));
+        assertThat(replica.applyOne(append(requestId(1, 1), "{b}", "y"))).isEqualTo(writtenResponse(1, 1, 2));
+        assertThat(replica.getString("{b}")).isEqualTo("y");
+    }
+
+    @Test
+    void E10_retryOfRejectedWriteGetsSameRejection() {
+        replica.apply(new Request.Put(requestId(1, 1), bytes("a"), new byte[Limits.MAX_VALUE_BYTES]));
+        Response refused = replica.applyOne(append(requestId(1, 2), "a", "x"));
+        assertThat(refused)
+                .isEqualTo(new Response.Refused(Response.Code.BAD_REQUEST, "Value is 4.1 MiB; limit is 4 MiB.", 0));
+        replica.apply(put(requestId(1, 3), "a", "small again"));
+        assertThat(replica.applyOne(append(requestId(1, 2), "a", "x"))).isEqualTo(refused);
+        assertThat(replica.getString("a")).isEqualTo("small again");
+    }
+
+    @Test
+    void R15_stateAndResponsesDoNotDependOnBatching() {
+        List<Request.Write> writes = new ArrayList<>();
+        for (int i = 0; i < 300; i++) {
+            writes.add(append(requestId(1 + i % 7, 1 + i / 7, 1 + i / 14), "k" + i % 11, "v" + i));
+            writes.add(
+                    i % 3 == 0
+                            ? delete(requestId(20, 1 + i), "k" + i % 11)
+                            : put(requestId(9, 1 + i), "k" + i % 5, "w" + i));
+        }
+        KvFixture singleBatch = new KvFixture(3);
+        List<Object> expected = singleBatch.apply(singleBatch.entriesForWrites(writes));
+        for (int size : new int[] {1, 2, 7, 100}) {
+            KvFixture batched = new KvFixture(3);
+            List<Object> replies = new ArrayList<>();
+            for (int offset = 0; offset < writes.size(); offset += size) {
+                replies.addAll(batched.apply(
+                        batched.entriesForWrites(writes.subList(offset, Math.min(offset + size, writes.size())))));
+                if (offset % 50 == 0) {
+                    batched.restart();
+                }
+            }
+            assertThat(replies).isEqualTo(expected);
+            assertThat(batched.machine().stateHash())
+                    .isEqualTo(singleBatch.machine().stateHash());
+        }
+    }
+
+    @Test
+    void R15_differentStatesHaveDifferentHashes() {
+        KvFixture other = new KvFixture();
+        long empty = replica.machine().stateHash();
+        assertThat(other.machine().stateHash()).isEqualTo(empty);
+        replica.apply(put(requestId(1, 1), "a", "1"));
+        other.apply(put(requestId(1, 1), "a", "2"));
+        assertThat(replica.machine().stateHash())
+                .isNotEqualTo(empty)
+                .isNotEqualTo(other.machine().stateHash());
+    }
+
+    @Test
+    void S2_snapshotIncludesSessionsVersionsAndSessionFloor() {
+        KvFixture small = new KvFixture(2);
+        small.apply(
+                append(requestId(10, 1), "a", "x"),
+                append(requestId(20, 1), "a", "y"),
+                append(requestId(30, 1), "a", "z"));
+        KvFixture follower = new KvFixture(2);
+        follower.apply(put(requestId(99, 1), "old", "state"));
+        assertThat(follower.machine().keyCount()).isEqualTo(1);
+
+        follower.installSnapshotFrom(small, 16);
+
+        assertThat(follower.machine().lastApplied()).isEqualTo(3);
+        assertThat(follower.machine().stateHash()).isEqualTo(small.machine().stateHash());
+        assertThat(follower.getString("old")).isNull();
+        assertThat(follower.apply(append(requestId(20, 1), "a", "y"), append(requestId(30, 1), "a", "z")))
+                .containsExactly(writtenResponse(2, 2, 2), writtenResponse(3, 3, 3));
+        assertExpired(follower.applyOne(append(requestId(10, 1), "a", "x")));
+        follower.restart();
+        assertThat(follower.getString("a")).isEqualTo("xyz");
+        assertThat(follower.machine().keyCount()).isEqualTo(1);
+    }
+
+    @Test
+    void D1_crashRollsBackDataAndLastAppliedTogether() {
+        replica.apply(append(requestId(1, 1), "a", "1"));
+        replica.runMaintenance();
+        List<Entry> second = replica.entriesForWrites(List.of(append(requestId(1, 2), "a", "2")));
+        replica.apply(second);
+        replica.crash(2);
+        assertThat(replica.machine().lastApplied()).isEqualTo(1);
+        assertThat(replica.getString("a")).isEqualTo("1");
+        assertThat(replica.apply(second)).containsExactly(writtenResponse(2, 2, 2));
+        replica.runMaintenance();
+        replica.crash(2);
+        assertThat(replica.machine().lastApplied()).isEqualTo(2);
+        assertThat(replica.getString("a")).isEqualTo("12");
+    }
+
+    @Test
+    void D5_corruptRowIsNeverServed() {
+        for (String name : List.of("kv", "sessions", "shards")) {
+            KvFixture corrupted = new KvFixture();
+            corrupted.apply(put(requestId(1, 1), "a", "value"));
+            GroupTables.Table table = corrupted.tables().table(name);
+            List<byte[][]> found = new ArrayList<>();
+            table.scan(new byte[0], 1, (key, row) -> found.add(new byte[][] {key, row}));
+            byte[] bad = found.get(0)[1].clone();
+            bad[bad.length - 1] ^= 1;
+            corrupted.inTransaction(() -> table.put(found.get(0)[0], bad));
+            assertThatThrownBy(() -> {
+                        corrupted.restart();
+                        corrupted.get("a");
+                        corrupted.apply(put(requestId(1, 2), "b{a}", "x"));
+                    })
+                    .hasStackTraceContaining("a stored row is corrupt");
+        }
+    }
+
+    @Test
+    void D5_rowStoredUnderWrongKeyIsDetectedAsCorrupt() {
+        replica.apply(put(requestId(1, 1), "{a}1", "value"));
+        GroupTables.Table table = replica.tables().table("kv");
+        List<byte[][]> found = new ArrayList<>();
+        table.scan(new byte[0], 1, (key, row) -> found.add(new byte[][] {key, row}));
+        byte[] otherKey = found.get(0)[0].clone();
+        otherKey[otherKey.length - 1] = '2';
+        replica.inTransaction(() -> table.put(otherKey, found.get(0)[1]));
+        assertThat(replica.getString("{a}1")).isEqualTo("value");
+        assertThatThrownBy(() -> replica.get("{a}2")).hasStackTraceContaining("a stored row is corrupt");
+    }
+
+    @Test
+    void scanReturnsTheShardsKeysInUnsignedByteOrder() {
+        byte[][] keys = {{'{', 'a', '}'}, {'{', 'a', '}', 0}, {'{', 'a', '}', 'b'}, {'{', 'a', '}', (byte) 0xff}};
+        for (int i = keys.length - 1; i >= 0; i--) {
+            replica.apply(new Request.Put(requestId(1, keys.length - i), keys[i], bytes("v" + i)));
+        }
+        replica.apply(put(requestId(1, 5), "{b}other shard", "x"));
+        int shard = shardOf("{a}");
+
+        Response.Page all = scan(shard, "", "", 10);
+        assertThat(all.rows()).extracting(Response.Row::key).containsExactly(keys);
+        assertThat(all.rows()).extracting(row -> KvFixture.string(row.value())).containsExactly("v0", "v1", "v2", "v3");
+        assertThat(all.rows()).extracting(Response.Row::version).containsExactly(4L, 3L, 2L, 1L);
+        assertThat(all.more()).isFalse();
+        assertThat(all.index()).isEqualTo(5);
+        assertThat(scan(shard, "{a}b", "", 10).rows())
+                .extracting(Response.Row::key)
+                .containsExactly(keys[2]);
+        assertThat(scan(shard, "{a}", "{a}b", 10).rows())
+                .extracting(Response.Row::key)
+                .containsExactly(keys[2], keys[3]);
+        assertThat(scan(shard, "{a}b", "{a}c", 10).rows()).isEmpty();
+        assertThat(scan(shard, "z", "", 10).rows()).isEmpty();
+        assertThat(scan(shardOf("{b}"), "{a}", "", 10).rows()).isEmpty();
+    }
+
+    @Test
+    void scanHonorsLimitAndReportsWhetherMoreRowsExist() {
+        for (int i = 0; i < 5; i++) {
+            replica.apply(put(requestId(1, 1 + i), "{a}" + i, "v"));
+        }
+        int shard = shardOf("{a}");
+        assertThat(scan(shard, "{a}", "", 4).more()).isTrue();
+        assertThat(scan(shard, "{a}", "", 4).rows()).hasSize(4);
+        assertThat(scan(shard, "{a}", "", 5).more()).isFalse();
+        assertThat(scan(shard, "{a}", "{a}3\0", 5).rows()).hasSize(1);
+        assertThat(replica.machine().scan(new Request.Scan(shard, bytes("{a}"), new byte[0], 0)))
+                .isInstanceOf(Response.Refused.class);
+    }
+
+    @Test
+    void scanPagesAreBoundedInRowsAndBytes() {
+        for (int i = 0; i < 6; i++) {
+            replica.apply(
+                    new Request.Put(requestId(1, 1 + i), bytes("{a}" + i), new byte[Limits.TARGET_PAGE_BYTES / 2]));
+        }
+        Response.Page page = scan(shardOf("{a}"), "{a}", "", 100);
+        assertThat(page.rows()).hasSize(2);
+        assertThat(page.more()).isTrue();
+
+        Request.Write[] many = new Request.Write[Limits.MAX_PAGE_ROWS + 1];
+        Arrays.setAll(many, i -> put(requestId(2, 1 + i), "{b}" + i, "x"));
+        replica.apply(many);
+        Response.Page rows = scan(shardOf("{b}"), "{b}", "", Integer.MAX_VALUE);
+        assertThat(rows.rows()).hasSize(Limits.MAX_PAGE_ROWS);
+        assertThat(rows.more()).isTrue();
+    }
+
+    @Test
+    void countMatchesRowsReturnedByScan() {
+        Request.Write[] many = new Request.Write[Limits.MAX_PAGE_ROWS + 1];
+        Arrays.setAll(many, i -> put(requestId(1, 1 + i), "{a}%05d".formatted(i), "x"));
+        replica.apply(many);
+        replica.apply(put(requestId(2, 1), "{b}", "of another shard"));
+        int shard = shardOf("{a}");
+        assertThat(count(shard, "", "").rows()).isEqualTo(many.length);
+        assertThat(count(shard, "", "").next())
+                .as("a whole shard is counted in one request")
+                .isEmpty();
+        Response.Counted firstPage = count(shard, "{a}", "");
+        assertThat(firstPage.rows()).isEqualTo(Limits.MAX_PAGE_ROWS);
+        assertThat(firstPage.next()).isEqualTo(bytes("{a}01000"));
+        assertThat(count(shard, "{a}", "{a}01000").rows()).isEqualTo(1);
+        assertThat(count(shard, "{a}", "{a}01000").next()).isEmpty();
+        for (String[] range :
+                new String[][] {{"{a}0012", ""}, {"{a}", "{a}00990"}, {"{a}01", ""}, {"{a}00", "{a}01"}}) {
+            assertThat(count(shard, range[0], range[1]).rows())
+                    .as("%s from %s", range[0], range[1])
+                    .isEqualTo(scan(shard, range[0], range[1], 1_000).rows().size());
+        }
+        replica.apply(
+                new Request.Put(requestId(2, 2), bytes("{b}1"), new byte[Limits.TARGET_PAGE_BYTES]),
+                put(requestId(2, 3), "{b}2", "x"));
+        assertThat(count(shardOf("{b}"), "{b}", "").next())
+                .as("each count request is limited in bytes")
+                .isEqualTo(bytes("{b}2"));
+    }
+
+    private Response.Counted count(int shard, String prefix, String from) {
+        return (Response.Counted)
+                replica.machine().countKeys(new Request.Scan(shard, bytes(prefix), bytes(from), Request.Scan.COUNT));
+    }
+
+    @Test
+    void keysAndBytesAreCountedPerShard() {
+        int shard = shardOf("{a}");
+        replica.apply(
+                put(requestId(1, 1), "{a}1", "12345"),
+                put(requestId(1, 2), "{a}2", ""),
+                put(requestId(1, 3), "{b}", "x"));
+        assertThat(replica.machine().keyCount(shard)).isEqualTo(2);
+        assertThat(replica.machine().sizeBytes(shard)).isEqualTo(4 + 5 + 4);
+        replica.apply(
+                append(requestId(1, 4), "{a}1", "67"),
+                put(requestId(1, 5), "{a}2", "abc"),
+                put(requestId(1, 6), "{a}1", "1"));
+        assertThat(replica.machine().sizeBytes(shard)).isEqualTo(4 + 1 + 4 + 3);
+        replica.apply(delete(requestId(1, 7), "{a}1"), delete(requestId(1, 8), "{a}1"));
+        replica.restart();
+        assertThat(replica.machine().keyCount(shard)).isEqualTo(1);
+        assertThat(replica.machine().sizeBytes(shard)).isEqualTo(7);
+        assertThat(replica.machine().keyCount()).isEqualTo(2);
+    }
+
+    private Response.Page scan(int shard, String prefix, String from, int limit) {
+        return (Response.Page) replica.machine().scan(new Request.Scan(shard, bytes(prefix), bytes(from), limit));
+    }
+
+    private static void assertExpired(Response response) {
+        assertThat(response).isInstanceOfSatisfying(Response.Refused.class, refused -> {
+            assertThat(refused.code()).isEqualTo(Response.Code.SESSION_EXPIRED);
+            assertThat(refused.code().definite()).isFalse();
+            assertThat(refused.message()).contains("may or may not have been applied");
+        });
+    }
+}

@@ -1,0 +1,51 @@
+package kvctl.node.kv.command;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.Random;
+import kvctl.protocol.Limits;
+import kvctl.protocol.Op;
+import kvctl.protocol.Request;
+import kvctl.text.Bytes;
+import org.junit.jupiter.api.Test;
+
+/** Tests the human-readable summaries of log commands. */
+final class LogCommandFormatterTest {
+    private static String summarize(Op op, byte[] key, byte[] value) {
+        return LogCommandFormatter.summarize(
+                WriteCommand.encode(Request.Write.of(op, new Request.Tag(1, 2, 3, 1), key, 7, value), 5));
+    }
+
+    private static String summarize(Op op, String key, String value) {
+        return summarize(op, Bytes.of(key), Bytes.of(value));
+    }
+
+    @Test
+    void eachCommandHasShortSummary() {
+        assertThat(summarize(Op.PUT, "city", "Delhi")).isEqualTo("city=Delhi");
+        assertThat(summarize(Op.APPEND, "log", "x")).isEqualTo("log+=x");
+        assertThat(summarize(Op.DELETE, "city", "")).isEqualTo("delete city");
+        assertThat(summarize(Op.CAS, "city", "Agra")).isEqualTo("city=Agra if v7");
+        assertThat(LogCommandFormatter.summarize(
+                        new MigrationCommand(MigrationCommand.Op.FREEZE, 3, 2, 0, null).encode()))
+                .isEqualTo("freeze shard 3");
+    }
+
+    @Test
+    void longValueIsTruncatedAtCharacterBoundary() {
+        assertThat(summarize(Op.PUT, "a", "x" + "दिल्ली".repeat(1000))).isEqualTo("a=xदिल्लीद…");
+    }
+
+    @Test
+    void summaryOfRandomBytesIsShortAndHasNoControlCharacters() {
+        Random random = new Random(1);
+        for (int i = 0; i < 2000; i++) {
+            byte[] key = new byte[1 + random.nextInt(Limits.MAX_KEY_BYTES)];
+            byte[] value = new byte[random.nextInt(1 << random.nextInt(14))];
+            random.nextBytes(key);
+            random.nextBytes(value);
+            Op op = Op.ofLog(1 + random.nextInt(4));
+            assertThat(summarize(op, key, value)).hasSizeLessThan(220).doesNotContainPattern("\\p{Cc}");
+        }
+    }
+}

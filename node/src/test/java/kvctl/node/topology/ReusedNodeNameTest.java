@@ -1,0 +1,50 @@
+package kvctl.node.topology;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
+
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Tests topologies in which an added node reuses the name of a removed node. */
+class ReusedNodeNameTest {
+    private static final String TEXT = """
+            cluster: c
+            nodes:
+              db1: { host: db1 }
+              db2: { host: db2 }
+              db3.removed-3: { host: db3, removed: true }
+              db3: { host: db3, added: true }
+            controller: [db1, db2, db3.removed-3]
+            groups: { g1: [db1, db2, db3.removed-3] }
+            """;
+
+    @Test
+    void M11_groupsMustListTheirOriginalMembers() {
+        Topology topology = Topology.parse("t.yaml", TEXT);
+        assertThat(topology.groups().get(0).nodeIds()).containsExactly(1, 2, 3);
+        assertThat(Topology.parse("t.yaml", topology.toYaml())).isEqualTo(topology);
+
+        TopologyException problem = catchThrowableOfType(
+                TopologyException.class, () -> Topology.parse("t.yaml", TEXT.replace("db3.removed-3]", "db3]")));
+        assertThat(problem.problems())
+                .extracting(TopologyException.Problem::headline)
+                .containsExactly(
+                        "t.yaml:7:24: node 'db3' was added later, but 'controller' lists the original nodes: write "
+                                + "'db3.removed-3', the node that had this name then.",
+                        "t.yaml:8:26: node 'db3' was added later, but group 'g1' lists the original nodes: write "
+                                + "'db3.removed-3', the node that had this name then.");
+    }
+
+    /**
+     * A cluster on one machine can be reconfigured by editing its topology file, so in such a cluster a reused node
+     * name refers to the node that currently has it.
+     */
+    @Test
+    void reusedNameRefersToNewNodeInLocalCluster() {
+        String text = TEXT.replaceAll("host: db[0-9]", "faults: true").replace("db3.removed-3]", "db3]");
+        assertThat(Topology.parse("t.yaml", text).groups())
+                .extracting(Topology.Group::nodeIds)
+                .containsExactly(List.of(1, 2, 4));
+    }
+}

@@ -1,0 +1,425 @@
+package kvctl.client;
+
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.StringJoiner;
+import java.util.concurrent.CompletionException;
+import kvctl.protocol.Response;
+import kvctl.protocol.ShardMap;
+import kvctl.protocol.Tls;
+
+/**
+ * Creates the {@link KvException} for a failed call. Each message is one line that says what happened and where, and a
+ * hint may say what to do next.
+ */
+final class ClientErrors {
+    private static final int MAX_DISPLAYED_KEY_LENGTH = 40;
+
+    private ClientErrors() {}
+
+    /**
+     * Unwraps the {@link KvException} from a failure that a future or callback reported. Any other exception is a bug
+     * and is wrapped as an internal error.
+     */
+    static KvException unwrapKvException(Throwable thrown) {
+        Throwable cause = thrown;
+        while (cause instanceof CompletionException && cause.getCause() != null) {
+            cause = cause.getCause();
+        }
+        return cause instanceof KvException known ? known : internalError(cause, KvException.Outcome.UNKNOWN, null);
+    }
+
+    static KvException internalError(Throwable cause, KvException.Outcome outcome, RequestId id) {
+        KvException error = new KvException(KvException.Code.INTERNAL, outcome, "Internal error: " + cause, null, id);
+        error.initCause(cause);
+        return error;
+    }
+
+    static KvException interruptedError() {
+        String message = "Interrupted while waiting for a response; a write may still be applied.";
+        return new KvException(KvException.Code.UNKNOWN, KvException.Outcome.UNKNOWN, message, null, null);
+    }
+
+    static KvException createCallError(Call call, KvException.Code code, String message) {
+        if (call.isWrite && call.inDoubtAttempts > 0) {
+            return writeOutcomeUnknownError(call, stripFinalPeriod(message) + "; it may still be applied");
+        }
+        if (call.isConfigChange && call.inDoubtAttempts > 0) {
+            return configChangeOutcomeUnknownError(call, stripFinalPeriod(message));
+        }
+        return KvException.notApplied(code, message);
+    }
+
+    private static String credentialsHint(String problem) {
+        return problem.contains(Tls.EXPIRED)
+                ? "renew the nodes' certificates with kvctl cluster certs --days 365, and restart the nodes with --at-once"
+                : "the user who started the cluster has its token and certificates: --token-file FILE, --tls DIR";
+    }
+
+    static KvException rejectionError(Call call, NodeLink node, Response.Refused refused) {
+        KvException.Code code = errorCodeOf(refused.code());
+        if (code == KvException.Code.FORBIDDEN) {
+            return new KvException(
+                    code, KvException.Outcome.NOT_APPLIED, refused.message(), credentialsHint(refused.message()), null);
+        }
+        boolean isCleanConflict = code == KvException.Code.CONFLICT && call.inDoubtAttempts <= 1;
+        if (call.hasCallerRequestId && (code == KvException.Code.BAD_REQUEST || isCleanConflict)) {
+            // Any earlier attempt with this request id was rejected in the same way, so the write was definitely not
+            // applied.
+            return KvException.notApplied(code, refused.message());
+        }
+        boolean isClusterWide = code == KvException.Code.BAD_REQUEST || code == KvException.Code.CONFLICT;
+        return createCallError(call, code, isClusterWide ? refused.message() : node.name + ": " + refused.message());
+    }
+
+    private static KvException.Code errorCodeOf(Response.Code rejectionCode) {
+        return switch (rejectionCode) {
+            case BAD_REQUEST -> KvException.Code.BAD_REQUEST;
+            case FORBIDDEN -> KvException.Code.FORBIDDEN;
+            case BUSY -> KvException.Code.BUSY;
+            case CONFLICT -> KvException.Code.CONFLICT;
+            case NOT_LEADER, WRONG_GROUP, LOST_LEADERSHIP -> KvException.Code.NO_LEADER;
+            case EXPIRED, SESSION_EXPIRED -> KvException.Code.TIMED_OUT;
+            case STOPPING -> KvException.Code.UNREACHABLE;
+            case TOO_OLD -> KvException.Code.TOO_OLD;
+        };
+    }
+
+    static KvException sessionExpiredError(Call call) {
+        String detail = call.hasCallerRequestId
+                ? " can't be retried, because the nodes no longer know its request id; it may have been" + " applied."
+                : " was sent again after its session had expired; it may have been applied.";
+        return new KvException(
+                KvException.Code.UNKNOWN,
+                KvException.Outcome.UNKNOWN,
+                describeCall(call) + detail,
+                commandToCheckWriteOutcome(call),
+                null);
+    }
+
+    static KvException clientClosedError(Call call) {
+        return createCallError(
+                call, KvException.Code.CLOSED, "The client was closed before " + describeCall(call) + " completed.");
+    }
+
+    static KvException queueTimeoutError(Call call) {
+        return createCallError(
+                call,
+                KvException.Code.BUSY,
+                describeCall(call) + " waited " + formatSeconds(call.timeoutMs)
+                        + " in this client, behind other requests.");
+    }
+
+    /**
+     * Returns the error for a call that was not sent because its shared deadline had passed or its caller had cancelled
+     * it.
+     */
+    static KvException deadlinePassedError(Call call) {
+        return createCallError(
+                call,
+                KvException.Code.TIMED_OUT,
+                describeCall(call) + " was not sent, because its time limit had passed.");
+    }
+
+    /** Returns the error for a call that has timed out, or that cannot reach any node that could serve it. */
+    static KvException timeoutError(Call call, ConnectionManager connections, long nowMs) {
+        if (call.isWrite && call.inDoubtAttempts > 0) {
+            return writeOutcomeUnknownError(
+                    call,
+                    describeCall(call) + " timed out after " + formatSeconds(nowMs - call.startedMs)
+                            + "; it may still be applied");
+        }
+        if (call.isConfigChange && call.inDoubtAttempts > 0) {
+            return configChangeOutcomeUnknownError(
+                    call, describeCall(call) + " timed out after " + formatSeconds(nowMs - call.startedMs));
+        }
+        if (call.lastRejectionCode == Response.Code.TOO_OLD
+                || call.isPinnedToNode() && call.lastRejectionCode != null && call.pendingAttempts.isEmpty()) {
+            return readNotServedError(call, nowMs);
+        }
+        if (call.isPinnedToNode()) {
+            NodeLink node = call.pinnedAddress != null
+                    ? connections.linkByAddress(call.pinnedAddress)
+                    : connections.linkById(call.pinnedNodeId);
+            if (node != null) {
+                return nodeUnavailableError(node, call, nowMs);
+            }
+        }
+        if (connections.shardMap() == null) {
+            return bootstrapError(call, connections, nowMs);
+        }
+        if (call.groupId == Call.NO_GROUP) {
+            return KvException.notApplied(
+                    KvException.Code.UNREACHABLE,
+                    "No node responded" + (call.key == null ? "" : " to " + describeCall(call)) + ". "
+                            + formatWaitTime(call, nowMs));
+        }
+        if (connections.group(call.groupId) == null) {
+            return shardHasNoOwnerError(call, connections, nowMs);
+        }
+        return call.lastRejectionCode == Response.Code.WRONG_GROUP && call.shardId >= 0
+                ? shardNotServedError(call, connections, nowMs)
+                : groupUnavailableError(call, connections, nowMs);
+    }
+
+    /**
+     * Returns the error for a read that the eligible nodes responded to, but could not serve with the requested
+     * consistency.
+     */
+    private static KvException readNotServedError(Call call, long nowMs) {
+        String prefix =
+                call.isPinnedToNode() ? "" : "No replica of shard " + call.shardId + " is as fresh as requested: ";
+        // Avoid repeating the node's name, which its own messages start with.
+        String rejection = stripFinalPeriod(call.lastRejection).replaceFirst("^(\\S+): \\1 ", "$1 ");
+        return new KvException(
+                errorCodeOf(call.lastRejectionCode),
+                KvException.Outcome.NOT_APPLIED,
+                prefix + rejection + ". " + formatWaitTime(call, nowMs),
+                call.isPinnedToNode()
+                        ? "another node may respond: leave out --from"
+                        : "allow older data with --read stale:TIME, or leave out --read",
+                null);
+    }
+
+    /**
+     * Returns the error for a call whose shard has no owner, or whose group has been removed from the shard map since
+     * the call was routed.
+     */
+    private static KvException shardHasNoOwnerError(Call call, ConnectionManager connections, long nowMs) {
+        if (call.shardId < 0) {
+            return KvException.notApplied(
+                    KvException.Code.BAD_REQUEST, describeShardOrGroup(call) + " no longer exists.");
+        }
+        boolean hasNoGroups = connections.shardMap().dataGroups().isEmpty();
+        return new KvException(
+                KvException.Code.NO_LEADER,
+                KvException.Outcome.NOT_APPLIED,
+                describeShardOrGroup(call) + " belongs to no group" + (hasNoGroups ? ": there are no groups yet" : "")
+                        + ". " + formatWaitTime(call, nowMs),
+                hasNoGroups ? "kvctl join GROUP NODE..." : "kvctl shards",
+                null);
+    }
+
+    /**
+     * Returns the error for a call whose last rejection was WRONG_GROUP: either the shard is migrating or the shard map
+     * is out of date.
+     */
+    private static KvException shardNotServedError(Call call, ConnectionManager connections, long nowMs) {
+        ShardMap.Group owner = connections.shardMap().owner(call.shardId);
+        ShardMap.Group target = connections.shardMap().taker(call.shardId);
+        boolean isMigrating = target != null;
+        boolean owned = owner != null;
+        String detail = isMigrating
+                ? " is moving " + (owned ? "from " + owner.name() + " " : "") + "to " + target.name()
+                : " is not served by " + (owned ? owner.name() : "any group");
+        return new KvException(
+                KvException.Code.NO_LEADER,
+                KvException.Outcome.NOT_APPLIED,
+                describeShardOrGroup(call) + detail + " (last response: " + call.lastRejection + "). "
+                        + formatWaitTime(call, nowMs),
+                isMigrating ? "kvctl migrations" : "kvctl shards",
+                null);
+    }
+
+    private static KvException configChangeOutcomeUnknownError(Call call, String message) {
+        return new KvException(
+                KvException.Code.UNKNOWN,
+                KvException.Outcome.UNKNOWN,
+                message + "; it may still take effect.",
+                call.operationName.equals("migrate") ? "kvctl migrations" : "kvctl query",
+                null);
+    }
+
+    private static String stripFinalPeriod(String message) {
+        return message.endsWith(".") ? message.substring(0, message.length() - 1) : message;
+    }
+
+    private static String describeShardOrGroup(Call call) {
+        return call.shardId >= 0
+                ? "Shard " + call.shardId
+                : call.groupId == ShardMap.CONTROLLER ? "The controller" : "Group " + call.groupId;
+    }
+
+    private static KvException writeOutcomeUnknownError(Call call, String message) {
+        if (call.tag == null) {
+            throw new IllegalStateException("in-doubt write has no tag");
+        }
+        if (call.targetsExternalProgram) {
+            return new KvException(
+                    KvException.Code.UNKNOWN,
+                    KvException.Outcome.UNKNOWN,
+                    message + ".",
+                    commandToCheckWriteOutcome(call),
+                    null);
+        }
+        RequestId id = RequestId.fromProtocolTag(call.tag);
+        return new KvException(
+                KvException.Code.UNKNOWN,
+                KvException.Outcome.UNKNOWN,
+                message + " (request " + id + ").",
+                "repeat with --request-id " + id + " (it takes effect at most once), or check: "
+                        + commandToCheckWriteOutcome(call),
+                id);
+    }
+
+    private static String commandToCheckWriteOutcome(Call call) {
+        return call.key == null ? "kvctl shards" : "kvctl get " + formatKey(call.key);
+    }
+
+    private static KvException bootstrapError(Call call, ConnectionManager connections, long nowMs) {
+        List<NodeLink> endpoints = connections.endpoints();
+        KvException.Code code = KvException.Code.UNREACHABLE;
+        for (NodeLink endpoint : endpoints) {
+            code = endpoint.problemKind != null && endpoint.problemKind.isPermanent() ? errorCodeOf(endpoint) : code;
+        }
+        if (endpoints.size() == 1 || code == KvException.Code.FORBIDDEN) {
+            return nodeUnavailableError(endpoints.get(0), call, nowMs);
+        }
+        return KvException.notApplied(
+                code,
+                "None of the " + endpoints.size() + " nodes responds: " + describeNodeProblems(endpoints) + ". "
+                        + formatWaitTime(call, nowMs));
+    }
+
+    private static KvException.Code errorCodeOf(NodeLink node) {
+        if (node.problemKind != null && node.problemKind.isPermanent()) {
+            boolean forbidden = node.problemKind == Transport.Closed.FORBIDDEN;
+            return forbidden ? KvException.Code.FORBIDDEN : KvException.Code.WRONG_CLUSTER;
+        }
+        boolean disconnected = node.problem != null
+                && node.state == NodeLink.State.IDLE
+                && node.problemKind != Transport.Closed.SILENT;
+        return disconnected ? KvException.Code.UNREACHABLE : KvException.Code.TIMED_OUT;
+    }
+
+    private static KvException nodeUnavailableError(NodeLink node, Call call, long nowMs) {
+        boolean disconnected = node.problem != null && node.state == NodeLink.State.IDLE;
+        String detail = disconnected
+                ? stripFinalPeriod(node.problem)
+                : "did not respond within " + formatSeconds(nowMs - call.startedMs);
+        KvException.Code code = errorCodeOf(node);
+        return new KvException(
+                code,
+                KvException.Outcome.NOT_APPLIED,
+                node.nameAndAddress() + " " + detail + ".",
+                code == KvException.Code.FORBIDDEN ? credentialsHint(detail) : null,
+                null);
+    }
+
+    private static KvException groupUnavailableError(Call call, ConnectionManager connections, long nowMs) {
+        List<NodeLink> responding = new ArrayList<>();
+        List<NodeLink> down = new ArrayList<>();
+        ShardMap.Group group = connections.group(call.groupId);
+        List<Integer> replicas = group.nodeIds();
+        for (int nodeId : replicas) {
+            NodeLink node = connections.linkById(nodeId);
+            if (node == null) {
+                continue;
+            }
+            boolean unresponsive = call.hasPendingAttemptAt(node) && node.lastResponseMs < nowMs - call.timeoutMs / 2;
+            if (node.state == NodeLink.State.OPEN && node.lastResponseMs >= call.startedMs && !unresponsive) {
+                responding.add(node);
+            } else if (node.problem != null || node.state == NodeLink.State.CONNECTING || unresponsive) {
+                down.add(node);
+            }
+        }
+        String subject = call.targetsExternalProgram ? "The cluster" : describeShardOrGroup(call);
+        String waited = formatWaitTime(call, nowMs);
+        boolean allUnreachable = down.stream().allMatch(node -> errorCodeOf(node) == KvException.Code.UNREACHABLE);
+        if (down.size() == replicas.size() && (allUnreachable || call.lastRejectionCode == null)) {
+            // A node that rejected this call earlier and has since timed out is busy, not unreachable.
+            return KvException.notApplied(
+                    KvException.Code.UNREACHABLE,
+                    subject + " can't be reached: " + describeNodeProblems(down) + ". " + waited);
+        }
+        if (replicas.size() - down.size() < group.majority()) {
+            String up = responding.isEmpty() ? "" : joinNodeNames(responding) + " up; ";
+            return KvException.notApplied(
+                    KvException.Code.NO_QUORUM,
+                    subject + " has no quorum: " + (replicas.size() - down.size()) + " of " + replicas.size()
+                            + " replicas respond (" + up + describeNodeProblems(down) + "). " + waited);
+        }
+        if (call.lastRejectionCode == Response.Code.BUSY) {
+            return KvException.notApplied(
+                    KvException.Code.BUSY,
+                    subject + " is too busy to accept requests (" + call.lastRejection.replaceAll("\\.$", "") + "). "
+                            + waited);
+        }
+        if (!call.pendingAttempts.isEmpty()) {
+            String name = call.pendingAttempts.get(0).node.name;
+            return KvException.notApplied(
+                    KvException.Code.TIMED_OUT,
+                    describeCall(call) + " timed out after " + formatSeconds(nowMs - call.startedMs) + ": " + name
+                            + " did not respond.");
+        }
+        String last = call.lastRejection == null ? "" : " (last response: " + call.lastRejection + ")";
+        return KvException.notApplied(
+                KvException.Code.NO_LEADER,
+                subject + " has no leader: " + responding.size() + " of " + replicas.size() + " replicas respond" + last
+                        + ". " + waited);
+    }
+
+    /**
+     * Lists nodes grouped by their connection problem, for example "n1, n5 refused the connection; n2 did not respond".
+     */
+    private static String describeNodeProblems(List<NodeLink> nodes) {
+        Map<String, List<NodeLink>> byProblem = new LinkedHashMap<>();
+        for (NodeLink node : nodes) {
+            String problem = node.problem == null ? "did not respond" : node.problem;
+            byProblem.computeIfAbsent(problem, p -> new ArrayList<>()).add(node);
+        }
+        StringJoiner all = new StringJoiner("; ");
+        byProblem.forEach((problem, affected) -> all.add(joinNodeNames(affected) + " " + problem));
+        return all.toString();
+    }
+
+    private static String joinNodeNames(List<NodeLink> nodes) {
+        StringJoiner names = new StringJoiner(", ");
+        nodes.forEach(node -> names.add(node.name));
+        return names.toString();
+    }
+
+    private static String describeCall(Call call) {
+        return call.key == null ? call.operationName : call.operationName + " '" + formatKey(call.key) + "'";
+    }
+
+    private static String formatWaitTime(Call call, long nowMs) {
+        return "Waited " + formatSeconds(nowMs - call.startedMs) + ".";
+    }
+
+    private static String formatSeconds(long ms) {
+        return String.format(Locale.ROOT, "%.1f s", ms / 1000.0);
+    }
+
+    /**
+     * Formats a key for an error message. Long keys are truncated, control characters are escaped as {@code \xHH}, and
+     * a key that is not valid UTF-8 is decoded as ISO-8859-1.
+     */
+    static String formatKey(byte[] key) {
+        StringBuilder out = new StringBuilder();
+        String text;
+        try {
+            text = StandardCharsets.UTF_8
+                    .newDecoder()
+                    .decode(ByteBuffer.wrap(key))
+                    .toString();
+        } catch (CharacterCodingException e) {
+            text = new String(key, StandardCharsets.ISO_8859_1);
+        }
+        for (int i = 0; i < text.length() && i < MAX_DISPLAYED_KEY_LENGTH; i++) {
+            char c = text.charAt(i);
+            if (c < ' ' || c >= 0x7f && c < 0xa0) {
+                out.append(String.format(Locale.ROOT, "\\x%02x", (int) c));
+            } else {
+                out.append(c);
+            }
+        }
+        return text.length() > MAX_DISPLAYED_KEY_LENGTH ? out + "..." : out.toString();
+    }
+}

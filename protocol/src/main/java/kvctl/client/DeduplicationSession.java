@@ -1,0 +1,75 @@
+package kvctl.client;
+
+import java.util.ArrayDeque;
+import java.util.random.RandomGenerator;
+import kvctl.protocol.Limits;
+import kvctl.protocol.Request;
+
+/**
+ * A client session for deduplicating writes to one shard. It assigns sequence numbers and tracks which writes have
+ * completed (HAZARDS E3). At most {@link Limits#MAX_SESSION_IN_FLIGHT} numbers are in use, counted from the lowest incomplete
+ * one, and further writes wait.
+ */
+final class DeduplicationSession {
+    private static final long DAY_MS = 86_400_000;
+
+    final long sessionMs;
+    final long sessionRandom;
+
+    /** The writes that are waiting for a free sequence number in the session's window. */
+    final ArrayDeque<Call> waitingWrites = new ArrayDeque<>();
+
+    private final boolean[] completed = new boolean[Limits.MAX_SESSION_IN_FLIGHT];
+    private long completedBelow = 1;
+    private long nextSeq = 1;
+    private boolean retired;
+
+    DeduplicationSession(long sessionMs, long sessionRandom) {
+        this.sessionMs = sessionMs;
+        this.sessionRandom = sessionRandom;
+    }
+
+    boolean hasWindowCapacity() {
+        return nextSeq - completedBelow < Limits.MAX_SESSION_IN_FLIGHT;
+    }
+
+    Request.Tag nextRequestTag() {
+        completed[(int) (nextSeq % Limits.MAX_SESSION_IN_FLIGHT)] = false;
+        return new Request.Tag(sessionMs, sessionRandom, nextSeq++, completedBelow);
+    }
+
+    /** Marks a write as completed: it has received its response or was never sent, and it will not be retried. */
+    void markCompleted(long seq) {
+        completed[(int) (seq % Limits.MAX_SESSION_IN_FLIGHT)] = true;
+        while (completedBelow < nextSeq && completed[(int) (completedBelow % Limits.MAX_SESSION_IN_FLIGHT)]) {
+            completedBelow++;
+        }
+    }
+
+    /**
+     * Creates the replacement for this deduplication session after the nodes have evicted it. Nodes evict the session
+     * with the oldest timestamp first, so if other clients' clocks are ahead, the new timestamp must be ahead of the
+     * local clock too. It is then placed well above the eviction threshold.
+     *
+     * @param rememberedFromMs the node's eviction threshold, or 0 if an older release did not report it, in which case
+     *     the timestamp is advanced in exponentially growing steps
+     */
+    DeduplicationSession createReplacement(long nowMs, long rememberedFromMs, int tries, RandomGenerator random) {
+        long reportedSkewMs = Math.min(DAY_MS, rememberedFromMs - nowMs);
+        long aheadMs = reportedSkewMs > 0 ? reportedSkewMs : 1000L << Math.min(tries, 22);
+        long nextMs = Math.max(sessionMs, rememberedFromMs) + aheadMs;
+        return new DeduplicationSession(Math.max(nowMs, nextMs), random.nextLong());
+    }
+
+    /**
+     * Stops new writes from using this session, either because the nodes have evicted it or because one of its writes
+     * may still be retried with its request id.
+     */
+    void retire() {
+        retired = true;
+    }
+
+    boolean isRetired() {
+        return retired;
+    }
+}

@@ -1,0 +1,394 @@
+package kvctl.protocol;
+
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.PrivateKey;
+import java.security.SecureRandom;
+import java.security.cert.Certificate;
+import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
+import java.time.LocalDateTime;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import javax.security.auth.x500.X500Principal;
+
+/**
+ * Generates the PEM files that {@link Tls} reads, using the JDK's keytool: a certificate authority (CA) and the
+ * certificates that it signs. This is intended for experiments and small clusters. Users who already have a CA only
+ * need to use the same file names.
+ *
+ * <p>The signing CA is the first certificate in {@code ca.pem}, together with the first key in {@code ca-key.pem}.
+ * During a CA rotation, the key and certificate of the pending CA, which does not sign yet, are stored after that key,
+ * so that only one file has to be kept secret.
+ */
+public final class CertificateGenerator {
+    /** The base name of the certificate authority's files, {@code ca.pem} and {@code ca-key.pem}. */
+    public static final String CA_NAME = "ca";
+
+    /**
+     * How many days longer a CA is valid than the first certificates that it signs, so that clients can keep their
+     * {@code ca.pem} when those certificates are renewed.
+     */
+    private static final int CA_EXTRA_VALIDITY_DAYS = 3650;
+
+    private static final List<String> CA_EXTENSION_ARGS =
+            List.of("-ext", "bc:c=ca:true,pathlen:0", "-ext", "ku:c=keyCertSign");
+    private static final String PEM_KEY_HEADER = "-----BEGIN PRIVATE KEY-----";
+    private static final String PEM_CERTIFICATE_HEADER = "-----BEGIN CERTIFICATE-----";
+    private static final DateTimeFormatter START_DATE_FORMAT = DateTimeFormatter.ofPattern("yyyy/MM/dd HH:mm:ss");
+
+    /**
+     * The password of the temporary key store. It need not be secret, because the file exists only briefly, in a
+     * directory that only its owner can access.
+     */
+    private static final String KEY_STORE_PASSWORD = "nothing to hide";
+
+    private static final String PASSWORD_ENV_VAR = "KVCTL_KEYSTORE";
+
+    private final Path directory;
+    private final LocalDateTime validFrom;
+    private final int validityDays;
+
+    /** Thrown when a certificate has to be signed but the directory does not contain the CA's private key. */
+    public static final class MissingCaKeyException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        MissingCaKeyException(Path file) {
+            super(file + " is missing");
+        }
+    }
+
+    /** A private key and its certificate. */
+    private record KeyAndCertificate(PrivateKey key, X509Certificate certificate) {
+        String keyPem() {
+            return encodePem("PRIVATE KEY", key.getEncoded());
+        }
+    }
+
+    /** An operation that uses a temporary PKCS #12 key store file. */
+    private interface KeyStoreTask<T> {
+        T run(Path store) throws IOException, GeneralSecurityException;
+    }
+
+    /**
+     * Creates a generator that writes certificates with the given validity period to a directory.
+     *
+     * @param directory the certificate directory, which is created if it does not exist
+     * @param validFrom the start of the validity period, in local time
+     * @param validityDays the length of the validity period in days
+     */
+    public CertificateGenerator(Path directory, LocalDateTime validFrom, int validityDays) {
+        this.directory = directory;
+        this.validFrom = validFrom;
+        this.validityDays = validityDays;
+    }
+
+    /**
+     * Creates the certificates that do not exist yet. They are signed by the existing CA, if there is one.
+     *
+     * @param hostsByName the host names and IP addresses of each node, by node name; the list is empty for a client
+     * @return the names of the certificates that were created
+     * @throws IOException with a one-line message for the user
+     */
+    public List<String> createMissingCertificates(Map<String, List<String>> hostsByName) throws IOException {
+        Map<String, List<String>> missing = new LinkedHashMap<>(hostsByName);
+        missing.keySet().removeIf(name -> Files.exists(certificateFile(name)));
+        return renew(missing);
+    }
+
+    /** Creates certificates like {@link #createMissingCertificates}, but also replaces those that already exist. */
+    public List<String> renew(Map<String, List<String>> hostsByName) throws IOException {
+        Files.createDirectories(directory);
+        List<String> created = new ArrayList<>();
+        return withTempKeyStore(store -> {
+            if (!Files.exists(certificateFile(CA_NAME))) {
+                writePemFiles(
+                        CA_NAME,
+                        generateWithKeytool(store, CA_NAME, validityDays + CA_EXTRA_VALIDITY_DAYS, CA_EXTENSION_ARGS));
+                created.add(CA_NAME);
+            }
+            if (!hostsByName.isEmpty()) {
+                issueCertificates(store, readSigningAuthority(), hostsByName);
+            }
+            created.addAll(hostsByName.keySet());
+            return created;
+        });
+    }
+
+    /**
+     * Returns the expiry times of the CAs in {@code ca.pem} in epoch milliseconds, starting with the signing CA.
+     * Returns an empty list if the file does not exist.
+     */
+    public List<Long> authorityExpiryTimesMs() throws IOException {
+        return Files.exists(certificateFile(CA_NAME))
+                ? readAuthorities().stream().map(Tls::expiryMs).toList()
+                : List.of();
+    }
+
+    /** Returns whether a new CA has been added for a rotation but does not sign certificates yet. */
+    public boolean hasPendingAuthority() throws IOException {
+        return readPendingAuthority() != null;
+    }
+
+    /**
+     * Starts a CA rotation by adding a new CA to {@code ca.pem}, after the signing CA. Repeating the call does not add
+     * another one.
+     */
+    public void addPendingAuthority() throws IOException {
+        KeyAndCertificate pending = readPendingAuthority();
+        if (pending == null) {
+            // TLS implementations select a CA by its subject name, so each CA needs a unique one.
+            String name = CA_NAME + "-" + Long.toHexString(new SecureRandom().nextLong());
+            pending = withTempKeyStore(store ->
+                    generateWithKeytool(store, name, validityDays + CA_EXTRA_VALIDITY_DAYS, CA_EXTENSION_ARGS));
+            String keyFileContent =
+                    readSigningAuthority().keyPem() + pending.keyPem() + toPem(List.of(pending.certificate()));
+            replaceAtomically(keyFile(CA_NAME), keyFileContent, true);
+        }
+        Set<X509Certificate> all = new LinkedHashSet<>(readAuthorities());
+        all.add(pending.certificate());
+        replaceAtomically(certificateFile(CA_NAME), toPem(all), false);
+    }
+
+    /**
+     * Reissues all certificates with the pending CA and makes it the signing CA. The call can safely be repeated if it
+     * was interrupted.
+     */
+    public void activatePendingAuthority(Map<String, List<String>> hostsByName) throws IOException {
+        KeyAndCertificate pending = Objects.requireNonNull(readPendingAuthority());
+        withTempKeyStore(store -> issueCertificates(store, pending, hostsByName));
+        Set<X509Certificate> all = new LinkedHashSet<>(List.of(pending.certificate()));
+        all.addAll(readAuthorities());
+        replaceAtomically(certificateFile(CA_NAME), toPem(all), false);
+        replaceAtomically(keyFile(CA_NAME), pending.keyPem(), true);
+    }
+
+    /** Returns the names of the certificates in the directory that were issued by an older CA than the signing one. */
+    public List<String> listCertificatesFromOldCas() throws IOException {
+        X500Principal signer = readAuthorities().get(0).getSubjectX500Principal();
+        Set<String> names = new TreeSet<>();
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*.pem")) {
+            for (Path file : files) {
+                String name = file.getFileName().toString().replaceFirst("\\.pem$", "");
+                if (Files.exists(keyFile(name))
+                        && !readCertificates(file)
+                                .get(0)
+                                .getIssuerX500Principal()
+                                .equals(signer)) {
+                    names.add(name);
+                }
+            }
+        }
+        return List.copyOf(names);
+    }
+
+    /** Removes all CAs except the signing one from {@code ca.pem}. */
+    public void removeOldAuthorities() throws IOException {
+        replaceAtomically(certificateFile(CA_NAME), toPem(readAuthorities().subList(0, 1)), false);
+    }
+
+    private Path certificateFile(String name) {
+        return directory.resolve(name + ".pem");
+    }
+
+    private Path keyFile(String name) {
+        return directory.resolve(name + "-key.pem");
+    }
+
+    private List<X509Certificate> readAuthorities() throws IOException {
+        return readCertificates(certificateFile(CA_NAME));
+    }
+
+    private static List<X509Certificate> readCertificates(Path file) throws IOException {
+        try {
+            return Tls.readCertificates(file);
+        } catch (GeneralSecurityException e) {
+            throw new IOException(file + " can't be used: " + e.getMessage(), e);
+        }
+    }
+
+    private String readAuthorityKeys() throws IOException {
+        if (!Files.exists(keyFile(CA_NAME))) {
+            throw new MissingCaKeyException(keyFile(CA_NAME));
+        }
+        return Files.readString(keyFile(CA_NAME));
+    }
+
+    private KeyAndCertificate readSigningAuthority() throws IOException {
+        return parseAuthorityKey(readAuthorityKeys(), readAuthorities().get(0));
+    }
+
+    /** Returns the CA that was added for a rotation but does not sign yet, or null if there is none. */
+    private KeyAndCertificate readPendingAuthority() throws IOException {
+        String keys = readAuthorityKeys();
+        int keyStart = keys.lastIndexOf(PEM_KEY_HEADER);
+        int certificateStart = keys.indexOf(PEM_CERTIFICATE_HEADER, keyStart);
+        if (keyStart == keys.indexOf(PEM_KEY_HEADER) || certificateStart < 0) {
+            return null;
+        }
+        try {
+            InputStream in =
+                    new ByteArrayInputStream(keys.substring(certificateStart).getBytes(StandardCharsets.UTF_8));
+            return parseAuthorityKey(keys.substring(keyStart), (X509Certificate)
+                    CertificateFactory.getInstance("X.509").generateCertificate(in));
+        } catch (GeneralSecurityException e) {
+            throw new IOException(keyFile(CA_NAME) + " can't be used: " + e.getMessage(), e);
+        }
+    }
+
+    private KeyAndCertificate parseAuthorityKey(String key, X509Certificate certificate) throws IOException {
+        return new KeyAndCertificate(
+                Tls.parsePrivateKey(
+                        key, keyFile(CA_NAME), certificate.getPublicKey().getAlgorithm()),
+                certificate);
+    }
+
+    private static <T> T withTempKeyStore(KeyStoreTask<T> task) throws IOException {
+        Path temp = Files.createTempDirectory("kvctl-certs");
+        Path store = temp.resolve("store.p12");
+        try {
+            return task.run(store);
+        } catch (GeneralSecurityException e) {
+            throw new IOException("can't create certificates: " + e.getMessage(), e);
+        } finally {
+            Files.deleteIfExists(store);
+            Files.delete(temp);
+        }
+    }
+
+    /**
+     * Issues certificates with the given CA and writes their files. No existing file is replaced until all certificates
+     * have been generated.
+     */
+    private Map<String, KeyAndCertificate> issueCertificates(
+            Path store, KeyAndCertificate authority, Map<String, List<String>> hostsByName)
+            throws IOException, GeneralSecurityException {
+        KeyStore keys = KeyStore.getInstance("PKCS12");
+        keys.load(null, null);
+        keys.setKeyEntry(
+                CA_NAME, authority.key(), KEY_STORE_PASSWORD.toCharArray(), new Certificate[] {authority.certificate()
+                });
+        try (OutputStream out = Files.newOutputStream(store)) {
+            keys.store(out, KEY_STORE_PASSWORD.toCharArray());
+        }
+        Map<String, KeyAndCertificate> created = new LinkedHashMap<>();
+        for (Map.Entry<String, List<String>> each : hostsByName.entrySet()) {
+            created.put(
+                    each.getKey(),
+                    generateWithKeytool(store, each.getKey(), validityDays, leafCertificateArgs(each.getValue())));
+        }
+        for (Map.Entry<String, KeyAndCertificate> each : created.entrySet()) {
+            writePemFiles(each.getKey(), each.getValue());
+        }
+        return created;
+    }
+
+    private static List<String> leafCertificateArgs(List<String> hosts) {
+        List<String> args = new ArrayList<>(List.of("-signer", CA_NAME, "-ext", "ku:c=digitalSignature"));
+        args.addAll(List.of("-ext", hosts.isEmpty() ? "eku=clientAuth" : "eku=serverAuth,clientAuth"));
+        if (!hosts.isEmpty()) {
+            List<String> names = hosts.stream()
+                    .map(host -> (host.matches("[0-9.]+|.*:.*") ? "ip:" : "dns:") + host)
+                    .toList();
+            args.addAll(List.of("-ext", "san=" + String.join(",", names)));
+        }
+        return args;
+    }
+
+    private KeyAndCertificate generateWithKeytool(Path store, String name, int validDays, List<String> extraArgs)
+            throws IOException, GeneralSecurityException {
+        List<String> args = new ArrayList<>();
+        args.add(Path.of(System.getProperty("java.home"), "bin", "keytool").toString());
+        args.addAll(List.of("-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-genkeypair", "-alias", name));
+        // Disable key stretching: it would take a third of keytool's run time, and the key store password is not secret
+        // anyway.
+        for (String use : List.of("keyPbe", "certPbe", "mac")) {
+            args.add("-J-Dkeystore.pkcs12." + use + "IterationCount=1");
+        }
+        args.addAll(List.of("-keyalg", "EC", "-groupname", "secp256r1", "-dname", "CN=" + name + ", O=kvctl"));
+        args.addAll(List.of("-storetype", "PKCS12", "-keystore", store.toString()));
+        args.addAll(List.of("-storepass:env", PASSWORD_ENV_VAR));
+        args.addAll(
+                List.of("-startdate", START_DATE_FORMAT.format(validFrom), "-validity", Integer.toString(validDays)));
+        args.addAll(extraArgs);
+        ProcessBuilder builder = new ProcessBuilder(args).redirectErrorStream(true);
+        builder.environment().put(PASSWORD_ENV_VAR, KEY_STORE_PASSWORD);
+        Process process = builder.start();
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        try {
+            if (process.waitFor() != 0) {
+                throw new IOException("keytool failed to create a certificate for " + name + ": " + output.strip());
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException("interrupted", e);
+        }
+        KeyStore keys = KeyStore.getInstance("PKCS12");
+        try (InputStream in = Files.newInputStream(store)) {
+            keys.load(in, KEY_STORE_PASSWORD.toCharArray());
+        }
+        return new KeyAndCertificate((PrivateKey) keys.getKey(name, KEY_STORE_PASSWORD.toCharArray()), (X509Certificate)
+                keys.getCertificate(name));
+    }
+
+    private void writePemFiles(String name, KeyAndCertificate pair) throws IOException {
+        replaceAtomically(keyFile(name), pair.keyPem(), true);
+        replaceAtomically(certificateFile(name), toPem(List.of(pair.certificate())), false);
+    }
+
+    /** Replaces a file atomically, because nodes and clients may read it at any time. */
+    private void replaceAtomically(Path path, String text, boolean isSecret) throws IOException {
+        Path file = SymbolicLinks.resolve(path);
+        Path tempFile = file.resolveSibling("." + file.getFileName() + ".new");
+        Files.deleteIfExists(tempFile);
+        Files.createFile(tempFile, isSecret ? ownerOnlyFilePermissions() : new FileAttribute<?>[0]);
+        Files.writeString(tempFile, text, StandardOpenOption.WRITE, StandardOpenOption.SYNC);
+        Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE);
+    }
+
+    private static String toPem(Collection<X509Certificate> certificates) throws IOException {
+        StringBuilder text = new StringBuilder();
+        try {
+            for (X509Certificate each : certificates) {
+                text.append(encodePem("CERTIFICATE", each.getEncoded()));
+            }
+        } catch (GeneralSecurityException e) {
+            throw new IOException("can't write a certificate: " + e.getMessage(), e);
+        }
+        return text.toString();
+    }
+
+    private static String encodePem(String label, byte[] der) {
+        String lines = Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(der);
+        return "-----BEGIN " + label + "-----\n" + lines + "\n-----END " + label + "-----\n";
+    }
+
+    private FileAttribute<?>[] ownerOnlyFilePermissions() {
+        return directory.getFileSystem().supportedFileAttributeViews().contains("posix")
+                ? new FileAttribute<?>[] {
+                    PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"))
+                }
+                : new FileAttribute<?>[0];
+    }
+}

@@ -1,0 +1,43 @@
+package kvctl.text;
+
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Parses an access token file, which has one token per line. A client or node presents the first token when it
+ * connects, and all tokens are accepted, so a cluster can rotate its tokens one node at a time. A line that starts with
+ * {@code #} is a comment, unless it is the only line, because a token may start with that character.
+ */
+public final class AccessTokenParser {
+    private AccessTokenParser() {}
+
+    /**
+     * Returns the first token in the file, which is the one to present when connecting, or an empty string if there is
+     * none.
+     */
+    public static String parseFirst(String text) {
+        List<String> tokens = parseAll(text);
+        return tokens.isEmpty() ? "" : tokens.get(0);
+    }
+
+    /**
+     * Returns all tokens in the file, each of which is accepted. Avoids streams to keep startup fast, because every
+     * one-shot command calls this method.
+     */
+    public static List<String> parseAll(String text) {
+        String[] lines = text.strip().split("\n", -1);
+        List<String> tokens = new ArrayList<>();
+        for (String line : lines) {
+            String token = line.strip();
+            if (!token.isEmpty() && (lines.length == 1 || !looksLikeComment(token))) {
+                tokens.add(token);
+            }
+        }
+        return List.copyOf(tokens);
+    }
+
+    /** Returns whether the token would be treated as a comment in a token file with several lines. */
+    public static boolean looksLikeComment(String token) {
+        return token.startsWith("#");
+    }
+}

@@ -1,0 +1,180 @@
+package kvctl.raft;
+
+import java.util.ArrayDeque;
+
+/**
+ * The leader's view of one follower's replication progress (paper, Figure 2: nextIndex, matchIndex). It exists only
+ * while the replica is the leader.
+ */
+final class FollowerProgress {
+    /** How the leader replicates its log to the follower. */
+    enum Mode {
+        /** The point where the follower's log matches is unknown, so the leader sends one message at a time. */
+        PROBE,
+        /** The follower's log matches, so the leader pipelines messages without waiting for replies. */
+        REPLICATE,
+        /**
+         * The entries that the follower needs have been compacted, so the leader sends a snapshot, one chunk at a time.
+         */
+        SNAPSHOT
+    }
+
+    private record InflightAppend(long lastIndex, long bytes) {}
+
+    final int nodeId;
+    private final ArrayDeque<InflightAppend> inflight = new ArrayDeque<>();
+    private long inflightBytes;
+    Mode mode = Mode.PROBE;
+    long nextIndex;
+    long matchIndex;
+    /**
+     * The latest heartbeat round in which the follower confirmed a log match. A shorter log reported in a later round
+     * means that the follower has lost entries, not that the reply is stale (HAZARDS S7).
+     */
+    long matchedRound;
+    /**
+     * The latest heartbeat round that the follower has acknowledged. A quorum of these confirms leadership (HAZARDS
+     * C2).
+     */
+    long ackedRound;
+    /**
+     * How long the follower refuses to vote after hearing from the leader, or 0 until its first
+     * {@link Message.AppendEntriesReply}.
+     */
+    long voteRefusalMs;
+    /** The time of the follower's last reply in this term. */
+    long lastContactMs;
+    /**
+     * True while a probing AppendEntries or a snapshot chunk is in flight to the follower. The next one is sent once
+     * the follower replies to it or to a later message.
+     */
+    boolean awaitingReply;
+    /**
+     * False while the follower reports that it must not count toward quorums, for example because it is recovering
+     * (HAZARDS D4).
+     */
+    boolean reportedEligible = true;
+    /**
+     * The match index that a follower that lost acknowledged entries must reach before it counts toward quorums again
+     * (HAZARDS S7).
+     */
+    long eligibleFromIndex;
+    /**
+     * The id of the snapshot transfer in progress, or 0 if there is none. {@link #transferOffset} is the first byte
+     * that the follower still needs.
+     */
+    long transferId;
+
+    long transferOffset;
+    /**
+     * The last log index included in the snapshot being sent, or {@link Long#MAX_VALUE} until the snapshot is opened.
+     */
+    long snapshotIndex;
+
+    private long chunkSentMs;
+    /** The heartbeat round in which the leader last sent this follower a probing AppendEntries or a snapshot chunk. */
+    long requestRound;
+
+    FollowerProgress(int nodeId, long nextIndex, long nowMs) {
+        this.nodeId = nodeId;
+        this.nextIndex = nextIndex;
+        this.lastContactMs = nowMs;
+    }
+
+    /**
+     * Returns false if the follower is recovering or was found to have lost entries. It then counts toward no quorum
+     * until it has caught up.
+     */
+    boolean countsInQuorum() {
+        return reportedEligible && matchIndex >= eligibleFromIndex;
+    }
+
+    /** Returns true if the follower counts toward quorums and has replied within an election timeout. */
+    boolean isActiveInQuorum(long nowMs, RaftConfig config) {
+        return countsInQuorum() && isResponsive(nowMs, config);
+    }
+
+    /** Returns the follower's match index for commit decisions, which is 0 while it does not count toward quorums. */
+    long quorumMatchIndex() {
+        return countsInQuorum() ? matchIndex : 0;
+    }
+
+    /**
+     * Resets the match index after the follower reports that it lost acknowledged entries, and excludes it from quorums
+     * until it reaches {@code leaderLastIndex} (HAZARDS S7).
+     */
+    void onEntriesLost(long leaderLastIndex) {
+        matchIndex = 0;
+        eligibleFromIndex = leaderLastIndex;
+    }
+
+    boolean isInflightWindowFull(RaftConfig.Limits limits) {
+        return inflight.size() >= limits.maxInflightMessages() || inflightBytes >= limits.maxInflightBytes();
+    }
+
+    void onEntriesSent(long lastIndex, long bytes) {
+        nextIndex = lastIndex + 1;
+        inflight.add(new InflightAppend(lastIndex, bytes));
+        inflightBytes += bytes;
+    }
+
+    /**
+     * Records that the follower's log matches the leader's up to {@code index}, and frees the in-flight window up to
+     * there.
+     */
+    void updateMatchIndex(long index) {
+        matchIndex = Math.max(matchIndex, index);
+        nextIndex = Math.max(nextIndex, matchIndex + 1);
+        while (!inflight.isEmpty() && inflight.peek().lastIndex() <= matchIndex) {
+            inflightBytes -= inflight.remove().bytes();
+        }
+    }
+
+    void becomeProbe(long index) {
+        resetMode(Mode.PROBE);
+        nextIndex = Math.max(index, matchIndex + 1);
+    }
+
+    void becomeReplicate() {
+        resetMode(Mode.REPLICATE);
+        nextIndex = matchIndex + 1;
+    }
+
+    void becomeSnapshot(long newTransferId) {
+        resetMode(Mode.SNAPSHOT);
+        transferId = newTransferId;
+    }
+
+    /**
+     * Returns true if the follower is responsive and has either requested the next snapshot chunk or left the last one
+     * unacknowledged for an election timeout.
+     */
+    boolean isChunkDue(long nowMs, RaftConfig config) {
+        return isResponsive(nowMs, config) && (!awaitingReply || nowMs - chunkSentMs >= config.electionTimeoutMinMs());
+    }
+
+    /** Returns true if the follower has replied within an election timeout. */
+    boolean isResponsive(long nowMs, RaftConfig config) {
+        return nowMs - lastContactMs < config.electionTimeoutMaxMs();
+    }
+
+    void onChunkSent(long nowMs, long round) {
+        markAwaitingReply(round);
+        chunkSentMs = nowMs;
+    }
+
+    void markAwaitingReply(long round) {
+        awaitingReply = true;
+        requestRound = round;
+    }
+
+    private void resetMode(Mode newMode) {
+        mode = newMode;
+        awaitingReply = false;
+        inflight.clear();
+        inflightBytes = 0;
+        transferId = 0;
+        transferOffset = 0;
+        snapshotIndex = Long.MAX_VALUE;
+    }
+}

@@ -1,0 +1,142 @@
+package kvctl.sim;
+
+import java.util.List;
+import kvctl.raft.Entry;
+import kvctl.raft.Message;
+
+/**
+ * Computes what the simulated network needs to know about a Raft message: its size, a digest of its content, and a
+ * one-line description for the trace.
+ */
+final class SimMessageUtils {
+    /**
+     * The approximate size in bytes of a Raft message's frame header, group id, sender id and fixed fields in the
+     * production wire format.
+     */
+    private static final int HEADER_BYTES = 48;
+
+    private SimMessageUtils() {}
+
+    static long sizeBytes(Message message) {
+        if (message instanceof Message.AppendEntries append) {
+            long size = HEADER_BYTES;
+            for (Entry entry : append.entries()) {
+                size += entry.sizeBytes();
+            }
+            return size;
+        }
+        return message instanceof Message.InstallSnapshot install ? HEADER_BYTES + install.data().length : HEADER_BYTES;
+    }
+
+    static long digest(Entry entry) {
+        long digest = Trace.mixIntoHash(
+                Trace.mixIntoHash(entry.index(), entry.term()), entry.kind().code());
+        return Trace.mixIntoHash(digest, entry.command());
+    }
+
+    static long digest(Message message) {
+        if (message instanceof Message.AppendEntries m) {
+            long digest = mixIntoDigest(1, m.term(), m.leaderId(), m.prevLogIndex(), m.prevLogTerm(), m.leaderCommit());
+            digest = mixIntoDigest(
+                    digest, m.leaderLastIndex(), m.round(), m.entries().size());
+            return m.entries().isEmpty()
+                    ? digest
+                    : Trace.mixIntoHash(
+                            digest, digest(m.entries().get(m.entries().size() - 1)));
+        }
+        if (message instanceof Message.AppendEntriesReply m) {
+            long digest = mixIntoDigest(
+                    2, m.term(), m.success() ? 1 : 0, m.matchIndex(), m.conflictTerm(), m.conflictIndex());
+            return mixIntoDigest(digest, m.round(), m.countsInQuorum() ? 1 : 0, m.voteRefusalMs());
+        }
+        if (message instanceof Message.InstallSnapshot m) {
+            long digest =
+                    mixIntoDigest(3, m.term(), m.lastIncludedIndex(), m.lastIncludedTerm(), m.transferId(), m.offset());
+            return Trace.mixIntoHash(mixIntoDigest(digest, m.done() ? 1 : 0, m.digest(), m.round()), m.data());
+        }
+        if (message instanceof Message.InstallSnapshotReply m) {
+            return mixIntoDigest(4, m.term(), m.transferId(), m.nextOffset(), m.round(), m.countsInQuorum() ? 1 : 0);
+        }
+        if (message instanceof Message.PreVote m) {
+            return mixIntoDigest(5, m.term(), m.candidateId(), m.lastLogIndex(), m.lastLogTerm());
+        }
+        if (message instanceof Message.RequestVote m) {
+            return mixIntoDigest(6, m.term(), m.candidateId(), m.lastLogIndex(), m.lastLogTerm(), m.transfer() ? 1 : 0);
+        }
+        if (message instanceof Message.PreVoteReply m) {
+            return mixIntoDigest(7, m.term(), m.voteGranted() ? 1 : 0);
+        }
+        if (message instanceof Message.RequestVoteReply m) {
+            return mixIntoDigest(8, m.term(), m.voteGranted() ? 1 : 0);
+        }
+        if (message instanceof Message.ReadIndex m) {
+            return mixIntoDigest(10, m.term(), m.token());
+        }
+        if (message instanceof Message.ReadIndexReply m) {
+            return mixIntoDigest(11, m.term(), m.token(), m.readIndex());
+        }
+        Message.TimeoutNow m = (Message.TimeoutNow) message;
+        return mixIntoDigest(9, m.term(), m.leaderId(), m.lastLogIndex());
+    }
+
+    private static long mixIntoDigest(long digest, long... values) {
+        long mixed = digest;
+        for (long value : values) {
+            mixed = Trace.mixIntoHash(mixed, value);
+        }
+        return mixed;
+    }
+
+    /** Formats a message in the notation of the Raft paper, with log positions written as {@code index:term}. */
+    static String format(Message message) {
+        if (message instanceof Message.AppendEntries m) {
+            return "AppendEntries t" + m.term() + " prev " + m.prevLogIndex() + ":" + m.prevLogTerm()
+                    + (m.entries().isEmpty() ? " heartbeat" : " + " + format(m.entries())) + " commit "
+                    + m.leaderCommit();
+        }
+        if (message instanceof Message.AppendEntriesReply m) {
+            return "AppendEntriesReply t" + m.term()
+                    + (m.success()
+                            ? " match " + m.matchIndex()
+                            : " refused, ends at " + m.matchIndex() + ", conflict " + m.conflictIndex() + ":"
+                                    + m.conflictTerm())
+                    + (m.countsInQuorum() ? "" : ", does not count");
+        }
+        if (message instanceof Message.InstallSnapshot m) {
+            return "InstallSnapshot t" + m.term() + " of " + m.lastIncludedIndex() + ":" + m.lastIncludedTerm()
+                    + " bytes " + m.offset() + ".." + (m.offset() + m.data().length) + (m.done() ? " end" : "");
+        }
+        if (message instanceof Message.InstallSnapshotReply m) {
+            return "InstallSnapshotReply t" + m.term() + " wants byte " + m.nextOffset();
+        }
+        if (message instanceof Message.PreVote m) {
+            return "PreVote for t" + m.term() + " log ends at " + m.lastLogIndex() + ":" + m.lastLogTerm();
+        }
+        if (message instanceof Message.RequestVote m) {
+            return "RequestVote t" + m.term() + " log ends at " + m.lastLogIndex() + ":" + m.lastLogTerm()
+                    + (m.transfer() ? " by transfer" : "");
+        }
+        if (message instanceof Message.PreVoteReply m) {
+            return "PreVoteReply t" + m.term() + (m.voteGranted() ? " yes" : " no");
+        }
+        if (message instanceof Message.RequestVoteReply m) {
+            return "RequestVoteReply t" + m.term() + (m.voteGranted() ? " granted" : " refused");
+        }
+        if (message instanceof Message.ReadIndex m) {
+            return "ReadIndex t" + m.term() + "?";
+        }
+        if (message instanceof Message.ReadIndexReply m) {
+            return "ReadIndexReply t" + m.term() + " is " + m.readIndex();
+        }
+        Message.TimeoutNow m = (Message.TimeoutNow) message;
+        return "TimeoutNow t" + m.term() + " log ends at " + m.lastLogIndex();
+    }
+
+    /** Formats a list of entries as the {@code index:term} of the first and, if there are several, the last one. */
+    static String format(List<Entry> entries) {
+        Entry first = entries.get(0);
+        Entry last = entries.get(entries.size() - 1);
+        return first.index() + ":" + first.term()
+                + (entries.size() == 1 ? "" : ".." + last.index() + ":" + last.term());
+    }
+}

@@ -1,0 +1,95 @@
+package kvctl.storage;
+
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+
+/**
+ * A copy-on-write view of the tables of a {@link MemoryDisk}. The view saves the old value of each row that changes
+ * after it was opened and reads all other rows from the live tables, so opening it is cheap regardless of the amount of
+ * data.
+ */
+final class MemoryTablesView implements StorageEngine.ReadView {
+    private static final NavigableMap<byte[], byte[]> NO_ROWS = Collections.emptyNavigableMap();
+
+    private final NavigableMap<String, NavigableMap<byte[], byte[]>> tables;
+    private final String prefix;
+    private final Collection<MemoryTablesView> openViews;
+    private final List<String> names;
+
+    /**
+     * The original values of the rows that changed since the view was opened, by table and key. Null means that the row
+     * did not exist.
+     */
+    private final Map<String, NavigableMap<byte[], byte[]>> originalValues = new HashMap<>();
+
+    private long retainedBytes;
+
+    /**
+     * Creates a view of the tables whose names start with {@code prefix}.
+     *
+     * @param openViews the views that are notified of changes; this view removes itself when it is closed
+     */
+    MemoryTablesView(
+            NavigableMap<String, NavigableMap<byte[], byte[]>> tables,
+            String prefix,
+            Collection<MemoryTablesView> openViews) {
+        this.tables = tables;
+        this.prefix = prefix;
+        this.openViews = openViews;
+        this.names = tables.tailMap(prefix, true).keySet().stream()
+                .filter(name -> name.startsWith(prefix))
+                .toList();
+    }
+
+    /** Saves the old value of a row that has changed, unless an earlier value was already saved. */
+    void saveOldValue(String table, byte[] key, byte[] oldValue) {
+        if (!table.startsWith(prefix)) {
+            return;
+        }
+        NavigableMap<byte[], byte[]> rows =
+                originalValues.computeIfAbsent(table, name -> new TreeMap<>(Arrays::compareUnsigned));
+        if (!rows.containsKey(key)) {
+            rows.put(key, oldValue);
+            retainedBytes += 2L * key.length + (oldValue == null ? 0 : oldValue.length);
+        }
+    }
+
+    long retainedBytes() {
+        return retainedBytes;
+    }
+
+    @Override
+    public List<String> tableNames() {
+        return names;
+    }
+
+    @Override
+    public void scan(String table, byte[] from, RowVisitor visitor) {
+        NavigableMap<byte[], byte[]> liveRows = tables.getOrDefault(table, NO_ROWS);
+        NavigableMap<byte[], byte[]> savedRows = originalValues.getOrDefault(table, NO_ROWS);
+        Map.Entry<byte[], byte[]> live = liveRows.ceilingEntry(from);
+        Map.Entry<byte[], byte[]> saved = savedRows.ceilingEntry(from);
+        while (live != null || saved != null) {
+            int order = live == null ? 1 : saved == null ? -1 : Arrays.compareUnsigned(live.getKey(), saved.getKey());
+            Map.Entry<byte[], byte[]> row = order < 0 ? live : saved;
+            if (row.getValue() != null && !visitor.visitRow(row.getKey(), row.getValue())) {
+                return;
+            }
+            live = order <= 0 ? liveRows.higherEntry(live.getKey()) : live;
+            saved = order >= 0 ? savedRows.higherEntry(saved.getKey()) : saved;
+        }
+    }
+
+    @Override
+    public void close() {
+        openViews.remove(this);
+        originalValues.clear();
+        retainedBytes = 0;
+    }
+}
